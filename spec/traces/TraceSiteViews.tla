@@ -60,6 +60,7 @@ Step(e) ==
       [] e.action = "SiteViews!ReceiveRefusal"  -> ReceiveRefusal(e.s, e.q)
       [] e.action = "SiteViews!Install"         -> Install(e.s, e.q)
       [] e.action = "SiteViews!Inform"          -> Inform(e.s, e.q)
+      [] e.action = "SiteViews!Dismiss"         -> Dismiss(e.s, e.q)
       [] e.action = "SiteViews!Discard"         -> Discard(e.s, e.q)
       [] e.action = "SiteViews!Forget"          -> Forget(e.s)
       [] e.action = "SiteViews!Cease"           -> Cease(e.s, e.q)

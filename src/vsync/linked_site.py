@@ -17,6 +17,10 @@ until a newer incarnation of it is in a view or sends a datagram. Until then, th
 with what it has accepted, and one datagram in eight seconds. What the link had no room for is dropped, but for what
 concerns views.
 
+All sites that knew the excluded one may have been replaced by then. Its heartbeats, or its requests to join, still come
+to their machines, and the sites there dismiss it. So a driver sends each datagram to the machine of its destination,
+whichever incarnation runs there.
+
 Spec: the composition of SiteViews and Gbcast, which need FIFO channels, with Link, which refines them.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
@@ -42,7 +46,7 @@ from vsync.effects import (
     SetTimerFor,
     SiteEffect,
 )
-from vsync.messages import Heartbeat, Message, Packet, Part, Payload, SiteMessage, messages_in
+from vsync.messages import Heartbeat, JoinRequest, Message, Packet, Part, Payload, SiteMessage, messages_in
 from vsync.protocols.failure_detector import BEAT
 from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
 from vsync.site import Site
@@ -90,7 +94,7 @@ class LinkedSite:
         encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
         for effect in effects:
             if isinstance(effect, SendToSite):
-                if isinstance(effect.payload, Heartbeat):
+                if isinstance(effect.payload, Heartbeat) or self._asks_the_past(effect):
                     self._beat(effect.to, now_ms, out)
                     continue
                 if effect.payload is not payload:
@@ -117,6 +121,8 @@ class LinkedSite:
         out = self._linked(self.links.datagram_received(data, now_ms), now_ms)
         if self.site.detector and (source := self.links.heard):
             out += self.outgoing(self.site.received(source, Heartbeat(), now_ms), now_ms)
+        if (source := self.links.overheard) and not self.under_way(source):
+            out += self.outgoing(self.site.overheard(source), now_ms)
         return out
 
     def timer_fired(self, timer: str, now_ms: int) -> list[LinkedEffect]:
@@ -152,9 +158,14 @@ class LinkedSite:
         """Send a heartbeat; or, if data is unacknowledged, send that again. None to an earlier self: see ``_send``."""
         if to.site == self.site.who.site:
             return
+        to = self.links.latest(to)
         link = self.links.linked.get(to)
         shown = self.links.remind(to, now_ms) if link and link.queue else self.links.greet(to)
         out.extend(self._linked(shown, now_ms))
+
+    def _asks_the_past(self, effect: SendToSite) -> bool:
+        """Whether this is a request to join, to an incarnation that is over. The next one gets a heartbeat instead."""
+        return isinstance(effect.payload, JoinRequest) and self.links.latest(effect.to) != effect.to
 
     def _unanswered(self) -> list[Address]:
         """The peers that have acknowledged nothing since the last heartbeat, although something waits for it."""

@@ -566,7 +566,16 @@ class Commitment(Travels, frozen=True, kw_only=True, tag=0x49):
     views: tuple[SiteView, ...]
 
 
-ViewsMessage = Report | Interrogation | Response | Propounded | Accepted | Refusal | Commitment
+class Dismissal(Commitment, frozen=True, kw_only=True, tag=0x4C):
+    """To a site that is not in the last of these views; ``past`` says that it was in one that is forgotten.
+
+    Spec: SiteViews!Dismiss.
+    """
+
+    past: bool
+
+
+ViewsMessage = Report | Interrogation | Response | Propounded | Accepted | Refusal | Commitment | Dismissal
 SiteMessage = ViewsMessage | JoinRequest
 
 

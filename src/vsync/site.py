@@ -156,6 +156,12 @@ class Site:
         """The calls of ``flush`` that have not returned: process and ticket, numbered."""
         return dict(enumerate(self.flush_calls.pending(), 1))
 
+    @property
+    def contacts(self) -> tuple[Address, ...]:
+        """The sites that the next incarnation of this machine can ask to join: the latest that this one knows of."""
+        sites = self.views.current.sites if self.views.known else self.views.contacts
+        return tuple(site for site in sites if site.site != self.who.site)
+
     def lookup(self, name: str, process: Address | None = None) -> Group | Unknown | None:
         """The group of this symbolic name, with its view and its configuration; None if there is none.
 
@@ -252,6 +258,11 @@ class Site:
         if isinstance(payload, Packet):
             return alive + self._take(source, payload)
         return alive + self._run(self._about_views(source, payload))
+
+    def overheard(self, source: Address) -> list[SiteEffect]:
+        """Note that a site has sent something to this machine, perhaps to an earlier incarnation."""
+        dismissal = self.views.heard(source)
+        return self._run(dismissal) if dismissal else []
 
     def timer_fired(self, timer: str, now_ms: int = 0) -> list[SiteEffect]:
         """React to a timer of this site; a stale one is ignored."""

@@ -28,7 +28,7 @@ class DrivenSites:
 
     Arguments: how many; what else ``Site`` takes. ``told`` lists what the processes were told, until somebody clears
     it; ``bytes`` counts those sent from one site to another. Nothing passes from the first to the second site of a pair
-    in ``cut``.
+    in ``cut``. A datagram comes to the machine of its destination, whichever incarnation runs there.
     """
 
     def __init__(self, number: int = 3, **given: Any) -> None:
@@ -61,9 +61,9 @@ class DrivenSites:
         for other in list(self.linked):
             self.ask(other, lambda site: site.suspect(who, self.now_ms))
 
-    def begin(self, who: Address) -> None:
-        """Start a site that was not there before, or a new incarnation of one that was."""
-        contacts = tuple(self.linked)
+    def begin(self, who: Address, contacts: tuple[Address, ...] = ()) -> None:
+        """Start a site that was not there before, or a new incarnation of one that was; it asks these sites, or all."""
+        contacts = contacts or tuple(self.linked)
         self._new(who)
         self.ask(who, lambda site: site.join(contacts))
 
@@ -90,8 +90,9 @@ class DrivenSites:
             match effect:
                 case SendDatagram(to=to, data=data):
                     self.bytes[who, to] += len(data)
-                    if (who, to) not in self.cut:
-                        self._at(LATENCY_MS, to, data)
+                    there = to if to in self.linked else next((s for s in self.linked if s.site == to.site), to)
+                    if (who, there) not in self.cut:
+                        self._at(LATENCY_MS, there, data)
                 case SetTimerFor(timer=timer):
                     self._at(timer.min_ms, who, timer.timer)
                 case ForProcess(process=process, effect=for_process):

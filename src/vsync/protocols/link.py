@@ -438,6 +438,7 @@ class Links:
         self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
         self.damaged = 0  # how many datagrams were dropped because they could not be decoded
         self.heard: Address | None = None  # the sender of the last datagram, unless that was dropped
+        self.overheard: Address | None = None  # the same, also if it was meant for an earlier incarnation
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -454,6 +455,11 @@ class Links:
         met = [] if to in self.linked else self.meet(to)
         return met + self.linked[to].send(payload, now_ms)
 
+    def latest(self, peer: Address) -> Address:
+        """This incarnation of a site; if it is over, the one that has followed it."""
+        oldest = self._oldest(peer)
+        return peer if peer.incarnation >= oldest else Address.of_site(peer.site, oldest)
+
     def may_send(self, to: Address) -> bool:
         """Whether the link to this peer accepts a message now."""
         return to not in self.linked or self.linked[to].may_send()
@@ -463,14 +469,17 @@ class Links:
 
         Errors: ``RemoteProtocolError`` for a datagram that no correct site sends.
         """
-        self.heard = None
+        self.heard = self.overheard = None
         try:
             packet = decode(data)
         except RemoteProtocolError:
             self.damaged += 1
             return []
         q = packet.source
-        if not meant(self.who, packet) or not fresh(self._oldest(q), packet):
+        is_fresh = fresh(self._oldest(q), packet)
+        if is_fresh and packet.to.site == self.who.site:
+            self.overheard = q
+        if not is_fresh or not meant(self.who, packet):
             return self.discard(q.site, packet)
         self.heard = q
         if q in self.linked:

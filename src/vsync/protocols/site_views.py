@@ -11,6 +11,9 @@ Every message includes the views that its receiver may lack. A site answers a me
 the newer views. So a site that stays a member misses no view. A site that is missing from the last view that it is
 shown has been excluded, and needs no others.
 
+All who knew an excluded site may fail before they can tell it. So a site shows its views to each outsider that it hears
+(``heard``). A joiner gives up when it sees so that none of its contacts is left.
+
 When a machine comes back after a crash, its new incarnation replaces the earlier one in one view. So a machine has one
 site in a view, however often it crashes.
 
@@ -39,6 +42,7 @@ from vsync.messages import (
     Accepted,
     Change,
     Commitment,
+    Dismissal,
     Interrogation,
     JoinRequest,
     Proposal,
@@ -163,7 +167,8 @@ class SiteViewsMachine:
         self.shown_by: dict[Address, int] = {}  # the last view that each site has shown to have
         self.incarnations: dict[int, int] = {}  # for each machine, its latest incarnation in forgotten views
         self.numbers: dict[Address, int] = {}  # for each site, its latest process in forgotten views
-        self.contacts: tuple[Address, ...] = ()
+        self.contacts: tuple[Address, ...] = ()  # whom it asks to be added; when it has ceased, whom the next may ask
+        self.dismissed: dict[int, Address] = {}  # for each machine, the site that was dismissed in this view
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -210,6 +215,12 @@ class SiteViewsMachine:
         """Ask again to be added; a stale timer is ignored."""
         return self._request() if timer == JOIN and not self.known and not self.ceased else []
 
+    def heard(self, q: Address) -> list[SiteViewsEffect]:
+        """Note that q has sent something to this machine. If it is an outsider, tell it so, once in each view."""
+        if not self.known or q in self.current.sites or join(q) in self.wanted or self.dismissed.get(q.site) == q:
+            return []
+        return self._dismiss(q)
+
     def view_installed(self, k: int) -> list[SiteViewsEffect]:
         """Note that the protocols above have installed view k, and forget older views.
 
@@ -235,6 +246,8 @@ class SiteViewsMachine:
         effects = self._catch_up(q, message)
         if self.known and not (effects and isinstance(message, Commitment)):
             effects += self._handle(q, message)
+        elif not effects and isinstance(message, Dismissal):
+            effects += self._discard(q)
         return effects + self._settle()
 
     def check(self, q: Address, message: ViewsMessage) -> None:
@@ -357,6 +370,13 @@ class SiteViewsMachine:
         last = message.views[-1]
         was_in = last.id > self.current.id if self.known else any(self.who in view.sites for view in message.views)
         return was_in and self.who not in last.sites
+
+    def asks_in_vain(self, q: Address, message: ViewsMessage) -> bool:
+        """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""
+        if self.known or not isinstance(message, Dismissal):
+            return False
+        replaced = any(earlier(contact, q) for contact in self.contacts)
+        return message.past or (replaced and set(self.contacts).isdisjoint(message.views[-1].sites))
 
     def stale(self, message: ViewsMessage) -> bool:
         """Whether the message has become useless for good.  Spec: SiteViews!Stale."""
@@ -504,12 +524,19 @@ class SiteViewsMachine:
         self.accepted = None
         self.found = None
         self.replies = set()
+        self.dismissed = {}
         return [InstallSiteView(view=view, previous=previous), *self._pass_on(q, previous), *self._report()]
 
     @action("SiteViews!Inform")
     def _inform(self, q: Address) -> list[SiteViewsEffect]:
         """Send the newer views to a site that acts on an old one."""
         return self._to((q,), lambda views: Commitment(views=views))
+
+    @action("SiteViews!Dismiss")
+    def _dismiss(self, q: Address) -> list[SiteViewsEffect]:
+        """Show the views to a site that is not in the last one."""
+        self.dismissed[q.site] = q
+        return self._to((q,), lambda views: Dismissal(views=views, past=self._is_of_the_past(join(q))))
 
     @action("SiteViews!Discard")
     def _discard(self, q: Address) -> list[SiteViewsEffect]:
@@ -597,7 +624,8 @@ class SiteViewsMachine:
         """Take one action because of a view that this site lacks, if the message has one."""
         if self.ceased:
             return None
-        if self.excluded_by(message):
+        if self.excluded_by(message) or self.asks_in_vain(q, message):
+            self.contacts = message.views[-1].sites
             return self._cease(q)
         before = self.known or self._before_the_first(message.views)
         for view in message.views:

@@ -416,6 +416,8 @@ class World:
                     self.network.send(site, to, payload)
                     self._news.append(Sent(source=site, destination=to))
             case SendDatagram(to=to, data=data):
+                if to not in self.sites:  # a later incarnation may run on that machine
+                    to = next((other for other in self.sites if other.site == to.site and other > to), to)
                 if to in self.sites and (site, to) not in self.cut:
                     number = self.datagrams.send(site, to, data)
                     self._news.append(Sent(source=site, destination=to, datagram=number))

@@ -8,21 +8,17 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 from vsync.messages import (
-    Accepted,
     Change,
     Close,
-    Commitment,
     Data,
     DirectoryShown,
     Flush,
     Gathered,
-    Interrogation,
     Message,
     Propounded,
-    Refusal,
     Report,
     Response,
     ViewsMessage,
@@ -107,6 +103,6 @@ def _distinct(items: Iterable[Address]) -> bool:
 
 
 _RULES: Final[dict[type, Callable[[Any], str | None]]] = {
-    **dict.fromkeys((Report, Interrogation, Response, Propounded, Accepted, Refusal, Commitment), _of_views),
+    **dict.fromkeys(get_args(ViewsMessage), _of_views),
     **dict.fromkeys((Data, Flush, Close), _of_messages),
 }

@@ -1,0 +1,125 @@
+"""A site that nobody knows any more is told so by whoever runs on the machines that it knows.
+
+Spec: SiteViews (Dismiss, NobodyStrandedProp).
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from vsync.dev.driven import DrivenSites
+from vsync.effects import Cease, SendToSite
+from vsync.messages import Commitment
+from vsync.protocols.failure_detector import Pace
+from vsync.protocols.site_views import SiteViewsMachine
+from vsync.types import Address, SiteView
+
+OTHERS = [Address.of_site(machine, incarnation) for machine in (1, 2, 3) for incarnation in (1, 2, 3)]
+FOURTH, RETURNED = Address.of_site(4), Address.of_site(4, 2)
+
+
+def restart(sites: DrivenSites, machines=(1, 2, 3)) -> None:
+    """Restart these machines, one after the other."""
+    for old in [site for site in sites.linked if site.site in machines]:
+        del sites.linked[old]
+        sites.begin(Address.of_site(old.site, old.incarnation + 1))
+        sites.run(2000)
+
+
+def isolate(sites: DrivenSites, others=OTHERS) -> None:
+    sites.cut.update(pair for other in others for pair in ((FOURTH, other), (other, FOURTH)))
+
+
+def in_one_view(sites: DrivenSites) -> bool:
+    views = [linked.site.views.view for linked in sites.linked.values()]
+    return all(view and set(view.sites) == set(sites.linked) for view in views)
+
+
+def ceases_and_returns(sites: DrivenSites) -> None:
+    """When the cut ends, the fourth site ceases; its successor joins through the sites that it was shown."""
+    stranded = sites.site(FOURTH)
+    sites.cut.clear()
+    sites.run(10_000)
+    assert stranded.ceased
+    sites.begin(RETURNED, stranded.contacts)
+    sites.run(2000)
+    assert len(sites.linked) == 4
+    assert in_one_view(sites)
+
+
+@pytest.mark.parametrize("rounds", [1, 2])
+@pytest.mark.parametrize("hears_joiners", [False, True])
+def test_a_site_whose_fellows_were_all_replaced_ceases(rounds: int, hears_joiners: bool) -> None:
+    """That is so, too, if it has heard the new incarnations ask to join, and has ended its links with the old ones."""
+    sites = DrivenSites(4, pace=Pace())
+    isolate(sites)
+    sites.run(3000)
+    if hears_joiners:
+        sites.cut -= {(other, FOURTH) for other in OTHERS if other.incarnation == 2}
+    for _ in range(rounds):
+        restart(sites)
+    ceases_and_returns(sites)
+
+
+@pytest.mark.parametrize("admitted", [False, True])
+def test_a_joiner_whose_contacts_were_all_replaced_ceases(admitted: bool) -> None:
+    """It may have been in a view meanwhile, without knowing: so it does not ask the new incarnations itself."""
+    sites = DrivenSites(3, pace=Pace())
+    if not admitted:
+        isolate(sites)
+    sites.begin(FOURTH)
+    isolate(sites)
+    sites.run(3000)
+    restart(sites)
+    ceases_and_returns(sites)
+
+
+def test_a_joiner_waits_while_one_of_its_contacts_is_in_the_view() -> None:
+    """Two contacts are of the past, and the third is cut off for a while."""
+    sites = DrivenSites(3, pace=Pace())
+    contacts = tuple(sites.linked)
+    restart(sites, (1, 2))
+    isolate(sites, contacts)
+    sites.begin(FOURTH, contacts)
+    sites.run(1000)
+    sites.cut.clear()
+    sites.run(10_000)
+    assert FOURTH in sites.linked
+    assert in_one_view(sites)
+
+
+def test_a_joiner_learns_that_its_last_contact_is_gone_for_good() -> None:
+    """Those who have dismissed it before do so again in their next view."""
+    sites = DrivenSites(3, pace=Pace())
+    contacts = tuple(sites.linked)
+    restart(sites, (1, 2))
+    isolate(sites, contacts)
+    sites.begin(FOURTH, contacts)
+    sites.run(1000)
+    del sites.linked[contacts[2]]
+    sites.run(10_000)
+    assert FOURTH not in sites.linked
+
+
+def test_a_site_that_has_only_lost_its_majority_keeps_what_it_has() -> None:
+    """Two of three machines restart at once. They are in no view, and dismiss nobody."""
+    sites = DrivenSites(3, pace=Pace())
+    for machine in (1, 2):
+        del sites.linked[Address.of_site(machine)]
+    for machine in (1, 2):
+        sites.begin(Address.of_site(machine, 2))
+    sites.run(10_000)
+    assert len(sites.linked) == 3
+
+
+def test_a_joiner_that_was_in_a_forgotten_view_is_told_so() -> None:
+    """Its contact will never admit it again, and has no view left that shows why."""
+    first, second = Address.of_site(1), Address.of_site(2)
+    views = [SiteView(id=k, sites=(first, second, FOURTH) if k == 2 else (first, second)) for k in (1, 2, 3, 4)]
+    contact, joiner = SiteViewsMachine(second, views[0]), SiteViewsMachine(FOURTH)
+    joiner.join((second,))
+    contact.message_received(first, Commitment(views=tuple(views)))
+    contact.view_installed(4)
+    (sent,) = [effect for effect in contact.heard(FOURTH) if isinstance(effect, SendToSite)]
+    assert Cease() in joiner.message_received(second, sent.payload)
+    assert not contact.heard(FOURTH), "once in a view is enough"
