@@ -307,7 +307,8 @@ ForgetNumbers(p) ==
 (* What else is done below leaves the numbers alone.                        *)
 Below(p) ==
     \/ ForgetNumbers(p)
-    \/ /\ FlushReact(p) \/ \E q \in Process : ReceiveAcknowledgement(p, q)
+    \/ /\ \/ FlushReact(p)
+          \/ \E q \in Process : ReceiveAcknowledgement(p, q) \/ ReceiveStability(p, q)
        /\ UNCHANGED numbering
 
 AbcastReact(p) ==

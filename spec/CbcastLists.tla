@@ -28,6 +28,11 @@
 (* destination more than once: to remember who was given what would take a  *)
 (* set for each two members, and spare less than a tenth of the bytes.      *)
 (*                                                                          *)
+(* In a small view, each member tells all others what it has delivered. In  *)
+(* a large one that would be most of all packets. There, it tells only the  *)
+(* sender; and that a message is stable goes the ways that its copies went. *)
+(* So the cost of a multicast depends on who holds it, not on the view.     *)
+(*                                                                          *)
 (* Unlike Prakash, Raynal and Singhal 1997, the identity of a message is    *)
 (* not one number for each pair of processes, and failures are allowed for. *)
 (*                                                                          *)
@@ -44,13 +49,18 @@ VARIABLES
     \* @type: PROCESS -> Set(PREDECESSOR);
     context,       \* what its next multicast has to wait for
     \* @type: PROCESS -> (PROCESS -> (PROCESS -> Int));
-    heard,         \* the last `time` that it has got from each process
+    heard,         \* what it knows of the `time` of each process
+    \* @type: PROCESS -> Set(<<$messageId, PROCESS>>);
+    lent,          \* in a large view: whom it has to tell when a message is stable
     \* @type: PROCESS -> Int;
     epoch,         \* how many epochs of its view are over
     \* @type: PROCESS -> Bool;
     closing        \* whether it is closing the present one
 
-ordering == <<time, context, heard, epoch, closing>>
+ordering == <<time, context, heard, lent, epoch, closing>>
+
+(* A view with more members is large. (Models put less in its place.)       *)
+Few == 8
 
 (* Numbers go up through all views; 0 is before the first.                  *)
 Nothing == [q \in Process |-> 0]
@@ -154,6 +164,25 @@ Carried(p, to) ==
 AcknowledgementPacket(k, delivered) ==
     Packet("acknowledgement", k, {}, delivered)
 
+Large(p) == Cardinality(Members(CurrentView(p))) > Few
+
+(* Who gets a copy from p with m, and learns from p when it is stable. The  *)
+(* sender and the destinations of a carried message learn it anyway.        *)
+Lending(p, m) ==
+    {<<m.id, q>> : q \in m.to \ {p}} \cup
+    UNION {{<<x.id, q>> : q \in m.to \ (x.to \cup {p, x.id[1]})} : x \in Carried(p, m.to)}
+
+(* The messages that p has lent to q, and has forgotten since.              *)
+Recalled(p, q) ==
+    {x[1] : x \in {y \in lent[p] : y[2] = q /\ \A m \in received[p] : m.id # y[1]}}
+
+(* To q: the last multicast of q that was delivered; and what is stable.    *)
+StabilityPacket(k, n, ids) == Packet("stability", k, {}, <<n, ids>>)
+
+(* What is known of a `time` after an acknowledgement: others may have told *)
+(* more recent things before it came.                                       *)
+Latest(these, those) == [q \in Process |-> Max({these[q], those[q]})]
+
 (****************************************************************************)
 (* Actions                                                                  *)
 (****************************************************************************)
@@ -162,6 +191,7 @@ CbcastInit ==
     /\ time    = [p \in Process |-> Nothing]
     /\ context = [p \in Process |-> {}]
     /\ heard   = [p \in Process |-> [q \in Process |-> Nothing]]
+    /\ lent    = [p \in Process |-> {}]
     /\ epoch   = [p \in Process |-> 0]
     /\ closing = [p \in Process |-> FALSE]
 
@@ -173,6 +203,7 @@ Begin(p, m, atOnce) ==
     /\ \E delivered \in {IF atOnce THEN [time[p] EXCEPT ![p] = m.id[2]] ELSE time[p]} :
         /\ time' = [time EXCEPT ![p] = delivered]
         /\ context' = [context EXCEPT ![p] = Pending(p, Behind(@, m), delivered)]
+    /\ lent' = IF Large(p) THEN [lent EXCEPT ![p] = @ \cup Lending(p, m)] ELSE lent
     /\ UNCHANGED <<heard, epoch, closing>>
 
 (* The n-th multicast of p, to these members.                               *)
@@ -190,7 +221,7 @@ Complete(p, m) ==
         /\ time' = [time EXCEPT ![p] = delivered]
         /\ context' = [context EXCEPT ![p] =
                 Pending(p, Unforgotten(p, Merged(@, ToldBy(m))), delivered)]
-    /\ UNCHANGED <<heard, epoch, closing>>
+    /\ UNCHANGED <<heard, lent, epoch, closing>>
 
 Deliver(p, m) == m \in Ready(p) /\ Complete(p, m)
 
@@ -201,6 +232,7 @@ Install(p) ==
     /\ Ready(p) = {}
     /\ Advance(p)
     /\ context' = [context EXCEPT ![p] = {}]
+    /\ lent'    = [lent EXCEPT ![p] = {}]
     /\ epoch'   = [epoch EXCEPT ![p] = 0]
     /\ closing' = [closing EXCEPT ![p] = FALSE]
     /\ \E gone \in {Departed(p, current'[p])} :
@@ -209,15 +241,16 @@ Install(p) ==
                 [q \in Process |-> IF q \in gone THEN Nothing
                                    ELSE Cleared(IF q = p THEN time[p] ELSE @[q], gone)]]
 
-(* p tells the members of its view what it has delivered.                   *)
+(* p tells the members of a small view what it has delivered.               *)
 Acknowledge(p) ==
     /\ p \notin crashed
     /\ ~ Blocked(p)
+    /\ ~ Large(p)
     /\ heard[p][p] # time[p]
     /\ heard' = [heard EXCEPT ![p][p] = time[p]]
     /\ SendTo(p, Members(views[current[p]]),
               AcknowledgementPacket(current[p], time[p]))
-    /\ UNCHANGED <<world, flushing, history, time, context, epoch, closing>>
+    /\ UNCHANGED <<world, flushing, history, time, context, lent, epoch, closing>>
 
 (* p learns what q has delivered.  q may be in a later view than p already, *)
 (* and it says only once what it has delivered there: so that is kept.      *)
@@ -226,9 +259,41 @@ ReceiveAcknowledgement(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "acknowledgement")
         /\ heard' = IF net[q][p][i].view >= current[p]
-                    THEN [heard EXCEPT ![p][q] = net[q][p][i].time]
+                    THEN [heard EXCEPT ![p][q] = Latest(@, net[q][p][i].time)]
                     ELSE heard
-        /\ UNCHANGED <<world, flushing, history, time, context, epoch, closing>>
+        /\ UNCHANGED <<world, flushing, history, time, context, lent, epoch, closing>>
+
+(* In a large view, p tells q what concerns q: how many of its multicasts p *)
+(* has delivered, and which of the messages that it got from p are stable.  *)
+TellStability(p, q) ==
+    /\ p \notin crashed
+    /\ ~ Blocked(p)
+    /\ Large(p)
+    /\ q # p
+    /\ \E ids \in {Recalled(p, q)} :
+        /\ heard[p][p][q] # time[p][q] \/ ids # {}
+        /\ lent' = [lent EXCEPT ![p] = @ \ (ids \X {q})]
+        /\ SendTo(p, {q}, StabilityPacket(current[p], time[p][q], ids))
+    /\ heard' = [heard EXCEPT ![p][p][q] = time[p][q]]
+    /\ UNCHANGED <<world, flushing, history, time, context, epoch, closing>>
+
+(* p learns that. It notes that the destinations of the stable messages     *)
+(* have delivered them: so it knows them for stable if they come again.     *)
+ReceiveStability(p, q) ==
+    \E i \in DOMAIN net[q][p] :
+        /\ Arrives(p, q, i, "stability")
+        /\ \E stable \in {{m \in received[p] : m.id \in net[q][p][i].time[2]}} :
+            LET told(r, s) ==
+                    {m.id[2] : m \in {x \in stable : x.id[1] = s /\ r \in x.to \ {p}}}
+                    \cup (IF r = q /\ s = p THEN {net[q][p][i].time[1]} ELSE {})
+            IN  heard' = IF net[q][p][i].view >= current[p]
+                         THEN [heard EXCEPT ![p] = [r \in Process |-> [s \in Process |->
+                                    Max({@[r][s]} \cup told(r, s))]]]
+                         ELSE heard
+        /\ UNCHANGED <<world, flushing, history, time, context, lent, epoch, closing>>
+
+(* p tells what it has delivered, in a view of any size.                    *)
+Acknowledgements(p) == Acknowledge(p) \/ \E q \in Process : TellStability(p, q)
 
 (* p forgets what is stable: no flush needs to carry it, and nobody needs   *)
 (* to wait for it.  But p keeps what names a message that it has still to   *)
@@ -241,7 +306,7 @@ Forget(p) ==
         /\ context'  = [context EXCEPT ![p] =
                 {x \in @ : x.id \notin {m.id : m \in stable}}]
     /\ UNCHANGED <<world, known, current, flushes, readies, history, net>>
-    /\ UNCHANGED <<time, heard, epoch, closing>>
+    /\ UNCHANGED <<time, heard, lent, epoch, closing>>
 
 (* What Flush does below leaves the order alone.                            *)
 FlushReact(p) == React(p) /\ UNCHANGED ordering
@@ -250,6 +315,6 @@ CbcastReact(p) ==
     \/ FlushReact(p)
     \/ \E m \in received[p] : Deliver(p, m)
     \/ Install(p)
-    \/ \E q \in Process : ReceiveAcknowledgement(p, q)
+    \/ \E q \in Process : ReceiveAcknowledgement(p, q) \/ ReceiveStability(p, q)
     \/ Forget(p)
 =============================================================================

@@ -93,7 +93,7 @@ GbcastInit ==
     /\ closes  = [p \in Process |-> {}]
     /\ settles = [p \in Process |-> {}]
 
-Unclosed == <<world, known, current, flushes, readies, time, context, heard, epoch, numbering>>
+Unclosed == <<world, known, current, flushes, readies, time, context, heard, lent, epoch, numbering>>
 
 (* p tells the others all that it holds of the view.                        *)
 TellAll(p, held) ==
@@ -170,6 +170,7 @@ End(p) ==
     /\ received' = [received EXCEPT ![p] =
             {m \in @ : ~ (m.view = current[p] /\ m.time.epoch = epoch[p])}]
     /\ context' = [context EXCEPT ![p] = {}]
+    /\ lent'    = [lent EXCEPT ![p] = {}]
     /\ epoch'   = [epoch EXCEPT ![p] = @ + 1]
     /\ closing' = [closing EXCEPT ![p] = FALSE]
     /\ closes'  = [closes EXCEPT ![p] = {x \in @ : x[2] # current[p] \/ x[3] > epoch[p]}]

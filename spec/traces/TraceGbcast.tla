@@ -90,6 +90,7 @@ TraceInit ==
     /\ time      = [p \in Process |-> Nothing]
     /\ context   = [p \in Process |-> {}]
     /\ heard     = [p \in Process |-> [q \in Process |-> Nothing]]
+    /\ lent      = [p \in Process |-> {}]
     /\ epoch     = [p \in Process |-> 0]
     /\ closing   = [p \in Process |-> FALSE]
     /\ clock     = [p \in Process |-> 0]
@@ -138,6 +139,10 @@ CbcastStep(e) ==
       [] e.action = "CbcastLists!ReceiveAcknowledgement" ->
             /\ ReceiveAcknowledgement(e.p, e.q) /\ UNCHANGED numbering
             /\ Came(e).view = e.k /\ SameCounts(e.p, Came(e).time, Counts(e.time))
+      [] e.action = "CbcastLists!TellStability" -> TellStability(e.p, e.q) /\ UNCHANGED numbering
+      [] e.action = "CbcastLists!ReceiveStability" ->
+            /\ ReceiveStability(e.p, e.q) /\ UNCHANGED numbering
+            /\ Came(e).view = e.k /\ Came(e).time = <<e.number, e.ids>>
       [] e.action = "CbcastLists!Forget" -> ForgetNumbers(e.p)
 
 AbcastStep(e) ==
@@ -228,6 +233,7 @@ Differing(e) ==
                                                                                        ELSE time[e.p])>>,
                 <<"context",   as("context",   context'[e.p],   context[e.p])>>,
                 <<"heard",     HeardAs(e)>>,
+                <<"lent",      as("lent",      lent'[e.p],      lent[e.p])>>,
                 <<"epoch",     as("epoch",     epoch'[e.p],     epoch[e.p])>>,
                 <<"closing",   as("closing",   closing'[e.p],   closing[e.p])>>,
                 <<"clock",     as("clock",     clock'[e.p],     clock[e.p])>>,

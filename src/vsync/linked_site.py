@@ -1,15 +1,15 @@
 """A linked site: a site together with its links to the other sites, over datagrams.
 
-Packets of the site are encoded and handed to the links; a packet to several sites is encoded once. If a link is full,
-the data waits here, in order. Packets that arrive over a link are decoded and handed to the site. The class does no
+Packets of the site are encoded and handed to the links; a packet to several sites is encoded once. What one input has
+for the same site goes in one datagram, if it fits (``vsync.wire.bundles``). If a link is full, the data waits here, in
+order. Packets that arrive over a link are decoded and handed to the site. The class does no
 I/O: its driver, a simulator or a node with a socket, passes in datagrams and timers, and carries out the effects in
 order.
 
 Packets pass on messages that others have multicast. What the receiver has had goes without its content, and large
 packets go in parts (``vsync.wire.parts``).
 
-Any datagram of a link shows that its sender is running. So a heartbeat is a mere acknowledgement, which nobody answers
-or sends again. If a link has unacknowledged data, the oldest fragment is sent again instead.
+Any datagram of a link shows that its sender is running. So few heartbeats are needed (``vsync.protocols.heartbeats``).
 
 A site may be excluded while it is running. It must still learn of that: from the commitment of the view that excludes
 it, or from the answer to its own packets, which are based on an old view. So the link with an excluded site is kept
@@ -29,14 +29,16 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
-from functools import lru_cache
+from typing import get_args
 
 from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
 from vsync.effects import (
+    Cease,
     DeliverPayload,
     EndLink,
+    ForProcess,
     LinkEffect,
     RecordSiteView,
     ResumeSending,
@@ -46,13 +48,26 @@ from vsync.effects import (
     SetTimerFor,
     SiteEffect,
 )
-from vsync.messages import Heartbeat, JoinRequest, Message, Packet, Part, Payload, SiteMessage, messages_in
+from vsync.messages import (
+    Close,
+    Data,
+    Flush,
+    Heartbeat,
+    JoinRequest,
+    Message,
+    Part,
+    Payload,
+    SiteMessage,
+    Vouch,
+    messages_in,
+)
 from vsync.protocols.failure_detector import BEAT
+from vsync.protocols.heartbeats import Heartbeats
 from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
 from vsync.site import Site
 from vsync.types import Address, MessageId, View
-from vsync.wire.codec import PACKET_BYTES_MAX, Packets, decode, encode
-from vsync.wire.link_format import FRAGMENT_BYTES_MAX
+from vsync.wire.bundles import bundled, unbundled
+from vsync.wire.codec import PACKET_BYTES_MAX, encode
 from vsync.wire.parts import Parts, abridged, completed, held_in, in_parts
 
 LinkedEffect = SiteEffect | SendDatagram
@@ -63,15 +78,19 @@ LINK = "link "
 #: How many messages a site notes that another one has had, beyond twice those that it holds.
 NOTED_MAX = 16
 
-#: Decodes equal bytes once for all sites of a simulation; this is safe because messages are immutable.
-read_once = lru_cache(maxsize=1024)(decode)
+_WITH_MESSAGES = (Data, Flush, Close)
+_ABOUT_VIEWS = frozenset(get_args(SiteMessage))
+
+PROBE = encode(Heartbeat())
 
 
 class LinkedSite:
     """A site whose packets go over links.
 
     Arguments: the site; ``window`` and ``queue_max`` of its links, in fragments; with ``recording``, the links' actions
-    record their trace lines. Each input gives the time. Effects of the site itself go through ``outgoing``.
+    record their trace lines. Each input gives the time. Effects of the site itself go through ``outgoing``. With
+    ``more``, the driver has another input at hand: packets wait for the next input without ``more``, and share
+    datagrams with its packets. If there is none after all, call ``outgoing`` with no effects.
     """
 
     def __init__(self, site: Site, *, window: int = WINDOW, queue_max: int = QUEUE_MAX, recording: bool = True) -> None:
@@ -79,107 +98,135 @@ class LinkedSite:
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording)
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
         self.had: dict[Address, set[MessageId]] = {}  # messages that went to another site, or came from there
-        self.acknowledged: dict[Address, int] = {}  # how much each peer had acknowledged at the last heartbeat
+        self.due: dict[Address, None] = {}  # the peers whose links may take something of what waits
+        self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
+        self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
         self.parts: dict[Address, Parts] = {}  # the parts of a packet that have come from there
 
     # -- Inputs ---------------------------------------------------------------------------------
 
-    def outgoing(self, effects: Iterable[SiteEffect], now_ms: int) -> list[LinkedEffect]:
+    def outgoing(self, effects: Iterable[SiteEffect], now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Turn the site's effects into those of the linked site: packets to other sites become datagrams.
 
         Errors: ``LocalProtocolError`` for something that is too long for a link or cannot be encoded.
         """
         out: list[LinkedEffect] = []
-        payload = None
-        encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
-        for effect in effects:
-            if isinstance(effect, SendToSite):
-                if isinstance(effect.payload, Heartbeat) or self._asks_the_past(effect):
-                    self._beat(effect.to, now_ms, out)
-                    continue
-                if effect.payload is not payload:
-                    payload, encoded = effect.payload, {}
-                known = self._known_to(effect.to, payload)
-                if known not in encoded:
-                    left = abridged(payload, known) if isinstance(payload, Packet) else payload
-                    encoded[known] = in_parts(encode(left, PACKET_BYTES_MAX))
-                about_views = isinstance(payload, SiteMessage)
-                for data in encoded[known]:
-                    self._send(effect.to, data, now_ms, out, about_views=about_views)
-                continue
-            out.append(effect)
-            if isinstance(effect, RecordSiteView):
-                self._leave_behind(effect.view)
-                self._forget(effect.view, now_ms, out)
+        self._pass_on(effects, now_ms, out)
+        if self.due and not more:
+            self._transmit(now_ms, out)
         return out
 
-    def datagram_received(self, data: bytes, now_ms: int) -> list[LinkedEffect]:
+    def datagram_received(self, data: bytes, now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Take a datagram from the network.
 
         Errors: ``RemoteProtocolError`` for a datagram that no correct site sends.
         """
-        out = self._linked(self.links.datagram_received(data, now_ms), now_ms)
-        if self.site.detector and (source := self.links.heard):
-            out += self.outgoing(self.site.received(source, Heartbeat(), now_ms), now_ms)
-        if (source := self.links.overheard) and not self.under_way(source):
-            out += self.outgoing(self.site.overheard(source), now_ms)
+        site, links = self.site, self.links
+        effects = links.datagram_received(data, now_ms)
+        out = self._linked(effects, now_ms) if effects else []
+        if (source := links.heard) and (following := site.heard(source, now_ms)):
+            self._pass_on(following, now_ms, out)
+        if (source := links.overheard) and site.views.is_outsider(source) and not self.under_way(source):
+            self._pass_on(site.overheard(source), now_ms, out)
+        if self.due and not more:
+            self._transmit(now_ms, out)
         return out
 
     def timer_fired(self, timer: str, now_ms: int) -> list[LinkedEffect]:
         """React to a timer of the site or of a link; a stale one is ignored."""
         if of_link(timer):
-            return self._linked(self.links.timer_fired(timer.removeprefix(LINK), now_ms), now_ms)
-        if timer == BEAT and self.site.detector:
-            self.site.detector.unanswered(self._unanswered())
+            out = self._linked(self.links.timer_fired(timer.removeprefix(LINK), now_ms), now_ms)
+            return out + self.outgoing((), now_ms) if self.due else out
+        if timer == BEAT and self.heartbeats:
+            self.heartbeats.period_over()
         return self.outgoing(self.site.timer_fired(timer, now_ms), now_ms)
 
     # -- Looking --------------------------------------------------------------------------------
 
     def under_way(self, to: Address) -> bool:
-        """Whether anything is waiting or unacknowledged on the way to this site."""
+        """Whether anything but heartbeats is waiting or unacknowledged on the way to this site."""
         link = self.links.linked.get(to)
-        return bool(link and link.queue) or to in self.waiting
+        return (link is not None and link.acknowledged < self.said.get(to, 0)) or to in self.waiting
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _send(self, to: Address, data: bytes, now_ms: int, out: list[LinkedEffect], *, about_views: bool) -> None:
-        """Hand data to the link, or let it wait if the link is full or earlier data waits.
+    def _pass_on(self, effects: Iterable[SiteEffect], now_ms: int, out: list[LinkedEffect]) -> None:
+        """Let the packets among the site's effects wait for their links; the other effects go out."""
+        payload = None
+        encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
+        beats: list[Address] = []
+        for effect in effects:
+            if type(effect) is ForProcess:
+                out.append(effect)
+            elif not isinstance(effect, SendToSite):
+                self._note_effect(effect, now_ms, out)
+            elif effect.to.site == self.site.who.site:
+                pass  # an earlier incarnation of this site, which a view may still contain
+            elif type(effect.payload) is Heartbeat or self._asks_the_past(effect):
+                beats.append(effect.to)
+            else:
+                if effect.payload is not payload:
+                    payload, encoded = effect.payload, {}
+                for data in self._encoded(effect.to, payload, encoded):
+                    self._send(effect.to, data, about_views=type(payload) in _ABOUT_VIEWS)
+        if beats and not self.site.ceased:
+            self._beat(beats, now_ms, out)
 
-        Nothing is sent to an earlier incarnation of this site itself, which a view may still contain.
-        """
-        if to.site == self.site.who.site:
-            return
-        if to in self.waiting or not self.links.may_send(to):
-            self.waiting.setdefault(to, deque()).append((data, about_views))
-        else:
-            out.extend(self._linked(self.links.send(to, data, now_ms), now_ms))
+    def _note_effect(self, effect: SiteEffect, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Let an effect go out. If links end with it, they take first what waits for them."""
+        if isinstance(effect, (RecordSiteView, Cease)):
+            self._transmit(now_ms, out)
+        out.append(effect)
+        if isinstance(effect, RecordSiteView):
+            self._leave_behind(effect.view)
+            self._forget(effect.view, now_ms, out)
 
-    def _beat(self, to: Address, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Send a heartbeat; or, if data is unacknowledged, send that again. None to an earlier self: see ``_send``."""
-        if to.site == self.site.who.site:
-            return
-        to = self.links.latest(to)
-        link = self.links.linked.get(to)
-        shown = self.links.remind(to, now_ms) if link and link.queue else self.links.greet(to)
-        out.extend(self._linked(shown, now_ms))
+    def _encoded(self, to: Address, payload: Payload, encoded: dict[frozenset[MessageId], list[bytes]]) -> list[bytes]:
+        """What to send to this site for a packet; ``encoded`` keeps it for other sites that have had the same."""
+        known = self._known_to(to, payload)
+        if known not in encoded:
+            left = abridged(payload, known) if known and isinstance(payload, _WITH_MESSAGES) else payload
+            encoded[known] = in_parts(encode(left, PACKET_BYTES_MAX))
+        return encoded[known]
+
+    def _send(self, to: Address, data: bytes, *, about_views: bool) -> None:
+        """Let data wait for its link, behind earlier data."""
+        self.waiting.setdefault(to, deque()).append((data, about_views))
+        self.due[to] = None
+
+    def _beat(self, sites: list[Address], now_ms: int, out: list[LinkedEffect]) -> None:
+        """Show these sites that this one runs; if the incarnation of one is over, show it the next."""
+        links, heartbeats, vouch = self.links, self.heartbeats, b""
+        for to in sites:
+            if (link := links.linked.get(to)) is None:
+                link = links.linked.get(to := links.latest(to))
+            sign = heartbeats.sign(to, link) if heartbeats else "beat"
+            if sign == "nothing":
+                continue
+            if sign == "probe":
+                shown = links.send(to, PROBE, now_ms)
+            elif sign == "vouch" and heartbeats and links.may_send(to):
+                vouch = vouch or encode(heartbeats.vouched(self.site.views.current))
+                shown = links.send(to, vouch, now_ms)
+            else:
+                shown = link.remind(now_ms) if link and link.queue else links.greet(to)
+            out += self._linked(shown, now_ms)
 
     def _asks_the_past(self, effect: SendToSite) -> bool:
         """Whether this is a request to join, to an incarnation that is over. The next one gets a heartbeat instead."""
         return isinstance(effect.payload, JoinRequest) and self.links.latest(effect.to) != effect.to
 
-    def _unanswered(self) -> list[Address]:
-        """The peers that have acknowledged nothing since the last heartbeat, although something waits for it."""
-        before = self.acknowledged
-        self.acknowledged = {peer: link.acknowledged for peer, link in self.links.linked.items() if link.queue}
-        return [peer for peer, number in self.acknowledged.items() if before.get(peer) == number]
-
-    def _send_waiting(self, to: Address, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Hand waiting data to a link as long as it accepts some."""
-        while to in self.waiting and self.links.may_send(to):
-            data, _ = self.waiting[to].popleft()
-            if not self.waiting[to]:
-                del self.waiting[to]
-            out.extend(self._linked(self.links.send(to, data, now_ms), now_ms))
+    def _transmit(self, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Hand waiting data to the links as long as they accept some."""
+        links, due, self.due = self.links, self.due, {}
+        for to in due:
+            waiting = self.waiting.get(to)
+            while waiting and links.may_send(to):
+                out += self._linked(links.send(to, bundled(waiting), now_ms), now_ms)
+                if link := links.linked.get(to):
+                    self.said[to] = link.acknowledged + len(link.queue)
+            if not waiting:
+                self.waiting.pop(to, None)
 
     def _linked(self, effects: Iterable[LinkEffect], now_ms: int) -> list[LinkedEffect]:
         """Carry out the effects that stay inside, and return the others.
@@ -188,28 +235,41 @@ class LinkedSite:
         the link has delivered.
         """
         out: list[LinkedEffect] = []
-        for_site: list[DeliverPayload | ResumeSending] = []
+        for_site: list[DeliverPayload] = []
         for effect in effects:
-            match effect:
-                case ActionTaken() | SendDatagram():
-                    out.append(effect)
-                case SetTimer(timer=timer):
-                    named = replace(effect, timer=LINK + timer)  # tells it from the site's own timers
-                    out.append(SetTimerFor(owner=self.site.who, timer=named))
-                case EndLink(peer=peer):
-                    self._drop(peer)
-                case DeliverPayload() | ResumeSending():
-                    for_site.append(effect)
-        for effect in for_site:
-            if isinstance(effect, ResumeSending):
-                self._send_waiting(effect.to, now_ms, out)
-            elif (packet := self._whole(effect.source, _decoded(effect.payload))) is not None:
-                out.extend(self.outgoing(self.site.received(effect.source, packet, now_ms), now_ms))
+            if type(effect) is SendDatagram:
+                out.append(effect)
+            elif type(effect) is SetTimer:  # the prefix tells it from the site's own timers
+                out.append(SetTimerFor(owner=self.site.who, timer=replace(effect, timer=LINK + effect.timer)))
+            elif isinstance(effect, DeliverPayload):
+                for_site.append(effect)
+            elif isinstance(effect, ActionTaken):
+                out.append(effect)
+            elif isinstance(effect, ResumeSending):
+                self.due[effect.to] = None
+            elif isinstance(effect, EndLink):
+                self._drop(effect.peer)
+        for delivered in for_site:
+            self._hand_over(delivered.source, delivered.payload, now_ms, out)
         return out
+
+    def _hand_over(self, source: Address, data: bytes, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Hand the site the packets in what a link has delivered."""
+        site = self.site
+        for packet in unbundled(data):
+            if isinstance(packet, Vouch):
+                believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
+                effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
+            elif (whole := self._whole(source, packet)) is not None:
+                effects = site.received(source, whole, now_ms)
+            else:
+                continue
+            if effects:
+                self._pass_on(effects, now_ms, out)
 
     def _known_to(self, to: Address, payload: Payload) -> frozenset[MessageId]:
         """The messages that a packet passes on although its receiver has had them; note that it gets the others."""
-        if not isinstance(payload, Packet) or not (messages := messages_in(payload)):
+        if not isinstance(payload, _WITH_MESSAGES) or not (messages := messages_in(payload)):
             return frozenset()
         multicasts = self.site.multicasts
         had = self.had.setdefault(to, set())
@@ -228,7 +288,7 @@ class LinkedSite:
         if len(had) > NOTED_MAX + 2 * len(held):
             had.intersection_update(held)
 
-    def _whole(self, source: Address, packet: Packets) -> Payload | None:
+    def _whole(self, source: Address, packet: Payload | Part) -> Payload | None:
         """The packet with all its parts, and the contents of its messages; None if more parts are to come."""
         if isinstance(packet, Part):
             whole = self.parts.setdefault(source, Parts()).joined(packet)
@@ -236,14 +296,14 @@ class LinkedSite:
                 return None
             del self.parts[source]
             packet = whole
-        if isinstance(packet, Packet) and (messages := messages_in(packet)):
+        if isinstance(packet, _WITH_MESSAGES) and (messages := messages_in(packet)):
             self._note(self.had.setdefault(source, set()), messages)
             return completed(packet, self.site.multicasts.received)
         return packet
 
     def _drop(self, peer: Address) -> None:
         """Keep nothing that concerns the link with a site that has ended."""
-        for kept in (self.waiting, self.had, self.parts):
+        for kept in (self.waiting, self.had, self.parts, self.said):
             kept.pop(peer, None)
 
     def _leave_behind(self, view: View) -> None:
@@ -262,15 +322,10 @@ class LinkedSite:
         for site in view.members:
             if site.incarnation > 1 and site.site != self.site.who.site:
                 before = Address.of_site(site.site, site.incarnation - 1)
-                for peer in {*self.waiting, *self.had, *self.parts}:
+                for peer in {*self.waiting, *self.had, *self.parts, *self.said}:
                     if peer.site == site.site and peer <= before:
                         self._drop(peer)
                 out.extend(self._linked(self.links.forget(before), now_ms))
-
-
-def _decoded(data: bytes) -> Packets:
-    """The packet of these bytes; only small ones are kept, for other sites of a simulation."""
-    return read_once(data) if len(data) <= FRAGMENT_BYTES_MAX else decode(data)
 
 
 def of_link(timer: str) -> bool:

@@ -336,6 +336,17 @@ class Delivered(Travels, frozen=True, kw_only=True, tag=0x26):
     time: tuple[tuple[Address, Natural], ...]
 
 
+class Stability(Travels, frozen=True, kw_only=True, tag=0x2F):
+    """In a large view: the last multicast of the receiver that was delivered; which of the messages it got are stable.
+
+    Spec: CbcastLists!StabilityPacket.
+    """
+
+    view: Natural
+    number: Natural
+    stable: tuple[MessageId, ...]
+
+
 class NumberProposed(Travels, frozen=True, kw_only=True, tag=0x27):
     """To the sender of an ABCAST: a number for it.  Spec: Abcast!Propose."""
 
@@ -386,6 +397,12 @@ class Part(Travels, frozen=True, kw_only=True, tag=0x2D):
 
     data: bytes
     last: bool
+
+
+class Bundle(Travels, frozen=True, kw_only=True, tag=0x2E):
+    """The encodings of several packets that go in one datagram, in their order."""
+
+    packets: tuple[bytes, ...]
 
 
 class StateAsked(Travels, frozen=True, kw_only=True, tag=0x35):
@@ -473,7 +490,7 @@ class StateDeclined(Travels, frozen=True, kw_only=True, tag=0x36):
 
 FlushPacket = DeliveryAsked | DeliveryConfirmed
 TransferPacket = StateAsked | StateBlock | BlockReceived | TransferDone | StateDeclined
-OrderPacket = Delivered | NumberProposed | NumberGiven | NumberNoted | Released | Close | Settled
+OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | Close | Settled
 Packet = Data | Flush | Ready | Acknowledgement | OrderPacket
 
 
@@ -587,6 +604,13 @@ class Unheard(Travels, frozen=True, kw_only=True, tag=0x4B):
     """From one site to all others: the sites that it has not heard for long, though it hears a majority."""
 
     sites: tuple[Address, ...]
+
+
+class Vouch(Travels, frozen=True, kw_only=True, tag=0x4D):
+    """From the oldest site of a large view: it has heard all sites lately, but these.  Spec: Heartbeats!Vouched."""
+
+    view: Ordinal
+    but: tuple[Address, ...]
 
 
 Payload = SiteMessage | Packet | TransferPacket | FlushPacket | Heartbeat | Unheard

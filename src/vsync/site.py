@@ -241,10 +241,7 @@ class Site:
             self._tell_time(now_ms)
         if self.detector is None and isinstance(payload, Packet):  # the most frequent input by far
             return self._take(source, payload)
-        heard = self.detector.heard(source, now_ms) if self.detector else []
-        alive = (
-            self._run(self._judged(heard)) if heard else []
-        )  # mostly nothing follows, and this is the most frequent input
+        alive = self.heard(source, now_ms)
         if isinstance(payload, Heartbeat):
             return alive
         if isinstance(payload, Unheard):
@@ -258,6 +255,15 @@ class Site:
         if isinstance(payload, Packet):
             return alive + self._take(source, payload)
         return alive + self._run(self._about_views(source, payload))
+
+    def heard(self, source: Address, now_ms: int) -> list[SiteEffect]:
+        """Note that a site is running."""
+        if self.detector is None or self.ceased:
+            return []
+        if now_ms > self.now_ms:
+            self._tell_time(now_ms)
+        judged = self.detector.heard(source, now_ms)
+        return self._run(self._judged(judged)) if judged else []
 
     def overheard(self, source: Address) -> list[SiteEffect]:
         """Note that a site has sent something to this machine, perhaps to an earlier incarnation."""

@@ -17,7 +17,7 @@ Quartet == <<p1, p2, p3, p4>>
 
 all == <<vars, ordering, numbering, lists>>
 
-Reaction(p) == AbcastReact(p) \/ (Acknowledging /\ Acknowledge(p) /\ UNCHANGED numbering)
+Reaction(p) == AbcastReact(p) \/ (Acknowledging /\ Acknowledgements(p) /\ UNCHANGED numbering)
 
 Init ==
     /\ AbcastInit

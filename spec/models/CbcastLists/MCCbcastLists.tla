@@ -16,7 +16,7 @@ Quartet == <<p1, p2, p3, p4>>
 
 all == <<vars, ordering, lists>>
 
-Reaction(p) == CbcastReact(p) \/ (Acknowledging /\ Acknowledge(p))
+Reaction(p) == CbcastReact(p) \/ (Acknowledging /\ Acknowledgements(p))
 
 Init ==
     /\ CbcastInit

@@ -17,7 +17,7 @@ Quartet == <<p1, p2, p3, p4>>
 
 all == <<vars, ordering, numbering, closure, lists>>
 
-Reaction(p) == GbcastReact(p) \/ (Acknowledging /\ Acknowledge(p) /\ UNCHANGED <<numbering, closure>>)
+Reaction(p) == GbcastReact(p) \/ (Acknowledging /\ Acknowledgements(p) /\ UNCHANGED <<numbering, closure>>)
 
 Init ==
     /\ GbcastInit

@@ -26,7 +26,7 @@ GROUP_SIZE = 8
 MEMBERSHIPS = 2
 MULTICASTS = 100
 #: Packets that do not help to deliver a multicast, but only to drop it once it is stable.
-AFTERWARDS = ("Delivered",)
+AFTERWARDS = ("Delivered", "Stability")
 
 
 @frozen(kw_only=True)

@@ -9,6 +9,9 @@ further multicast while ``UNSTABLE_MAX`` of its own, or ``UNSTABLE_BYTES_MAX``, 
 destination may get the same carried message more than once; over links, its content comes only once
 (``vsync.linked_site``).
 
+In a small view, each member tells all others what it has delivered. In a large one, it tells only the sender; and that
+a message is stable goes the ways that its copies went. So who never held a message does no work for it.
+
 Spec: CbcastLists (over Flush).
 Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singhal 1997.
 """
@@ -25,17 +28,30 @@ from msgspec.structs import replace
 from vsync.actions import action
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, SetTimer
 from vsync.errors import InputError
-from vsync.messages import Content, Data, Delivered, Flush, Message, Packet, Predecessor, Primitive, Ready, Stamp
+from vsync.messages import (
+    Content,
+    Data,
+    Delivered,
+    Flush,
+    Message,
+    Packet,
+    Predecessor,
+    Primitive,
+    Ready,
+    Stability,
+    Stamp,
+)
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.held import Held
+from vsync.protocols.lent import Lent
 from vsync.types import Address, MessageId, View
 from vsync.wire.sizes import weight
 
 Context = frozenset[Predecessor]
 
 ACKNOWLEDGE = "acknowledge"
-ACKNOWLEDGE_MS = (10, 40)  # after a delivery, in a view of up to ACKNOWLEDGE_SITES members
-ACKNOWLEDGE_SITES = 8
+ACKNOWLEDGE_MS = (10, 40)  # after a delivery
+ACKNOWLEDGE_SITES = 8  # a view with more members is large.  Spec: CbcastLists!Few
 KINDS = ("cbcast",)
 
 #: How many of its own multicasts a member may have that are not stable yet, and how many bytes; it begins no further
@@ -107,6 +123,8 @@ class CbcastListsMachine(FlushMachine):
         self.time: dict[Address, int] = {}
         self.context: Context = frozenset()
         self.heard: dict[Address, dict[Address, int]] = {}
+        self.lent = Lent(who)
+        self.large = False  # Spec: CbcastLists!Large
         self.epoch = 0
         self.closing = False
         self.sent = 0  # multicasts that have begun, over all views
@@ -162,7 +180,9 @@ class CbcastListsMachine(FlushMachine):
         if timer != ACKNOWLEDGE or not self.timer_set:
             return []
         self.timer_set = False
-        return (self.acknowledge() if self.may_acknowledge() else []) + self.settle()
+        if not self.may_acknowledge():
+            return self.settle()
+        return (self._tell_each() if self.large else self.acknowledge()) + self.settle()
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -254,7 +274,7 @@ class CbcastListsMachine(FlushMachine):
 
     @action("CbcastLists!Acknowledge")
     def acknowledge(self) -> list[ProcessEffect]:
-        """Tell the other members what has been delivered here."""
+        """Tell the other members of a small view what has been delivered here."""
         assert self.may_acknowledge()
         self.heard[self.who] = dict(self.time)
         return self.send(self.views[self.current].members, Delivered(view=self.current, time=self._time()))
@@ -263,8 +283,24 @@ class CbcastListsMachine(FlushMachine):
     def receive_acknowledgement(self, q: Address, k: int, time: tuple[tuple[Address, int], ...]) -> list[ProcessEffect]:
         """Learn what q has delivered, unless the view is over; q may be in the next view already."""
         if k >= self.current:
-            self.heard[q] = dict(time)
-            self.received.heard_from(q)
+            self._hear(q, time)
+        return []
+
+    @action("CbcastLists!TellStability")
+    def tell_stability(self, q: Address, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
+        """Tell a member of a large view how much of its own was delivered here, and what of its copies is stable."""
+        if number := self.time.get(q, 0):
+            self.heard[self.who][q] = number
+        return self.send((q,), Stability(view=self.current, number=number, stable=stable))
+
+    @action("CbcastLists!ReceiveStability")
+    def receive_stability(self, q: Address, k: int, number: int, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
+        """Learn that, unless the view is over: the destinations of a stable message have delivered it."""
+        if k >= self.current:
+            self._hear(q, ((self.who, number),))
+            for m in [self.received[id] for id in stable if id in self.received]:
+                for destination in m.to - {self.who}:
+                    self._hear(destination, ((m.id.sender, m.id.number),))
         return []
 
     @action("CbcastLists!Forget")
@@ -276,6 +312,8 @@ class CbcastListsMachine(FlushMachine):
             self._bytes.pop(id, None)
         self.context = frozenset([x for x in self.context if x.id in self.received])
         self.forget_numbers(stable)
+        if self.large:
+            self.lent.forgotten(stable)
         return []
 
     # -- For the protocols above ----------------------------------------------------------------
@@ -293,6 +331,8 @@ class CbcastListsMachine(FlushMachine):
         carried = self.carried(to)
         self.sent = n
         self.hold_own(m)
+        if self.large:
+            self.lent.lend(m, carried)
         effects: list[ProcessEffect] = [RecordMulticast(message=m)]
         if at_once:
             self.time[self.who] = n
@@ -303,6 +343,7 @@ class CbcastListsMachine(FlushMachine):
 
     def keep(self, messages: Iterable[Message]) -> None:
         self.received = Held(self.who)
+        self.lent = Lent(self.who)
         self._hold(tuple(messages))
         self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
 
@@ -335,6 +376,7 @@ class CbcastListsMachine(FlushMachine):
         self._forget_departed(before, view)
         self.heard[self.who] = dict(self.time)
         self._routes.clear()
+        self.large = len(view.members) > ACKNOWLEDGE_SITES
         self.context = frozenset()
         self.epoch = 0
         self.closing = False
@@ -354,6 +396,8 @@ class CbcastListsMachine(FlushMachine):
                 return self.receive_ready(q, k)
             case Delivered(view=k, time=time):
                 return self.receive_acknowledgement(q, k, time)
+            case Stability(view=k, number=number, stable=stable):
+                return self.receive_stability(q, k, number, stable)
             case _:
                 raise InputError(f"expected a packet of CbcastLists or Flush; {packet} came")
 
@@ -409,7 +453,7 @@ class CbcastListsMachine(FlushMachine):
             effects += self._complete_flushes()
         if not self.timer_set and self.may_acknowledge():
             self.timer_set = True
-            effects.append(self._acknowledge_later())
+            effects.append(SetTimer(timer=ACKNOWLEDGE, min_ms=ACKNOWLEDGE_MS[0], max_ms=ACKNOWLEDGE_MS[1]))
         return effects
 
     def is_quiet(self) -> bool:
@@ -418,11 +462,16 @@ class CbcastListsMachine(FlushMachine):
 
     def may_acknowledge(self) -> bool:
         """Whether there is something new to tell the other members."""
-        return not self.blocked and self.heard.get(self.who, {}) != self.time
+        if not 0 < self.current == self.known:
+            return False
+        if self.large:
+            return bool(self.lent.recalled or self._unacknowledged())
+        return self.heard[self.who] != self.time
 
     def snapshot(self) -> dict[str, Any]:
-        """The variables of the member under their TLA+ names."""
+        """The variables of the member under their TLA+ names; ``lent`` only in a large view."""
         return super().snapshot() | {
+            **({"lent": self.lent.as_json()} if self.large else {}),
             "time": {str(q): n for q, n in sorted(self.time.items())},
             "context": [_predecessor(x) for x in sorted(self.context, key=lambda x: x.id)],
             "heard": {str(q): {str(r): n for r, n in sorted(t.items())} for q, t in sorted(self.heard.items())},
@@ -477,15 +526,26 @@ class CbcastListsMachine(FlushMachine):
             for numbers in (self.time, *self.heard.values()):
                 numbers.pop(q, None)
 
-    def _acknowledge_later(self) -> SetTimer:
-        """Set the timer for the next acknowledgement.
+    def _hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
+        """Note that q has delivered so much, if not more.  Spec: CbcastLists!Latest."""
+        heard = self.heard.setdefault(q, {})
+        for sender, number in time:
+            if number > heard.get(sender, 0):
+                heard[sender] = number
+        self.received.heard_from(q)
 
-        All members acknowledge to all. So in a large view each waits longer and reports more deliveries at once: the
-        load on a member does not grow with the number of members.
-        """
-        factor = max(1, len(self.views[self.current].members) // ACKNOWLEDGE_SITES)
-        low, high = ACKNOWLEDGE_MS
-        return SetTimer(timer=ACKNOWLEDGE, min_ms=factor * low, max_ms=factor * high)
+    def _unacknowledged(self) -> set[Address]:
+        """The other members of which more was delivered here than they were told."""
+        return {q for q, _ in self.time.items() - self.heard[self.who].items() if q != self.who}
+
+    def _tell_each(self) -> list[ProcessEffect]:
+        """Tell each member of a large view what concerns it, if anything does."""
+        effects: list[ProcessEffect] = []
+        senders = self._unacknowledged()
+        for q in sorted(senders | self.lent.recalled.keys()):
+            if (stable := self.lent.recall(q, self.received)) or q in senders:
+                effects += self.tell_stability(q, stable)
+        return effects
 
     def _time(self) -> tuple[tuple[Address, int], ...]:
         return tuple(sorted(self.time.items()))

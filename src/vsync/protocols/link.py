@@ -158,6 +158,7 @@ class LinkMachine:
         self.owing = False
         # Time-outs; the specification leaves them open.
         self.now_ms = 0
+        self.spoke_ms = 0  # when it last sent a new fragment, or acknowledged one
         self.round_trip = RoundTrip()
         self.timed: tuple[int, int] | None = None  # a fragment that was sent once: its number, and when
         self.deadlines: dict[str, int] = {}  # when each wanted timer is due
@@ -286,6 +287,7 @@ class LinkMachine:
         self.sent += 1
         if self.timed is None:
             self.timed = self.sent, self.now_ms
+        self.spoke_ms = self.now_ms
         self.deadlines.setdefault(RETRANSMIT, self.now_ms + self.round_trip.timeout_ms)
         return [self._datagram(self.sent)]
 
@@ -301,6 +303,7 @@ class LinkMachine:
     def acknowledge(self, q: Address) -> list[LinkEffect]:
         """Tell the peer which fragments have arrived."""
         assert self.owing
+        self.spoke_ms = self.now_ms
         return [self._datagram(0)]
 
     @action("Link!Greet")

@@ -217,7 +217,7 @@ class SiteViewsMachine:
 
     def heard(self, q: Address) -> list[SiteViewsEffect]:
         """Note that q has sent something to this machine. If it is an outsider, tell it so, once in each view."""
-        if not self.known or q in self.current.sites or join(q) in self.wanted or self.dismissed.get(q.site) == q:
+        if not self.is_outsider(q) or join(q) in self.wanted or self.dismissed.get(q.site) == q:
             return []
         return self._dismiss(q)
 
@@ -284,6 +284,10 @@ class SiteViewsMachine:
     def suspected(self) -> tuple[Address, ...]:
         """The sites that its failure detector suspects.  Spec: SiteViews!Suspected."""
         return whom(self.wanted, "fail")
+
+    def is_outsider(self, q: Address) -> bool:
+        """Whether this site has a view, and q is not in it."""
+        return q not in self.known[-1].sites if self.known else False
 
     def is_open(self, c: Change) -> bool:
         """Whether the change can still be made.  Spec: SiteViews!Open."""

@@ -21,7 +21,7 @@ from typing import Any, Final
 import msgspec
 
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
-from vsync.messages import Part, Payload
+from vsync.messages import Bundle, Part, Payload, Vouch
 from vsync.symbol_table import DEPTH_MAX, SYSTEM, Field, FieldType, SymbolTable
 from vsync.types import Address, Kind, MessageId
 from vsync.wire.rules import broken_rule
@@ -33,7 +33,7 @@ BYTES_MAX: Final = 1 << 24
 PACKET_BYTES_MAX: Final = 1 << 30
 """The largest encoding that sites send each other, 1 GiB; they send large ones in parts."""
 
-Packets = Payload | Part
+Packets = Payload | Part | Bundle | Vouch
 """What sites send each other."""
 
 

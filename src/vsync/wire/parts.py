@@ -20,7 +20,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
-from vsync.messages import Close, Data, Flush, Message, Omitted, Packet, Part, Payload
+from vsync.messages import Bundle, Close, Data, Flush, Message, Omitted, Packet, Part, Payload, Vouch
 from vsync.types import MessageId
 from vsync.wire.codec import PACKET_BYTES_MAX, decode, encode
 
@@ -98,6 +98,6 @@ class Parts:
         data = b"".join(self.came)
         self.came, self.bytes = [], 0
         packet = decode(data, PACKET_BYTES_MAX)
-        if isinstance(packet, Part):
-            raise RemoteProtocolError("expected the parts of a packet, but a part of a part came: drop it")
+        if isinstance(packet, Part | Bundle | Vouch):
+            raise RemoteProtocolError("expected the parts of a packet, but those of something else came: drop it")
         return packet

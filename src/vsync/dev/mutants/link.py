@@ -184,11 +184,10 @@ def never_forgets_an_end(plant: Planting) -> None:
 def overtakes_what_waits(plant: Planting) -> None:
     """A packet for a full link goes to the front of the queue instead of its end."""
 
-    def send(self: LinkedSite, to: Address, data: bytes, now_ms: int, out: list[Any], *, about_views: bool) -> None:
-        if not self.links.may_send(to):
-            self.waiting.setdefault(to, deque()).appendleft((data, about_views))
-        else:
-            out.extend(self._linked(self.links.send(to, data, now_ms), now_ms))
+    def send(self: LinkedSite, to: Address, data: bytes, *, about_views: bool) -> None:
+        waiting = self.waiting.setdefault(to, deque())
+        waiting.insert(len(waiting) if self.links.may_send(to) else 0, (data, about_views))
+        self.due[to] = None
 
     plant.setattr(LinkedSite, "_send", send)
 

@@ -162,6 +162,7 @@ class ListsStage(FlushStage):
                     for p, member in members.items()
                 }
             ),
+            "lent": function({p: frozenset(map(tuple, member.lent.as_json())) for p, member in members.items()}),
             "epoch": function({p: member.epoch for p, member in members.items()}),
             "closing": function({p: member.closing for p, member in members.items()}),
             "lists": frozenset(self.lists),

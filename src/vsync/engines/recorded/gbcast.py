@@ -15,6 +15,7 @@ from vsync.engines.recorded.writing import (
     Writer,
     actions,
     by_name,
+    founders_in,
     marks,
     message,
     messages,
@@ -36,6 +37,8 @@ _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Flush!Crash": (),
     "CbcastLists!Acknowledge": (),
     "CbcastLists!ReceiveAcknowledgement": ("q", "k", "time"),
+    "CbcastLists!TellStability": ("q",),
+    "CbcastLists!ReceiveStability": ("q", "k", "number", "stable"),
     "CbcastLists!Forget": (),
     "Abcast!MulticastAtOnce": ("n", "to"),
     "Abcast!MulticastInOrder": ("n", "to", "kind"),
@@ -64,8 +67,11 @@ _INITIAL: Final[Mapping[str, Any]] = (
     dict.fromkeys(("known", "current", "epoch", "clock"), 0)
     | {name: {} for name in ("received", "time", "heard")}
     | {name: [] for name in ("flushes", "readies", "context", "proposals", "noted", "released", "closes", "settles")}
-    | {"closing": False}
+    | {"closing": False, "lent": []}
 )
+
+#: The variables that are left out of a line when they have this value, as they always do in small views.
+_SMALL: Final[dict[str, Any]] = {"lent": []}
 
 
 def _member_steps(trace: Sequence[Line]) -> Steps:
@@ -93,8 +99,8 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
 
 def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> list[list[str]]:
     """The agreed views of the sites; if SiteViews is not recorded, the views that Flush was told of."""
-    founding = [line["sites"] for line in trace if line.get("move") == "found"]
-    views: dict[int, list[str]] = dict(enumerate(founding, start=1))
+    founders = founders_in(trace)
+    views: dict[int, list[str]] = {1: founders} if founders else {}
     for number, line in actions(trace, ("SiteViews",), "site"):
         if line["action"] == "SiteViews!Install":
             view = variable(number, line["variables"], "known")
@@ -126,7 +132,7 @@ def _member_step(line: Line, names: Names, before: Mapping[str, Any]) -> str:
         fields |= _argument(name, arguments, names)
     now = {}
     if action != "Flush!Crash":
-        variables = line["variables"]
+        variables, before = _SMALL | line["variables"], _SMALL | dict(before)
         now = {
             name: _variable(name, variables[name], before[name], names)
             for name in _INITIAL
@@ -181,7 +187,7 @@ def _variable(name: str, value: Any, before: Any, names: Names) -> Any:
             return set_of(
                 record({"id": message(x["id"], names), "by": names(x["by"]), "number": int(x["number"])}) for x in value
             )
-        case "noted":
+        case "noted" | "lent":
             return set_of(f"<<{message(m, names)}, {names(q)}>>" for m, q in value)
         case "released":
             return messages(value, names)

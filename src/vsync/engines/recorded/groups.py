@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, record, set_of
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, founders_in, record, set_of
 from vsync.errors import InputError
 
 #: The actions that TraceGroups judges, with the family in which it looks for them, and the arguments that it needs.
@@ -59,7 +59,7 @@ class _Known:
         self.sites = Names()
         self.groups = Names()
         self.words = Names()
-        self.founders = next((line["sites"] for line in trace if line.get("move") == "found"), None)
+        self.founders = founders_in(trace)
         self.taken = actions(trace, ("Groups",), "site")
         self.created = [line["arguments"] for _, line in self.taken if line.get("action") == "Groups!Create"]
         self.group_words: dict[int, tuple[str, str]] = {}  # the name and the credentials of each group

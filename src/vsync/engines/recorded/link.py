@@ -50,8 +50,8 @@ def _begun_and_crashed(trace: Sequence[Line]) -> list[End]:
     ends: list[End] = []
     running: set[str] = set()
     for number, line in enumerate(trace, start=2):
-        begun = [line["site"]] if line.get("move") == "start_site" else line.get("sites", [])
-        if line.get("move") in ("found", "start_site"):
+        if line.get("move") in ("found", "start_founder", "start_site"):
+            begun = line["sites"] if line["move"] == "found" else [line["site"]]
             running.update(begun)
             ends += [(number, Address.parse(site), "begin") for site in begun]
         elif line.get("event") == "crash" and line["process"] in running:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, record, set_of, truth
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, founders_in, record, set_of, truth
 from vsync.errors import InputError
 from vsync.protocols.site_views import earlier
 from vsync.types import Address
@@ -17,7 +17,7 @@ from vsync.types import Address
 def _site_steps(trace: Sequence[Line]) -> Steps:
     """The steps of SiteViews, with the founders of the system."""
     names = Names()
-    founders = next((line["sites"] for line in trace if line.get("move") == "found"), None)
+    founders = founders_in(trace)
     found = actions(trace, ("SiteViews",), "site")
     if found and founders is None:
         raise InputError("the steps of sites can be judged only if the trace has its move `found`")

@@ -127,3 +127,8 @@ def variable(number: int, variables: Any, name: str) -> Any:
     if not isinstance(variables, Mapping) or not isinstance(variables.get(name), Mapping):
         raise InputError(f"line {number} should have the variable {name}; {variables!r} came")
     return variables[name]
+
+
+def founders_in(trace: Sequence[Line]) -> list[str] | None:
+    """The sites of the first view, whether they start together or one by one; None if the trace does not say."""
+    return next((line["sites"] for line in trace if line.get("move") in ("found", "start_founder")), None)

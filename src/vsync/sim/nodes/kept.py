@@ -18,14 +18,14 @@ from vsync.linked_site import LinkedSite
 
 def imprint(site: LinkedSite) -> dict[str, bytes]:
     """The state of a site, by its parts. If nothing has changed, the next imprint is equal."""
-    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting}
+    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
     return {name: pickle.dumps(part) for name, part in parts.items()}
 
 
 def tables(site: LinkedSite) -> dict[str, int]:
     """The size of the largest table at each place of a site's state; the places of texts count their bytes."""
     sizes: dict[str, int] = {}
-    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting}
+    parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
     for name, part in parts.items():
         for place, size in _within(part, name):
             sizes[place] = max(sizes.get(place, 0), size)
