@@ -2,7 +2,7 @@
 
 ``@action("Cbcast!Deliver")`` registers a method as that action of that module. The method returns its effects. The
 decorator puts a record in front of them: the name of the action, its arguments, and the machine's variables afterwards.
-A driver that records a trace writes this as one line; any other driver ignores it.
+A driver that records a trace writes this as one line. A machine that is not ``recording`` makes no record.
 
 A test compares the registry with the specification, so that no step exists on one side only.
 """
@@ -64,26 +64,36 @@ def action(name: str) -> Callable[[Method[M, P, E]], Method[M, P, E]]:
     def register(method: Method[M, P, E]) -> Method[M, P, E]:
         assert name not in ACTIONS, f"{name} is registered twice"
         ACTIONS[name] = f"{method.__module__}.{method.__qualname__}"
-        parameters = list(inspect.signature(method).parameters)[1:]
-
-        @functools.wraps(method)
-        def taken(self: M, /, *args: P.args, **kwargs: P.kwargs) -> list[E]:
-            effects = method(self, *args, **kwargs)
-            if not self.recording:
-                return effects
-            given = dict(zip(parameters, args, strict=False)) | kwargs
-            record = ActionTaken(
-                name=name,
-                who=self.who,
-                arguments={key: as_json(value) for key, value in given.items()},
-                variables=self.snapshot(),
-                group=getattr(self, "group", None),
-            )
-            return [record, *effects]  # type: ignore[list-item]
-
-        return taken
+        return _recorded(name, method)
 
     return register
+
+
+_WRAPPER = """
+def taken(self, {parameters}):
+    if not self.recording:
+        return _method(self, {parameters})
+    return _record(self, _method(self, {parameters}), {parameters})
+"""
+
+
+def _recorded(name: str, method: Method[M, P, E]) -> Method[M, P, E]:
+    """The method, with a record in front of its effects.
+
+    The wrapper is compiled with the method's own parameters: passing on ``*args`` would cost more than most actions.
+    """
+    parameters = list(inspect.signature(method).parameters)[1:]
+
+    def record(machine: M, effects: list[E], *given: Any) -> list[E | ActionTaken]:
+        arguments = dict(zip(parameters, map(as_json, given), strict=True))
+        group = getattr(machine, "group", None)
+        taken = ActionTaken(name=name, who=machine.who, arguments=arguments, variables=machine.snapshot(), group=group)
+        return [taken, *effects]
+
+    names: dict[str, Any] = {"_method": method, "_record": record}
+    exec(compile(_WRAPPER.format(parameters=", ".join(parameters)), f"<action {name}>", "exec"), names)
+    names["taken"].__defaults__ = method.__defaults__
+    return functools.wraps(method)(names["taken"])
 
 
 def as_json(value: Any) -> Any:

@@ -49,9 +49,7 @@ from vsync.effects import (
     SiteEffect,
 )
 from vsync.messages import (
-    Close,
-    Data,
-    Flush,
+    WITH_MESSAGES,
     Heartbeat,
     JoinRequest,
     Message,
@@ -59,6 +57,7 @@ from vsync.messages import (
     Payload,
     SiteMessage,
     Vouch,
+    is_packet,
     messages_in,
 )
 from vsync.protocols.failure_detector import BEAT
@@ -78,7 +77,6 @@ LINK = "link "
 #: How many messages a site notes that another one has had, beyond twice those that it holds.
 NOTED_MAX = 16
 
-_WITH_MESSAGES = (Data, Flush, Close)
 _ABOUT_VIEWS = frozenset(get_args(SiteMessage))
 
 PROBE = encode(Heartbeat())
@@ -100,6 +98,7 @@ class LinkedSite:
         self.had: dict[Address, set[MessageId]] = {}  # messages that went to another site, or came from there
         self.due: dict[Address, None] = {}  # the peers whose links may take something of what waits
         self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
+        self._has_heard = False  # whether the site has got something of the last datagram
         self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
         self.parts: dict[Address, Parts] = {}  # the parts of a packet that have come from there
 
@@ -123,8 +122,9 @@ class LinkedSite:
         """
         site, links = self.site, self.links
         effects = links.datagram_received(data, now_ms)
+        self._has_heard = False
         out = self._linked(effects, now_ms) if effects else []
-        if (source := links.heard) and (following := site.heard(source, now_ms)):
+        if (source := links.heard) and not self._has_heard and (following := site.heard(source, now_ms)):
             self._pass_on(following, now_ms, out)
         if (source := links.overheard) and site.views.is_outsider(source) and not self.under_way(source):
             self._pass_on(site.overheard(source), now_ms, out)
@@ -156,13 +156,15 @@ class LinkedSite:
         encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
         beats: list[Address] = []
         for effect in effects:
-            if type(effect) is ForProcess:
+            if type(effect) is ForProcess or type(effect) is SetTimerFor:
                 out.append(effect)
-            elif not isinstance(effect, SendToSite):
+            elif type(effect) is not SendToSite:
                 self._note_effect(effect, now_ms, out)
             elif effect.to.site == self.site.who.site:
                 pass  # an earlier incarnation of this site, which a view may still contain
-            elif type(effect.payload) is Heartbeat or self._asks_the_past(effect):
+            elif type(effect.payload) is Heartbeat or (
+                type(effect.payload) is JoinRequest and self._is_over(effect.to)
+            ):
                 beats.append(effect.to)
             else:
                 if effect.payload is not payload:
@@ -183,9 +185,9 @@ class LinkedSite:
 
     def _encoded(self, to: Address, payload: Payload, encoded: dict[frozenset[MessageId], list[bytes]]) -> list[bytes]:
         """What to send to this site for a packet; ``encoded`` keeps it for other sites that have had the same."""
-        known = self._known_to(to, payload)
+        known = self._known_to(to, payload) if type(payload) in WITH_MESSAGES else frozenset()
         if known not in encoded:
-            left = abridged(payload, known) if known and isinstance(payload, _WITH_MESSAGES) else payload
+            left = abridged(payload, known) if known and is_packet(payload) else payload
             encoded[known] = in_parts(encode(left, PACKET_BYTES_MAX))
         return encoded[known]
 
@@ -212,9 +214,9 @@ class LinkedSite:
                 shown = link.remind(now_ms) if link and link.queue else links.greet(to)
             out += self._linked(shown, now_ms)
 
-    def _asks_the_past(self, effect: SendToSite) -> bool:
-        """Whether this is a request to join, to an incarnation that is over. The next one gets a heartbeat instead."""
-        return isinstance(effect.payload, JoinRequest) and self.links.latest(effect.to) != effect.to
+    def _is_over(self, contact: Address) -> bool:
+        """Whether a later incarnation has followed. It gets a heartbeat in place of a request to join."""
+        return self.links.latest(contact) != contact
 
     def _transmit(self, now_ms: int, out: list[LinkedEffect]) -> None:
         """Hand waiting data to the links as long as they accept some."""
@@ -264,12 +266,13 @@ class LinkedSite:
                 effects = site.received(source, whole, now_ms)
             else:
                 continue
+            self._has_heard = True
             if effects:
                 self._pass_on(effects, now_ms, out)
 
     def _known_to(self, to: Address, payload: Payload) -> frozenset[MessageId]:
         """The messages that a packet passes on although its receiver has had them; note that it gets the others."""
-        if not isinstance(payload, _WITH_MESSAGES) or not (messages := messages_in(payload)):
+        if not is_packet(payload) or not (messages := messages_in(payload)):
             return frozenset()
         multicasts = self.site.multicasts
         had = self.had.setdefault(to, set())
@@ -283,7 +286,7 @@ class LinkedSite:
 
     def _note(self, had: set[MessageId], messages: Iterable[Message]) -> None:
         """Note that a site has had these messages; forget it of those that no packet can pass on any more."""
-        had.update(m.id for m in messages)
+        had.update([m.id for m in messages])
         held = self.site.multicasts.received
         if len(had) > NOTED_MAX + 2 * len(held):
             had.intersection_update(held)
@@ -296,7 +299,7 @@ class LinkedSite:
                 return None
             del self.parts[source]
             packet = whole
-        if isinstance(packet, _WITH_MESSAGES) and (messages := messages_in(packet)):
+        if is_packet(packet) and (messages := messages_in(packet)):
             self._note(self.had.setdefault(source, set()), messages)
             return completed(packet, self.site.multicasts.received)
         return packet

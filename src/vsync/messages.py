@@ -10,7 +10,7 @@ Spec: Flush!Message, Flush!Packet, Cbcast!AcknowledgementPacket, StateTransfer!P
 from __future__ import annotations
 
 from functools import cached_property
-from typing import Literal
+from typing import Literal, TypeGuard, get_args
 
 from vsync.symbol_table import PRIMITIVE, SENDER, SESSION, TO, SymbolTable, Value, stamped
 from vsync.types import Address, Group, MessageId, Natural, Ordinal, SiteView, Travels
@@ -80,13 +80,8 @@ class Gathered(Travels, frozen=True, kw_only=True, tag=0x60, dict=True, gc=True)
     @cached_property
     def messages(self) -> tuple[ProcessMessage, ...]:
         """The single multicasts, in their order."""
-        kind, to = self.kind, self.to
-        return tuple(
-            [
-                ProcessMessage(id=id, kind=kind, to=to, payload=payload)
-                for id, payload in zip(self.ids, self.payloads, strict=True)
-            ]
-        )
+        kind, to, pairs = self.kind, self.to, zip(self.ids, self.payloads, strict=True)
+        return tuple([ProcessMessage(id=id, kind=kind, to=to, payload=payload) for id, payload in pairs])
 
     def as_json(self) -> list[str]:
         return [str(id) for id in self.ids]
@@ -263,20 +258,21 @@ def multicasts_in(content: Content) -> tuple[ProcessMessage, ...]:
     return content.messages if isinstance(content, Gathered) else ()
 
 
+def senders_in(content: Content) -> tuple[Address, ...]:
+    """The processes that have multicasts in this content."""
+    if type(content) is ProcessMessage:
+        return (content.id.sender,)
+    return tuple({id.sender for id in content.ids}) if type(content) is Gathered else ()
+
+
 def spoken_for(content: Content) -> tuple[Address, ...]:
     """The processes for which this content speaks: they must live at the site that sends it.  Spec: Groups!Genuine."""
-    match content:
-        case ProcessMessage(id=id):
-            return (id.sender,)
-        case Gathered(ids=ids):
-            return tuple({id.sender for id in ids})
-        case JoinAsked(process=process) | KillGroup(process=process):
-            return (process,)
-        case GroupChanges(changes=changes):
-            own = tuple(c.process for c in changes if isinstance(c, CreateGroup | LeaveGroup | FailProcess | Configure))
-            return own + tuple(c.by for c in changes if isinstance(c, EnrolProcess))
-        case _:
-            return ()
+    if type(content) is GroupChanges:
+        own = [c for c in content.changes if type(c) not in (AddMember, JoinRefused)]
+        return tuple([c.by if type(c) is EnrolProcess else c.process for c in own])
+    if type(content) is JoinAsked or type(content) is KillGroup:
+        return (content.process,)
+    return senders_in(content)
 
 
 class Message(Travels, frozen=True, kw_only=True):
@@ -492,15 +488,22 @@ FlushPacket = DeliveryAsked | DeliveryConfirmed
 TransferPacket = StateAsked | StateBlock | BlockReceived | TransferDone | StateDeclined
 OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | Close | Settled
 Packet = Data | Flush | Ready | Acknowledgement | OrderPacket
+_PACKETS = frozenset(get_args(Packet))
+WITH_MESSAGES = (Data, Flush, Close)
+
+
+def is_packet(payload: object) -> TypeGuard[Packet]:
+    """Whether this is a packet of the multicast protocols; ``isinstance`` with all their classes is much slower."""
+    return type(payload) in _PACKETS
 
 
 def messages_in(packet: Packet) -> tuple[Message, ...]:
     """The messages that a packet contains; a new one of its sender comes last."""
-    if isinstance(packet, Data):  # a match would be slower, and this is asked about each packet
+    if type(packet) is Data:  # match and isinstance would be slower, and this is asked about each packet
         return (*packet.carried, packet.message) if packet.carried else (packet.message,)
-    if isinstance(packet, Flush):
-        return packet.unstable
-    return packet.messages if isinstance(packet, Close) else ()
+    if type(packet) is Close:
+        return packet.messages
+    return packet.unstable if type(packet) is Flush else ()
 
 
 class Change(Travels, frozen=True, kw_only=True):

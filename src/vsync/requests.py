@@ -79,10 +79,6 @@ class Killing:
     credentials: str = field(repr=False)
 
 
-CHARACTER_BYTES_MAX = 4
-TABLE_BYTES_MAX = 1 << 5
-"""How many bytes a table with one text has besides it."""
-
 Request = Joining | Creating | Multicasting | Flushing | Changing | Killing
 R = TypeVar("R", bound=Request | Travels)
 
@@ -121,13 +117,14 @@ def checked(request: R) -> R:
 def is_plain(request: Multicasting, bytes_max: int) -> bool:
     """Whether a multicast certainly fits, so that ``checked`` need not look at it: most are plain.
 
-    It has a short text, of at most ``bytes_max`` bytes when encoded, and goes to one group or process.
+    It has a plain table, of at most ``bytes_max`` bytes when encoded, and goes to one group or process.
     """
-    text, to = request.payload.only_text, request.to
+    payload, to = request.payload, request.to
     return (
         type(request.process) is Address
-        and text is not None
-        and CHARACTER_BYTES_MAX * len(text) + TABLE_BYTES_MAX < bytes_max
+        and type(payload) is SymbolTable
+        and payload.is_plain
+        and payload.weight <= bytes_max
         and type(request.kind) is str
         and request.kind in ("cbcast", "abcast", "uniform", "gbcast")
         and not request.cached

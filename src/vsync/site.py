@@ -13,7 +13,7 @@ Paper: Birman and Joseph 1987, sections 2.1 and 4.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import cast
 
 from msgspec.structs import replace
@@ -56,11 +56,9 @@ from vsync.effects import (
 )
 from vsync.errors import InputError
 from vsync.messages import (
-    Close,
+    WITH_MESSAGES,
     Configure,
-    Data,
     EnrolProcess,
-    Flush,
     FlushPacket,
     Gathered,
     Heartbeat,
@@ -76,9 +74,10 @@ from vsync.messages import (
     TransferPacket,
     Unheard,
     ViewsMessage,
+    is_packet,
     messages_in,
     multicasts_in,
-    spoken_for,
+    senders_in,
 )
 from vsync.protocols.company import GATHER, Company
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
@@ -106,6 +105,7 @@ from vsync.types import Address, Group, SiteView, Unknown, View
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size, weight
 
 _Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect | TransferEffect
+_PLAIN = frozenset({Send, SendToSite, SetTimer, ActionTaken})
 
 
 class Site:
@@ -190,9 +190,9 @@ class Site:
 
     def check(self, source: Address, payload: Payload) -> None:
         """Raise ``RemoteProtocolError`` for a payload that no correct site sends, such as one for a foreign process."""
-        if isinstance(payload, Packet):
+        if is_packet(payload):
             self.multicasts.check(source, payload)
-            if type(payload) in (Data, Flush, Close):
+            if type(payload) in WITH_MESSAGES:
                 self.groups.check(payload)
         elif isinstance(payload, TransferPacket):
             self.transfers.check(source, payload)
@@ -239,9 +239,11 @@ class Site:
         self.check(source, payload)
         if now_ms > self.now_ms:
             self._tell_time(now_ms)
-        if self.detector is None and isinstance(payload, Packet):  # the most frequent input by far
-            return self._take(source, payload)
-        alive = self.heard(source, now_ms)
+        alive = self.heard(source, now_ms) if self.detector else []
+        if is_packet(payload):  # the most frequent input by far
+            if type(payload) in WITH_MESSAGES:
+                alive += self._before_kills(payload)
+            return alive + self._run(self.multicasts.take(source, payload))
         if isinstance(payload, Heartbeat):
             return alive
         if isinstance(payload, Unheard):
@@ -252,8 +254,7 @@ class Site:
         if isinstance(payload, FlushPacket):
             self.flush_calls.packet_received(source, payload)
             return alive + self._run(())
-        if isinstance(payload, Packet):
-            return alive + self._take(source, payload)
+        assert isinstance(payload, SiteMessage)
         return alive + self._run(self._about_views(source, payload))
 
     def heard(self, source: Address, now_ms: int) -> list[SiteEffect]:
@@ -455,13 +456,13 @@ class Site:
         self.company.hurries = False
         return begun
 
-    def _take(self, source: Address, packet: Packet) -> list[SiteEffect]:
-        """Take a packet of the multicast protocols; before the call for the end of a group, begin what waits."""
+    def _before_kills(self, packet: Packet) -> list[SiteEffect]:
+        """Begin what waits for company, if the packet has a call for the end of a group."""
         if not (kills := [m for m in messages_in(packet) if type(m.payload) is KillGroup]):
-            return self._run(self.multicasts.take(source, packet))
+            return []
         begun = self._hurry()
         self.company.kills.update(m.id for m in kills if self.who in m.to and not self.multicasts.has_delivered(m.id))
-        return begun + self._run(self.multicasts.take(source, packet))
+        return begun
 
     def _passed(self, effects: Iterable[TransferEffect]) -> list[SiteEffect]:
         """Return the effects of the transfers, and begin the requests of processes that no longer wait for a state."""
@@ -488,12 +489,12 @@ class Site:
                 following += self.groups.stopped(effect.process)
         return following
 
-    def _run(self, effects: Iterable[_Effect]) -> list[SiteEffect]:
+    def _run(self, effects: Sequence[_Effect]) -> list[SiteEffect]:
         """Carry out the effects that stay inside the site, in order, and return the others."""
         out = self._settle(effects)
-        if self.detector and self.views.known:
-            out += self._settle(self._judged(self.detector.doubt(self.views.suspects, self.now_ms)))
-        if self.company.begun and self.groups.requests:
+        if self.detector and self.views.known and (doubts := self.detector.doubt(self.views.suspects, self.now_ms)):
+            out += self._settle(self._judged(doubts))
+        if self.company.begun and self.groups.requests.length:
             out += self.company.gather()
         if self.flush_calls.calls or self.flush_calls.asked:
             self._return_flushes(out)
@@ -528,11 +529,16 @@ class Site:
 
     def _judged(self, effects: Iterable[FailureDetectorEffect]) -> list[_Effect]:
         """Pass what the failure detector suspects and trusts to the site views, all at once."""
-        effects = list(effects)
-        suspected = [effect.site for effect in effects if isinstance(effect, Suspect)]
-        trusted = [effect.site for effect in effects if isinstance(effect, Trust)]
-        others = [effect for effect in effects if not isinstance(effect, Suspect | Trust)]
-        return [*others, *self.views.judge(suspected, trusted)]
+        suspected, trusted = [], []
+        others: list[_Effect] = []
+        for effect in effects:
+            if type(effect) is Suspect:
+                suspected.append(effect.site)
+            elif type(effect) is Trust:
+                trusted.append(effect.site)
+            else:
+                others.append(effect)
+        return [*others, *self.views.judge(suspected, trusted)] if suspected or trusted else others
 
     def _about_views(self, source: Address, message: SiteMessage) -> list[SiteViewsEffect]:
         """Take a message about views. Without a failure detector, adopt the suspicions that another site reports."""
@@ -542,14 +548,12 @@ class Site:
         suspected = [change.who for change in message.wanted if change.change == "fail" and change.who != self.who]
         return effects + self.views.judge(suspected)
 
-    def _settle(self, effects: Iterable[_Effect]) -> list[SiteEffect]:
+    def _settle(self, effects: Sequence[_Effect]) -> list[SiteEffect]:
         out: list[SiteEffect] = []
-        work: deque[_Effect] = deque(effects)
-        if not self.multicasts.patient and self.groups.is_idle():
-            while work and self._carry_out_plainly(work[0], out):
-                work.popleft()
-            if not work:
-                return out  # mostly, nothing else is to be done
+        done = self._carry_out_plainly(effects, out) if effects and not self.ceased else 0
+        if done == len(effects) and not self.multicasts.patient and self.groups.is_idle():
+            return out  # mostly, nothing else is to be done
+        work: deque[_Effect] = deque(effects[done:])
         while not self.ceased:
             if work:
                 if following := self._carry_out(work.popleft(), out):
@@ -565,19 +569,28 @@ class Site:
         )
         return out
 
-    def _carry_out_plainly(self, effect: _Effect, out: list[SiteEffect]) -> bool:
-        """Carry out an effect if nothing can follow from it inside the site; return whether that was so."""
-        if isinstance(effect, Send):
-            packet = effect.packet
-            out += [SendToSite(to=site, payload=packet) for site in effect.to]
-            return True
-        if isinstance(effect, Deliver) and not self.unrecorded and self.telling.is_direct:
-            assert isinstance(effect.message, Message)
-            content = effect.message.payload
-            if isinstance(content, ProcessMessage | Gathered):
-                out += cast(list[ForProcess], self.groups.deliver(content))
-                return True
-        return False
+    def _carry_out_plainly(self, effects: Sequence[_Effect], out: list[SiteEffect]) -> int:
+        """Carry out effects as long as nothing can follow from them inside the site; return how many that were."""
+        done = 0
+        for effect in effects:
+            if type(effect) is Send:
+                for site in effect.to:
+                    out.append(SendToSite(to=site, payload=effect.packet))
+            elif type(effect) is Deliver:
+                content = effect.message.payload
+                if type(content) is not ProcessMessage and type(content) is not Gathered:
+                    break
+                if self.unrecorded or not self.telling.is_direct:
+                    break
+                out += cast("list[ForProcess]", self.groups.deliver(content))
+            elif type(effect) is SendToSite or type(effect) is ActionTaken:
+                out.append(effect)
+            elif type(effect) is SetTimer:
+                out.append(SetTimerFor(owner=self.who, timer=effect))
+            else:
+                break
+            done += 1
+        return done
 
     def _take_up(self) -> list[GroupsEffect] | None:
         """Begin the next request of a process, if the multicast protocols can start it at once.
@@ -599,29 +612,27 @@ class Site:
 
     def _carry_out(self, effect: _Effect, out: list[SiteEffect]) -> list[_Effect]:
         """Carry out one effect; return the effects that follow from it, which come before all others."""
-        if isinstance(effect, Send):  # these are the most frequent
-            out.extend([SendToSite(to=site, payload=effect.packet) for site in effect.to])
+        if type(effect) in _PLAIN:
+            self._carry_out_plainly((effect,), out)
             return []
-        if isinstance(effect, Deliver):
+        if type(effect) is Deliver:
             assert isinstance(effect.message, Message)
             return self._delivered(effect.message, out)
-        if isinstance(effect, RecordMulticast):
+        if type(effect) is RecordMulticast:
             assert isinstance(effect.message, Message)
             if type(effect.message.payload) is KillGroup and self.who in effect.message.to:
                 self.company.kills.add(effect.message.id)
             begun = multicasts_in(effect.message.payload)
             out.extend([ForProcess(process=m.id.sender, effect=RecordMulticast(message=m)) for m in begun])
             return []
-        if isinstance(effect, MulticastToSites):
+        if type(effect) is MulticastToSites:
             return self._multicast(effect)
         match effect:
             case ForProcess(process=process):
                 if process in self.groups.running:  # it may have been killed in this step
                     return self._tell(self.telling.tell(effect, self.groups.before), out)
-            case ActionTaken() | SendToSite() | TakeState() | GiveState() | StateLost() | OpenBulk():
-                out.append(effect)
-            case SetTimer() as timer:
-                out.append(SetTimerFor(owner=self.who, timer=timer))
+            case BeginEpoch():
+                return [*self.groups.epoch_over()]
             case Cease():
                 self.ceased = True
                 out.append(effect)
@@ -630,8 +641,6 @@ class Site:
                 return self._agreed(view, previous.sites)
             case InstallView(view=view):
                 return self._installed(view, out)
-            case BeginEpoch():
-                return [*self.groups.epoch_over()]
             case CallFlush(process=process, ticket=ticket):
                 asked = self.flush_calls.call(process, ticket, self.groups.running[process])
                 return [*asked, *self.multicasts.flush(self.flush_calls.made)]
@@ -648,13 +657,15 @@ class Site:
                 self._notify(self.monitors.group_view_installed(group, view, previous, left), hearers, out)
                 passed = self.transfers.group_view_installed(group, view, previous, with_state, self.groups.running)
                 return self._tell(self.telling.handed_over(passed), out)
+            case TakeState() | GiveState() | StateLost() | OpenBulk():
+                out.append(effect)
         return []
 
     def _multicast(self, effect: MulticastToSites) -> list[_Effect]:
         """Multicast something to sites."""
         content = effect.content
-        if isinstance(content, ProcessMessage | Gathered):
-            for sender in spoken_for(content):
+        if type(content) is ProcessMessage or type(content) is Gathered:
+            for sender in senders_in(content):
                 self.flush_calls.multicast(sender, effect.to)
             if effect.kind == "cbcast" and self.company.is_timed and not travels_alone(weight(content)):
                 self.company.begun.add(content.to)
@@ -667,8 +678,8 @@ class Site:
         effects = self.groups.delivered(message)
         if self.unrecorded:
             self._record_views(out)
-        if isinstance(message.payload, ProcessMessage | Gathered) and self.telling.is_direct:
-            out += cast(list[ForProcess], effects)
+        if type(message.payload) in (ProcessMessage, Gathered) and self.telling.is_direct:
+            out += cast("list[ForProcess]", effects)
             return []
         return [*effects]
 

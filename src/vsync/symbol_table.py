@@ -130,10 +130,11 @@ class SymbolTable:
     accepts system fields.
     """
 
-    __slots__ = ("_depth", "_fields", "_text", "_weight")
+    __slots__ = ("_depth", "_fields", "_is_plain", "_text", "_weight")
     __match_args__ = ("fields",)
     _fields: tuple[Field, ...] | None
     _depth: int
+    _is_plain: bool
     _text: str | None
     _weight: int
 
@@ -143,18 +144,14 @@ class SymbolTable:
                 raise LocalProtocolError(
                     f"the names of fields ascend, each once; {after.name!r} came after {before.name!r}"
                 )
-        depth = 1 + max((table.depth for each in fields for table in _tables(each)), default=0)
+        self._is_plain = all([each.type in _PLAIN and each.name[0] != SYSTEM for each in fields])
+        depth = 1 if self._is_plain else 1 + max((table.depth for each in fields for table in _tables(each)), default=0)
         if depth > DEPTH_MAX:
             raise LocalProtocolError(f"tables may stand {DEPTH_MAX} deep in each other; {depth} deep came")
-        _set_fields(self, fields)
-        _set_depth(self, depth)
-        _set_text(self, None)
-        _set_weight(self, -1)
-
-    def __setattr__(self, name: str, value: object) -> None:
-        raise AttributeError("a symbol table does not change: with_field and without give another one")
-
-    __delattr__ = __setattr__  # type: ignore[assignment]
+        self._fields = fields
+        self._depth = depth
+        self._text = None
+        self._weight = -1
 
     def __eq__(self, other: object) -> bool:
         return self.fields == other.fields if isinstance(other, SymbolTable) else NotImplemented
@@ -171,13 +168,18 @@ class SymbolTable:
         if (fields := self._fields) is None:
             assert self._text is not None
             fields = (Field(TEXT, FieldType.TEXT, self._text),)
-            _set_fields(self, fields)
+            self._fields = fields
         return fields
 
     @property
     def depth(self) -> int:
         """How deep tables stand in this one; 1 if there are none in it."""
         return self._depth
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the table can be sent without a closer look: it has no system fields, addresses or tables."""
+        return self._is_plain
 
     @property
     def only_text(self) -> str | None:
@@ -189,7 +191,7 @@ class SymbolTable:
         """How many bytes the table has at most when it is encoded."""
         if self._weight < 0:
             fields = [2 + _HEADER_BYTES + _bytes_of(each.name) + _weight_of(each.value) for each in self.fields]
-            _set_weight(self, _HEADER_BYTES + sum(fields))
+            self._weight = _HEADER_BYTES + sum(fields)
         return self._weight
 
     @classmethod
@@ -200,10 +202,11 @@ class SymbolTable:
         """
         size = len(text) if text.isascii() else len(_utf8(text, f"the text in {TEXT!r}"))
         table = cls.__new__(cls)
-        _set_weight(table, _TEXT_FRAME_BYTES + size)
-        _set_fields(table, None)
-        _set_depth(table, 1)
-        _set_text(table, text)
+        table._weight = _TEXT_FRAME_BYTES + size
+        table._fields = None
+        table._depth = 1
+        table._is_plain = True
+        table._text = text
         return table
 
     @classmethod
@@ -279,6 +282,8 @@ class SymbolTable:
 
     def as_json(self) -> Any:
         """The table as it appears in a trace: an object with keys like ``amount:integer``, or only the text."""
+        if self._text is not None:
+            return self._text
         match self.fields:
             case (Field(name="text", type=FieldType.TEXT, value=text),):
                 return text
@@ -323,11 +328,6 @@ class SymbolTable:
         return SymbolTable((*self.fields[:place], new, *self.fields[place:]))
 
 
-#: A table sets its own attributes, and nobody else does.
-_set_fields, _set_depth, _set_text, _set_weight = (
-    vars(SymbolTable)[name].__set__ for name in ("_fields", "_depth", "_text", "_weight")
-)
-
 Scalar = bool | int | float | str | bytes | Address | SymbolTable
 Value = Scalar | tuple[Scalar, ...]
 ItemType = type[Scalar]
@@ -360,6 +360,9 @@ _TYPES: dict[type, FieldType] = {
 }
 
 
+_PLAIN = frozenset(kind for kind in FieldType if kind.item not in (FieldType.ADDRESS, FieldType.TABLE))
+
+
 def as_message(content: str | SymbolTable) -> SymbolTable:
     """Turn the content of a multicast into a table: a text becomes its field ``text``.
 
@@ -367,6 +370,8 @@ def as_message(content: str | SymbolTable) -> SymbolTable:
     """
     if type(content) is str:
         return SymbolTable.of_text(content)
+    if type(content) is SymbolTable and content.is_plain:
+        return content
     if isinstance(content, str):
         return SymbolTable.of({TEXT: content})
     if system := [each.name for each in content if each.is_system]:

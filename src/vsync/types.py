@@ -61,16 +61,7 @@ class Travels(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, 
     """
 
 
-class _Name(int):
-    """A number that stands for the fields that it is made of. They never change."""
-
-    def __setattr__(self, name: str, value: object) -> None:
-        raise AttributeError(f"{type(self).__name__} does not change; make another one")
-
-    __delattr__ = __setattr__  # type: ignore[assignment]
-
-
-class Address(_Name):
+class Address(int):
     """The 8-byte name of a site, a process or a group.
 
     Fields: ``site`` and ``incarnation`` (1 to 65,535), ``number`` within the incarnation (at most 16,777,215; 0 for the
@@ -96,6 +87,11 @@ class Address(_Name):
         address = super().__new__(cls, site << 48 | incarnation << 32 | lower << 16 | kind << 8 | upper)
         vars(address).update(site=site, incarnation=incarnation, number=number, kind=kind)
         return address
+
+    def __setattr__(self, name: str, value: object) -> None:
+        raise AttributeError("an address does not change; make another one")
+
+    __delattr__ = __setattr__  # type: ignore[assignment]
 
     def __reduce__(self) -> tuple[type[Self], tuple[int, int, int, Kind]]:
         return type(self), (self.site, self.incarnation, self.number, self.kind)
@@ -140,7 +136,14 @@ class Address(_Name):
     @classmethod
     def parse(cls, text: str) -> Self:
         """Read ``2.1`` (a site), ``2.1.3`` (a process) or ``g2.1.3`` (a group)."""
-        match = _TEXT.fullmatch(text) if isinstance(text, str) else None
+        if not isinstance(text, str):
+            raise InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
+        return cls._parsed(text)
+
+    @classmethod
+    @functools.lru_cache(maxsize=1 << 10)
+    def _parsed(cls, text: str) -> Self:
+        match = _TEXT.fullmatch(text)
         if match is None or (match[1] and match[4] is None):
             raise InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
         kind = Kind.GROUP if match[1] else Kind.SITE if match[4] is None else Kind.PROCESS
@@ -232,30 +235,21 @@ class SiteView(Travels, frozen=True, kw_only=True):
         }
 
 
-class MessageId(_Name):
+class MessageId(
+    Struct, frozen=True, array_like=True, forbid_unknown_fields=True, order=True, cache_hash=True, gc=False
+):
     """The identifier of a message: its sender, and its number among the sender's multicasts.
 
-    Like an address, it is also an integer, in the order of its fields.
+    Identifiers are in the order of their fields, and so are the integers that they stand for.
     """
 
     sender: Address
-    number: int
+    number: Ordinal
 
-    def __new__(cls, sender: Address, number: int) -> Self:
-        id = int.__new__(cls, sender << 64 | number)
-        fields = id.__dict__  # there is one for each message: this is the quickest way
-        fields["sender"] = sender
-        fields["number"] = number
-        return id
-
-    def __reduce__(self) -> tuple[type[Self], tuple[Address, int]]:
-        return type(self), (self.sender, self.number)
-
-    @functools.cached_property
-    def _text(self) -> str:
-        return f"{self.sender}:{self.number}"
+    def __index__(self) -> int:
+        return self.sender << 64 | self.number
 
     def __str__(self) -> str:
-        return self._text
+        return f"{self.sender!s}:{self.number}"
 
     __repr__ = __str__

@@ -12,12 +12,15 @@ from typing import Any
 
 import attrs
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 import vsync.linked_site
 import vsync.protocols.site_views
 from vsync.effects import Cease, RecordSiteView, SendDatagram, SendToSite, SetTimerFor
+from vsync.errors import RemoteProtocolError
 from vsync.linked_site import LINK, LinkedSite
-from vsync.messages import Commitment, DeliveryAsked, Heartbeat, JoinRequest, Report, StateBlock
+from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, Report, StateBlock
 from vsync.sim import moves
 from vsync.sim.campaign import Run, configuration_for, judged_run, written_run
 from vsync.sim.configuration import Configuration
@@ -26,7 +29,9 @@ from vsync.sim.world import World
 from vsync.site import Site
 from vsync.traces.format import open_trace
 from vsync.types import Address, Kind, SiteView, View
+from vsync.wire.bundles import unbundled
 from vsync.wire.codec import decode, encode
+from vsync.wire.link_format import FRAGMENT_BYTES_MAX
 
 OLD, NEW, OTHER = Address(1, 1), Address(1, 2), Address(2, 1)
 
@@ -127,7 +132,7 @@ def keeps_order() -> None:
     site.links.queue_max = 2
     heard = heard_by(other)
     sent = [Report(views=(SiteView(id=number, sites=(OLD,)),), wanted=()) for number in range(1, 7)]
-    way = datagrams(site.outgoing([SendToSite(to=OTHER, payload=each) for each in sent], 0))
+    way = [data for each in sent for data in datagrams(site.outgoing([SendToSite(to=OTHER, payload=each)], 0))]
     assert len(way) == 2
     assert len(site.waiting[OTHER]) == len(sent) - 2
     while way:
@@ -170,6 +175,39 @@ def test_a_multicast_is_encoded_once(monkeypatch: pytest.MonkeyPatch) -> None:
     assert encoded == [payload]
 
 
+@given(st.lists(st.integers(0, 100) | st.integers(1980, 2030) | st.integers(4000, 4100), max_size=14), st.booleans())
+def test_packets_share_datagrams(sizes: list[int], at_once: bool) -> None:
+    """Packets of one input, or of several with ``more``, arrive in order; a bundle is never cut into fragments."""
+    site, other = linked(OLD), linked(OTHER)
+    heard = heard_by(other)
+    fields: Any = {
+        "group": Address(1, 1, 1, Kind.GROUP),
+        "view": 2,
+        "joiner": OTHER.process(1),
+        "total": 99,
+        "origin": 0,
+    }
+    sent = [StateBlock(number=number, data=bytes(size), **fields) for number, size in enumerate(sizes, 1)]
+    effects = [SendToSite(to=OTHER, payload=each) for each in sent]
+    if not at_once:
+        assert not [early for each in effects for early in site.outgoing([each], 0, more=True)]
+    way = datagrams(site.outgoing(effects if at_once else (), 0))
+    for data in way:
+        other.datagram_received(data, 1)
+    assert heard == sent
+    cut = [fragment for fragment in site.links.linked[OTHER].queue if not fragment.last] if sent else []
+    assert len(cut) == sum(len(encode(each)) > FRAGMENT_BYTES_MAX for each in sent)
+    if sent and max(sizes) <= 100:
+        assert len(way) == 1
+
+
+def test_a_bundle_in_a_bundle_is_refused() -> None:
+    """Nothing of it is handed to the site."""
+    inner = encode(Bundle(packets=(encode(JoinRequest()),) * 2))
+    with pytest.raises(RemoteProtocolError, match="a bundle came"):
+        unbundled(encode(Bundle(packets=(encode(JoinRequest()), inner))))
+
+
 def test_a_heartbeat_is_not_queued() -> None:
     """If data is unacknowledged, it is sent again instead of a heartbeat."""
     site = linked(OLD)
@@ -205,14 +243,10 @@ def _forget_nothing(self: LinkedSite, *_: Any) -> None:
     """The mutant that keeps links with old incarnations."""
 
 
-def _send_at_the_front(
-    self: LinkedSite, to: Address, data: bytes, now_ms: int, out: list[Any], *, about_views: bool
-) -> None:
+def _send_at_the_front(self: LinkedSite, to: Address, data: bytes, *, about_views: bool) -> None:
     """The mutant that lets new data overtake waiting data."""
-    if not self.links.may_send(to):
-        self.waiting.setdefault(to, deque()).appendleft((data, about_views))
-    else:
-        out.extend(self._linked(self.links.send(to, data, now_ms), now_ms))
+    self.waiting.setdefault(to, deque()).appendleft((data, about_views))
+    self.due[to] = None
 
 
 def _twice(self: LinkedSite, effects: list[Any], now_ms: int, *, original: Any = LinkedSite._linked) -> Any:
@@ -310,7 +344,8 @@ def test_who_is_excluded_is_told_so_and_nothing_else() -> None:
     views = (SiteView(id=1, sites=(OLD, OTHER)), SiteView(id=2, sites=(OLD,)))
     useless = DeliveryAsked(process=OLD.process(1), number=1)
     packets = [useless, useless, Commitment(views=views), useless]
-    site.outgoing([SendToSite(to=OTHER, payload=each) for each in packets], 0)
+    for each in packets:
+        site.outgoing([SendToSite(to=OTHER, payload=each)], 0)
     assert len(site.waiting[OTHER]) == 3
     site.site.views.known.append(views[1])
     site.outgoing([RecordSiteView(view=View(id=2, members=(OLD,)))], 1)
@@ -324,7 +359,8 @@ def test_what_waits_for_a_joiner_outlasts_the_views_before_it() -> None:
     later = SiteView(id=3, sites=(OLD, OTHER))
     site.site.views.known.append(later)
     flush = [SendToSite(to=OTHER, payload=DeliveryAsked(process=OLD.process(1), number=1))] * 3
-    site.outgoing(flush, 0)
+    for each in flush:
+        site.outgoing([each], 0)
     site.outgoing([RecordSiteView(view=View(id=2, members=(OLD,)))], 1)
     assert site.site.views.view == later
     assert len(site.waiting[OTHER]) == 2

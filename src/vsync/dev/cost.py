@@ -17,7 +17,9 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from vsync.dev.driven import DrivenSites
 from vsync.dev.metered import MeteredRun
+from vsync.protocols.failure_detector import Pace
 from vsync.sim import moves
 from vsync.types import Address
 
@@ -58,7 +60,7 @@ class Growth:
     Per multicast: all ``messages`` and ``bytes`` sent for it, and ``stability_messages`` among them. Per copy of a
     multicast: ``ordering_bytes``, and the number of other messages ``carried`` with it. ``view_messages`` and
     ``view_ms`` (virtual time) count from the suspicion by all sites until all have installed the view. ``latency_ms``
-    is the latency of a packet.
+    is the latency of a packet. ``heartbeats`` is how many datagrams an idle site sends a second, on average.
     """
 
     sites: int
@@ -70,6 +72,7 @@ class Growth:
     carried: float
     view_messages: int
     view_ms: int
+    heartbeats: float = 0.0
 
     def as_json(self) -> dict[str, Any]:
         """The fields by their names."""
@@ -158,7 +161,17 @@ def _growth(number: int) -> Growth:
         carried=multicasting.carried / copies,
         view_messages=run.meter.messages.total(),
         view_ms=max(time_ms for time_ms, _ in run.meter.installs) - begun_ms,
+        heartbeats=heartbeats(number),
     )
+
+
+def heartbeats(number: int) -> float:
+    """How many datagrams each of so many idle sites sends a second, on average."""
+    sites = DrivenSites(number, pace=Pace())
+    sites.run(450)
+    before = sites.datagrams
+    sites.run(1000)
+    return (sites.datagrams - before) / number
 
 
 def _overlapping_groups(run: MeteredRun, sites: Sequence[Address]) -> None:

@@ -27,8 +27,9 @@ class DrivenSites:
     """Some sites, numbered from 1, that found a system together.
 
     Arguments: how many; what else ``Site`` takes. ``told`` lists what the processes were told, until somebody clears
-    it; ``bytes`` counts those sent from one site to another. Nothing passes from the first to the second site of a pair
-    in ``cut``. A datagram comes to the machine of its destination, whichever incarnation runs there.
+    it; ``bytes`` counts those sent from one site to another, and ``datagrams`` all datagrams. Nothing passes from the
+    first to the second site of a pair in ``cut``. A datagram comes to the machine of its destination, whichever
+    incarnation runs there.
     """
 
     def __init__(self, number: int = 3, **given: Any) -> None:
@@ -37,6 +38,7 @@ class DrivenSites:
         self.order = count()
         self.due: list[tuple[int, int, Address, str | bytes]] = []
         self.bytes: Counter[tuple[Address, Address]] = Counter()
+        self.datagrams = 0
         self.cut: set[tuple[Address, Address]] = set()
         self.told: list[tuple[Address, ToProcess]] = []
         self.linked: dict[Address, LinkedSite] = {}
@@ -90,6 +92,7 @@ class DrivenSites:
             match effect:
                 case SendDatagram(to=to, data=data):
                     self.bytes[who, to] += len(data)
+                    self.datagrams += 1
                     there = to if to in self.linked else next((s for s in self.linked if s.site == to.site), to)
                     if (who, there) not in self.cut:
                         self._at(LATENCY_MS, there, data)

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from heapq import heapify, heappop, heappush, heapreplace
-from typing import Any
+from typing import Any, ClassVar
 
 from msgspec.structs import replace
 
@@ -32,7 +32,7 @@ from vsync.messages import (
     ProcessMessage,
     Released,
 )
-from vsync.protocols.cbcast_lists import CbcastListsMachine, in_order
+from vsync.protocols.cbcast_lists import CbcastListsMachine, Handlers, in_order
 from vsync.protocols.waiting_requests import travels_alone
 from vsync.types import Address, MessageId
 
@@ -55,6 +55,14 @@ class AbcastMachine(CbcastListsMachine):
     """
 
     kinds: tuple[str, ...] = ("cbcast", "abcast", "uniform")
+    handlers: ClassVar[Handlers] = CbcastListsMachine.handlers | {
+        NumberProposed: lambda self, q, packet: self.receive_proposal(q, packet.view, packet.id, packet.number),
+        NumberGiven: lambda self, q, packet: self.receive_order(q, packet.id, packet.number),
+        NumberNoted: lambda self, q, packet: self.receive_noted(q, packet.view, packet.id),
+        Released: lambda self, q, packet: self.receive_release(q, packet.view, packet.id),
+    }
+
+    __slots__ = ("_places", "clock", "noted", "proposals", "released")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
@@ -75,7 +83,7 @@ class AbcastMachine(CbcastListsMachine):
 
     def proposed(self, id: MessageId, q: Address) -> int:
         """The number that q proposes for the message, or 0 if this member does not know it.  Spec: Abcast!Proposed."""
-        return self.proposals.get(id, {}).get(q, 0)
+        return self.proposals[id].get(q, 0) if id in self.proposals else 0
 
     def queue(self) -> list[Message]:
         """The ABCASTs that this member has yet to deliver.  Spec: Abcast!Queue."""
@@ -83,11 +91,11 @@ class AbcastMachine(CbcastListsMachine):
 
     def place(self, phase: int, number: int, m: Message) -> Place:
         """The sort key of a message with this number.  Spec: Abcast!Place."""
-        return (phase, number, self.views[self.current].rank(m.id.sender), m.id.number)
+        return (phase, number, self.views[self.current].members.index(m.id.sender), m.id.number)
 
     def own_place(self, m: Message) -> Place:
         """The sort key in normal operation: the number, or else what this member proposed.  Spec: Abcast!OwnPlace."""
-        number = self.number(m.id) or self.proposed(m.id, self.who)
+        number = m.stamp.number or self.number(m.id) or self.proposed(m.id, self.who)
         return self.place(1, number, m) if number else self.place(2, 0, m)
 
     def final_place(self, m: Message) -> Place:
@@ -107,6 +115,8 @@ class AbcastMachine(CbcastListsMachine):
 
     def next_of_rest(self) -> Message | None:
         """The next ABCAST to deliver when a flush is complete, if there is one.  Spec: Abcast!NextOfRest."""
+        if not self.received.abcasts:
+            return None
         return min(filter(self.deliverable, self.queue()), key=self.final_place, default=None)
 
     def ready_in_order(self) -> Message | None:
@@ -119,7 +129,8 @@ class AbcastMachine(CbcastListsMachine):
         """Whether all have proposed, and all earlier ABCASTs of this member have a number.  Spec: Abcast!MayOrder."""
         if len(self.proposals.get(m.id, ())) < len(m.to) or not self._unordered_of_mine(m):
             return False  # only destinations propose
-        return next((x.id for x in self.received.open.values() if self._unordered_of_mine(x)), m.id) == m.id
+        unordered = self.received.open
+        return len(unordered) == 1 or next(filter(self._unordered_of_mine, unordered.values()), m).id == m.id
 
     def may_note(self, m: Message) -> bool:
         """Whether this uniform ABCAST has its number, and all that it waits for is delivered.  Spec: Abcast!MayNote."""
@@ -148,13 +159,13 @@ class AbcastMachine(CbcastListsMachine):
 
     def genuine(self, q: Address, packet: Packet) -> bool:
         """Whether a correct member q may say this about the number of a message.  Spec: Abcast!GenuineNumber."""
-        if isinstance(packet, NumberProposed | NumberNoted):
+        if type(packet) is NumberProposed or type(packet) is NumberNoted:
             m = self.received.get(packet.id)
             if packet.id.sender != self.who or (m is not None and q not in m.to):
                 return False
-        elif isinstance(packet, NumberGiven | Released) and packet.id.sender != q:
+        elif (type(packet) is NumberGiven or type(packet) is Released) and packet.id.sender != q:
             return False
-        return super().genuine(q, packet)
+        return CbcastListsMachine.genuine(self, q, packet)
 
     # -- Actions --------------------------------------------------------------------------------
 
@@ -188,8 +199,10 @@ class AbcastMachine(CbcastListsMachine):
     def receive_proposal(self, q: Address, k: int, id: MessageId, number: int) -> list[ProcessEffect]:
         """Take the number that q proposes for a message of this member."""
         if k == self.current:
-            self.proposals.setdefault(id, {})[q] = number
-            self.received.look_at(id)
+            proposals = self.proposals.setdefault(id, {})
+            proposals[q] = number
+            if id in self.received and len(proposals) >= len(self.received[id].to):
+                self.received.look_at(id)
         return []
 
     @action("Abcast!Order")
@@ -207,7 +220,8 @@ class AbcastMachine(CbcastListsMachine):
     def receive_order(self, q: Address, id: MessageId, number: int) -> list[ProcessEffect]:
         """Learn the number of a message."""
         self._learn(id, number)
-        self.clock = max(self.clock, number)
+        if number > self.clock:
+            self.clock = number
         return []
 
     @action("Abcast!Note")
@@ -259,7 +273,7 @@ class AbcastMachine(CbcastListsMachine):
 
     def complete_in_order(self, m: Message) -> list[ProcessEffect]:
         """Deliver an ABCAST with the number that this member knows.  Spec: Abcast!DeliverInOrder."""
-        number = self.number(m.id)
+        number = m.stamp.number or self.number(m.id)
         self.clock = max(self.clock, m.stamp.clock, number)
         if m.stamp.number != number:
             m = replace(m, stamp=replace(m.stamp, number=number))
@@ -286,26 +300,15 @@ class AbcastMachine(CbcastListsMachine):
         self._places = None
         return effects
 
-    def handle(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        match packet:
-            case NumberProposed(view=k, id=id, number=number):
-                return self.receive_proposal(q, k, id, number)
-            case NumberGiven(id=id, number=number):
-                return self.receive_order(q, id, number)
-            case NumberNoted(view=k, id=id):
-                return self.receive_noted(q, k, id)
-            case Released(view=k, id=id):
-                return self.receive_release(q, k, id)
-            case _:
-                return super().handle(q, packet)
-
     def act_on_messages(self) -> list[ProcessEffect] | None:
         held = self.received
         if held.cbcasts and (taken := super().act_on_messages()) is not None:
             return taken
         frozen = self.closing or self.known > self.current
-        if held.abcasts and (held.numbered or frozen) and (m := self.ready_in_order()) is not None:
-            return self.deliver_in_order(m)
+        if held.abcasts and (held.numbered or frozen):
+            m = self.ready_in_order() if frozen else self.next_by_number()
+            if m is not None:
+                return self.deliver_in_order(m)
         return self._act_on_numbers() if held.news and not frozen else None
 
     def on_way(self, kind: str, to: tuple[Address, ...]) -> bool:
@@ -314,10 +317,13 @@ class AbcastMachine(CbcastListsMachine):
         It has no number yet, or has still to be delivered here. A large one does not count: nobody waits for that.
         """
         held = self.received
-        for id, m in held.own.items():
-            if id in held.abcasts or (id in held.open and not m.stamp.number):
+        if not held.open and not held.abcasts:
+            return False
+        for id in (*held.open, *(held.own.keys() & held.abcasts.keys())):
+            m = held[id]
+            if not m.stamp.number or id in held.abcasts:
                 content = m.payload
-                if not isinstance(content, ProcessMessage | Gathered) or (content.kind, content.to) != (kind, to):
+                if not isinstance(content, (ProcessMessage, Gathered)) or (content.kind, content.to) != (kind, to):
                     continue
                 if self.present(m) and (isinstance(content, Gathered) or not travels_alone(self._bytes.get(id, 0))):
                     return True
@@ -325,9 +331,10 @@ class AbcastMachine(CbcastListsMachine):
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether each unnumbered ABCAST of this member goes to all of these, too.  Spec: Abcast!MayBegin."""
-        return all(to <= m.to for m in self.received.open.values() if self._unordered_of_mine(m)) and (
-            kind != "cbcast" or super().may_begin(kind, to)
-        )
+        for m in self.received.open.values():
+            if not to <= m.to and self._unordered_of_mine(m):
+                return False
+        return kind != "cbcast" or super().may_begin(kind, to)
 
     def begin_request(self, kind: Primitive, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
         if kind == "cbcast":
@@ -356,7 +363,7 @@ class AbcastMachine(CbcastListsMachine):
         What has to be said about a uniform one may depend on deliveries. The others are looked at again when something
         is learned about them.
         """
-        news = in_order([m for m in self.received.news.values() if self.present(m)])
+        news = in_order(filter(self.present, self.received.news.values()))
         for m in news:
             if m.id.sender != self.who:
                 if self.may_propose(m):
@@ -382,11 +389,19 @@ class AbcastMachine(CbcastListsMachine):
 
     def _first_by_place(self) -> Message | None:
         """The first of the queue by ``own_place``."""
-        if len(self.received.abcasts) > FEW:
+        waiting = self.received.abcasts
+        if len(waiting) > FEW:
             return self._first_of_many()
         self._places = None
-        queue = [m for m in self.received.abcasts.values() if self.present(m)]
-        return min(queue, key=self.own_place) if len(queue) > 1 else next(iter(queue), None)
+        first = least = None
+        for m in waiting.values():
+            if self.present(m):
+                if len(waiting) == 1:
+                    return m
+                place = self.own_place(m)
+                if least is None or place < least:
+                    first, least = m, place
+        return first
 
     def _first_of_many(self) -> Message | None:
         """The same from a heap, which has the place of each, and perhaps places where one stood before."""
@@ -409,15 +424,15 @@ class AbcastMachine(CbcastListsMachine):
         if (m := self.received.get(id)) is not None:
             m = replace(m, stamp=replace(m.stamp, number=number))
             self.received.learn(m)
-            if id in self.received.abcasts:
+            if self._places is not None and id in self.received.abcasts:
                 self._take_place(m)
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
         """Hold messages; a message that is held with its number keeps the number."""
         held = self.received
-        known = {m.id: m for m in messages if m.id in held} if held else {}
-        kept = [held[id] for id, m in known.items() if held[id].stamp.number > m.stamp.number]
-        super()._hold((*messages, *kept))
+        new = [m for m in messages if m.id not in held or held[m.id].stamp.number < m.stamp.number]
+        if new:
+            CbcastListsMachine._hold(self, tuple(new))
         if self._places is not None:
             self._take_places(messages)
 

@@ -19,8 +19,9 @@ Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singh
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Collection, Iterable
-from typing import Any
+from collections.abc import Callable, Collection, Iterable
+from operator import attrgetter
+from typing import Any, ClassVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -48,6 +49,8 @@ from vsync.types import Address, MessageId, View
 from vsync.wire.sizes import weight
 
 Context = frozenset[Predecessor]
+Handlers = dict[type, Callable[[Any, Address, Any], list[ProcessEffect]]]
+"""For each class of packets, the action that a machine takes when one comes from a member."""
 
 ACKNOWLEDGE = "acknowledge"
 ACKNOWLEDGE_MS = (10, 40)  # after a delivery
@@ -75,11 +78,14 @@ class Request(Struct, frozen=True, kw_only=True, gc=False):
     kind: Primitive
 
 
+_ID = attrgetter("id")
+
+
 def in_order(messages: Iterable[Message]) -> list[Message]:
     """Messages in the order of their identifiers."""
     found = list(messages)
     if len(found) > 1:
-        found.sort(key=lambda m: m.id)
+        found.sort(key=_ID)
     return found
 
 
@@ -116,6 +122,18 @@ class CbcastListsMachine(FlushMachine):
     """
 
     kinds: tuple[str, ...] = KINDS
+    handlers: ClassVar[Handlers] = {
+        Data: lambda self, q, packet: self.receive(q, packet.message, packet.carried),
+        Flush: lambda self, q, packet: self.receive_flush(q, packet.view, packet.unstable),
+        Ready: lambda self, q, packet: self.receive_ready(q, packet.view),
+        Delivered: lambda self, q, packet: self.receive_acknowledgement(q, packet.view, packet.time),
+        Stability: lambda self, q, packet: self.receive_stability(q, packet.view, packet.number, packet.stable),
+    }
+
+    __slots__ = (
+        "_bytes", "_routes", "closing", "context", "epoch", "flush_tickets", "heard", "large", "lent", "outgoing",
+        "sent", "time", "timer_set",
+    )  # fmt: skip
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
@@ -131,7 +149,7 @@ class CbcastListsMachine(FlushMachine):
         self.outgoing: deque[Request] = deque()
         self.flush_tickets: deque[tuple[int, int]] = deque()  # (ticket, number of the last multicast)
         self.timer_set = False
-        self._routes: dict[frozenset[Address], tuple[Address, ...]] = {}  # destinations in the order of the view
+        self._routes: dict[frozenset[Address], tuple[Address, ...]] = {}  # other destinations, in the order of the view
         self._bytes: dict[MessageId, int] = {}  # how many bytes its own unstable multicasts have, if they are large
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -173,7 +191,7 @@ class CbcastListsMachine(FlushMachine):
         """Take a packet that has been checked."""
         if self.from_excluded(q, packet):
             return self.discard(q)
-        return self.handle(q, packet) + self.settle()
+        return self.handlers.get(type(packet), _unknown)(self, q, packet) + self.settle()
 
     def timer_fired(self, timer: str) -> list[ProcessEffect]:
         """React to a timer that has fired; a stale one is ignored."""
@@ -193,7 +211,7 @@ class CbcastListsMachine(FlushMachine):
     @property
     def frozen(self) -> bool:
         """Whether no multicast may begin now.  Spec: CbcastLists!Frozen."""
-        return self.blocked or self.closing
+        return self.closing or self.blocked
 
     def has_delivered(self, id: MessageId) -> bool:
         """Whether this member, a destination of the message, has delivered it.  Spec: CbcastLists!HasDelivered."""
@@ -204,7 +222,10 @@ class CbcastListsMachine(FlushMachine):
         who, time = self.who, self.time
         if who not in m.to or time.get(m.id.sender, 0) >= m.id.number:
             return False
-        return not [x for x in m.stamp.after if who in x.to and time.get(x.id.sender, 0) < x.id.number]
+        for x in m.stamp.after:
+            if who in x.to and time.get(x.id.sender, 0) < x.id.number:
+                return False
+        return True
 
     def ready(self) -> list[Message]:
         """The messages that may be delivered now.  Spec: CbcastLists!Ready."""
@@ -308,7 +329,7 @@ class CbcastListsMachine(FlushMachine):
         """Forget the stable messages."""
         stable = tuple(self._forgettable())
         for id in stable:
-            del self.received[id]
+            self.received.forget(id)
             self._bytes.pop(id, None)
         self.context = frozenset([x for x in self.context if x.id in self.received])
         self.forget_numbers(stable)
@@ -338,25 +359,27 @@ class CbcastListsMachine(FlushMachine):
             self.time[self.who] = n
             self.received.delivered(m.id)
             effects.append(Deliver(message=m))
-        self.context = self._pending(behind(self.context, m))
+        context = behind(self.context, m)
+        self.context = self._pending(context) if at_once or not to else context
         return effects + self.send(self._in_order(to), Data(view=self.current, message=m, carried=carried))
 
     def keep(self, messages: Iterable[Message]) -> None:
         self.received = Held(self.who)
-        self.lent = Lent(self.who)
+        if self.large:
+            self.lent = Lent(self.who)
         self._hold(tuple(messages))
         self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
         for m in messages:
             if m.view >= self.current:
-                self.received[m.id] = m
+                self.received.hold(m.id, m)
                 if self.has_delivered(m.id):
                     self.received.delivered(m.id)
 
     def hold_own(self, m: Message) -> None:
         """Hold a multicast of this member until it is stable."""
-        self.received[m.id] = m
+        self.received.hold(m.id, m)
         if (size := weight(m.payload)) >= COUNTED_BYTES_MIN:
             self._bytes[m.id] = size
 
@@ -364,7 +387,10 @@ class CbcastListsMachine(FlushMachine):
         """Deliver a message, and wait for it no longer.  Spec: CbcastLists!Complete."""
         assert self.deliverable(m)
         self.time[m.id.sender] = m.id.number
-        self.received.delivered(m.id)
+        held = self.received
+        held.delivered(m.id)
+        if m.id in held.unsure and (lacks := self.lacking(m)) is not None:
+            held.wait_for(lacks, m.id)
         self.context = self._context_after(m)
         return [Deliver(message=m)]
 
@@ -387,19 +413,7 @@ class CbcastListsMachine(FlushMachine):
 
     def handle(self, q: Address, packet: Packet) -> list[ProcessEffect]:
         """Take the action that a packet from a member asks for."""
-        match packet:
-            case Data(message=message, carried=carried):
-                return self.receive(q, message, carried)
-            case Flush(view=k, unstable=unstable):
-                return self.receive_flush(q, k, unstable)
-            case Ready(view=k):
-                return self.receive_ready(q, k)
-            case Delivered(view=k, time=time):
-                return self.receive_acknowledgement(q, k, time)
-            case Stability(view=k, number=number, stable=stable):
-                return self.receive_stability(q, k, number, stable)
-            case _:
-                raise InputError(f"expected a packet of CbcastLists or Flush; {packet} came")
+        return self.handlers.get(type(packet), _unknown)(self, q, packet)
 
     def next_action(self) -> list[ProcessEffect] | None:
         """Take one action that is due, if there is one."""
@@ -505,19 +519,25 @@ class CbcastListsMachine(FlushMachine):
 
         Spec: CbcastLists!Complete.
         """
-        held, covered = self.received, m.to
-        told = {x.id: (x.to - covered, x.number) for x in m.stamp.after} if m.stamp.after else {}
-        told[m.id] = covered, m.stamp.number
+        held, covered, told = self.received, m.to, {}
+        for x in m.stamp.after:
+            told[x.id] = x
+        own = Predecessor(id=m.id, to=covered - {self.who}, number=m.stamp.number)
         found: list[Predecessor] = []
         for x in self.context:
-            if (same := told.pop(x.id, None)) is None:
+            if (same := told.pop(x.id, None)) is not None:
+                if not same.to <= covered and (left := x.to & same.to - covered):
+                    found.append(Predecessor(id=x.id, to=left, number=max(x.number, same.number)))
+            elif x.id == m.id:
+                own = Predecessor(id=x.id, to=x.to & own.to, number=max(x.number, own.number))
+            else:
                 found.append(x)
-            elif left := x.to & same[0]:
-                found.append(Predecessor(id=x.id, to=left, number=max(x.number, same[1])))
-        for id, (left, number) in told.items():
-            if left and id in held:
-                found.append(Predecessor(id=id, to=left, number=number))
-        return self._pending(found)
+        for x in told.values():
+            if not x.to <= covered and x.id in held:
+                found.append(Predecessor(id=x.id, to=x.to - covered, number=x.number))
+        if own.to:
+            found.append(own)
+        return frozenset(found)
 
     def _forget_departed(self, before: View | None, view: View) -> None:
         """Forget how much was delivered of the members that are gone.  Spec: CbcastLists!Departed."""
@@ -559,7 +579,7 @@ class CbcastListsMachine(FlushMachine):
         if (route := self._routes.get(to)) is None:
             if len(self._routes) >= ROUTES_MAX:
                 self._routes.clear()
-            route = self._routes[to] = tuple([q for q in self.views[self.current].members if q in to])
+            route = self._routes[to] = tuple([q for q in self.views[self.current].members if q in to and q != self.who])
         return route
 
     def _forgettable(self) -> Collection[MessageId]:
@@ -583,6 +603,10 @@ class CbcastListsMachine(FlushMachine):
             self.flush_tickets.popleft()
             effects.append(CompleteFlush(ticket=ticket))
         return effects
+
+
+def _unknown(machine: CbcastListsMachine, q: Address, packet: object) -> list[ProcessEffect]:
+    raise InputError(f"expected a packet of CbcastLists or Flush; {packet} came")
 
 
 def _predecessor(x: Predecessor) -> dict[str, Any]:

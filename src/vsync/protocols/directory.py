@@ -43,9 +43,7 @@ def decides(site: Address, group: Group) -> bool:
 
 def gone(changes: Iterable[GroupChange], g: Address | None = None) -> frozenset[Address]:
     """The processes that the changes remove from a group; if none is named, those that fail.  Spec: Groups!Gone."""
-    return frozenset(
-        c.process for c in changes if isinstance(c, FailProcess) or (isinstance(c, LeaveGroup) and c.group == g)
-    )
+    return frozenset([c.process for c in changes if type(c) is FailProcess or (type(c) is LeaveGroup and c.group == g)])
 
 
 def may_come(p: Address, failing: Collection[Address], sites: Collection[Address]) -> bool:
@@ -93,14 +91,21 @@ def changed(
         for c in changes
         if isinstance(c, CreateGroup) and may_come(c.process, failing, sites) and not in_vain(known, changes, c, sites)
     )
-    after = {g: _changed_group(group, changes, sites, of_group(unwelcomed, g)) for g, group in known.items()}
-    return after | {group.address: group for group in founded}
+    concerned: dict[Address, list[GroupChange]] = {}
+    for change in changes:
+        if not isinstance(change, FailProcess) and change.group in known:
+            concerned.setdefault(change.group, []).append(change)
+    if failing:
+        concerned = {g: [] for g, group in known.items() if not failing.isdisjoint(group.view.members)} | concerned
+    after = {g: _changed_group(known[g], own, failing, sites, of_group(unwelcomed, g)) for g, own in concerned.items()}
+    return {**known, **after, **{group.address: group for group in founded}}
 
 
 def bereft(known: Directory, sites: Collection[Address], unwelcomed: Collection[Newcomer] = ()) -> dict[Address, Group]:
     """The directory after all sites but these have failed.  Spec: Groups!Bereft."""
     lost = {p for group in known.values() for p in group.view.members if p.at not in sites}
-    return {g: _among(group, next_view(group.view, lost, (), of_group(unwelcomed, g))) for g, group in known.items()}
+    hit = {g: group for g, group in known.items() if not lost.isdisjoint(group.view.members)}
+    return {**known} | {g: _among(hit[g], next_view(hit[g].view, lost, (), of_group(unwelcomed, g))) for g in hit}
 
 
 def may_join(
@@ -138,10 +143,14 @@ def _founded(creation: CreateGroup) -> Group:
 
 
 def _changed_group(
-    group: Group, changes: Sequence[GroupChange], sites: Collection[Address], unwelcomed: Collection[Address]
+    group: Group,
+    changes: Sequence[GroupChange],
+    failing: frozenset[Address],
+    sites: Collection[Address],
+    unwelcomed: Collection[Address],
 ) -> Group:
-    """The group after these changes: its view and its configuration."""
-    g, failing = group.address, gone(changes)
+    """The group after its changes, and the failure of these processes: its view and its configuration."""
+    g = group.address
     joiners: dict[Address, bool] = {}  # the joiners in order, and whether each gets the state
     configuration = dict(group.configuration)
     for change in changes:
@@ -156,7 +165,7 @@ def _changed_group(
                 pass
     sharing = group.sharing | {p for p, with_state in joiners.items() if with_state and p not in group.view.members}
     after = replace(group, sharing=sharing, configuration=tuple(sorted(configuration.items())))
-    return _among(after, next_view(group.view, gone(changes, g), joiners, unwelcomed))
+    return _among(after, next_view(group.view, failing | gone(changes, g), joiners, unwelcomed))
 
 
 def _among(group: Group, view: View) -> Group:

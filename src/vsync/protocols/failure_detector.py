@@ -125,6 +125,7 @@ class FailureDetectorMachine:
     def __init__(self, who: Address, pace: Pace | None = None, *, recording: bool = False) -> None:
         self.who = who
         self.pace = pace or Pace()
+        self.apart = 2 * self.pace.period_ms  # how far apart silences may begin to count as one
         self.recording = recording
         self.view: tuple[Address, ...] = ()
         self.suspected: set[Address] = set()
@@ -151,13 +152,15 @@ class FailureDetectorMachine:
 
     def heard(self, site: Address, now_ms: int) -> list[FailureDetectorEffect]:
         """Note that a packet has come from a site: a heartbeat, or any other."""
-        self._wake(now_ms)
+        if now_ms != self.now_ms:
+            self._wake(now_ms)
         return self._attend(site)
 
     def doubt(self, sites: Iterable[Address], now_ms: int) -> list[FailureDetectorEffect]:
         """Adopt suspicions that come from outside, where this site has none of its own."""
-        self._wake(now_ms)
-        if not (doubted := set(sites) - self.suspected):
+        if now_ms != self.now_ms:
+            self._wake(now_ms)
+        if not sites or not (doubted := set(sites) - self.suspected):
             return []
         watched = tuple([site for site in self.watched if site in doubted])
         return self._doubt(watched) if watched else []
@@ -174,6 +177,8 @@ class FailureDetectorMachine:
 
         A site that does not hear the others is heard by them: only this shows that it cannot take part.
         """
+        if not sites and not self.mute:
+            return
         heard = [site for site in sites if site in self.records and self.silence(site) <= self.apart]
         self.mute = {site: self.mute.get(site, 0) + 1 for site in heard}
 
@@ -190,7 +195,7 @@ class FailureDetectorMachine:
     @property
     def watched(self) -> tuple[Address, ...]:
         """The sites of the view, without this one.  Spec: FailureDetector!Watched."""
-        return tuple(site for site in self.view if site != self.who)
+        return tuple(filter(self.who.__ne__, self.view))
 
     def silence(self, site: Address) -> int:
         """How long nothing has come from a site, in time during which this one was running."""
@@ -216,8 +221,8 @@ class FailureDetectorMachine:
 
     def due(self) -> tuple[Address, ...]:
         """The sites to suspect.  Spec: FailureDetector!Due."""
-        late = [site for site in self.watched if self.overdue(site)]
-        return tuple(site for site in late if all(other in late for other in self.silent_with(site)))
+        late = tuple(filter(self.overdue, self.records))
+        return late and tuple(site for site in late if all(other in late for other in self.silent_with(site)))
 
     def excused_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are excused when this one is heard.  Spec: FailureDetector!Excused."""
@@ -236,15 +241,13 @@ class FailureDetectorMachine:
 
     def trusted_by(self, site: Address) -> tuple[Address, ...]:
         """The sites that are trusted again when this one is heard.  Spec: FailureDetector!Trusted."""
-        if not self.suspected:
-            return ()  # mostly so, and this is the most frequent input
         return tuple(other for other in (site, *self.excused_by(site)) if other in self.suspected - self.blamed)
 
     def missed(self) -> tuple[Address, ...]:
         """The sites that this one has not heard for two time-outs. While it hears no majority, it tells nothing new."""
         if 2 * (len(self.view) - len(self.suspected)) <= len(self.view):
             return self.unheard.get(self.who, ())
-        return tuple(site for site in self.watched if self.waited(site) >= 2 * self.records[site].timeout)
+        return tuple([site for site, of in self.records.items() if self.now_ms - of.since_ms >= 2 * of.timeout])
 
     def to_blame(self) -> tuple[Address, ...]:
         """The sites that have to go: who is deaf; and of two of which one does not hear the other, the younger."""
@@ -278,30 +281,28 @@ class FailureDetectorMachine:
         """For how long a site has been heard, and has answered nothing."""
         return self.mute.get(site, 0) * self.pace.period_ms
 
-    @property
-    def apart(self) -> int:
-        """How far apart silences may begin to count as one: two heartbeats.  Spec: FailureDetector!Apart."""
-        return 2 * self.pace.period_ms
-
     def heard_as(self, site: Address) -> Address | None:
         """The watched site that a packet from this site shows to be alive, if any.  Spec: FailureDetector!HeardAs."""
         return site if site in self.records else None
 
     def least(self, broken: int) -> int:
         """The shortest time-out for a site that was heard again after such a silence.  Spec: FailureDetector!Least."""
-        margin = broken // 4 + 1
-        return min(max(broken + margin, self.pace.floor_ms), self.pace.cap_ms)
+        longer, pace = broken + broken // 4 + 1, self.pace
+        return pace.floor_ms if longer < pace.floor_ms else min(longer, pace.cap_ms)
 
     def time_out(self, record: Record) -> int:
         """The time-out that follows from a site's record.  Spec: one of FailureDetector!TimeOuts."""
-        return min(max(self.least(record.longest), record.estimator.estimate_ms), self.pace.cap_ms)
+        least, estimate_ms = self.least(record.longest), record.estimator.estimate_ms
+        return least if estimate_ms <= least else min(estimate_ms, self.pace.cap_ms)
 
     def slept_ms(self, now_ms: int) -> int:
         """How long this site itself was held up: by how much its timer is late.
 
         Spec: FailureDetector!Measures.
         """
-        late = 0 if self.due_ms is None else now_ms - max(self.due_ms, self.now_ms)
+        if self.due_ms is None or now_ms <= self.due_ms:
+            return 0
+        late = now_ms - max(self.due_ms, self.now_ms)
         return late if late > self.pace.slack_ms else 0
 
     # -- Actions --------------------------------------------------------------------------------
@@ -374,6 +375,8 @@ class FailureDetectorMachine:
 
     def _allot(self) -> list[FailureDetectorEffect]:
         """Blame whoever has to go for what the sites do not hear of each other, if that has changed."""
+        if not (self.told_ms or self.mute or self.blamed):
+            return []
         blamed = self.to_blame()
         return self._blame(blamed) if set(blamed) != self.blamed else []
 
@@ -390,7 +393,7 @@ class FailureDetectorMachine:
         alive = self.heard_as(site)
         if alive is None:
             return self._discard(site)
-        return self._trust(alive) if self.trusted_by(alive) else self._hear(alive)
+        return self._trust(alive) if self.suspected and self.trusted_by(alive) else self._hear(alive)
 
     def _capped(self, site: Address) -> int:
         """The silence of a site; beyond the longest time-out, all silences are alike."""
@@ -398,16 +401,19 @@ class FailureDetectorMachine:
 
     def _broken(self, site: Address) -> None:
         """Adapt the time-out of a site that was heard from, and excuse others.  Spec: FailureDetector!Broken."""
-        record, interval_ms = self.records[site], self.waited(site)
-        if not self.all_silent_with(site):
-            record.longest = max(record.longest, interval_ms)
+        record, now_ms = self.records[site], self.now_ms
+        silence_ms, interval_ms = now_ms - record.heard_ms, now_ms - record.since_ms
+        excused = self.excused_by(site) if silence_ms > self.apart else ()
+        if not excused or not self.all_silent_with(site):
+            if interval_ms > record.longest:
+                record.longest = interval_ms
             record.estimator.learn(interval_ms)
             record.timeout = self.time_out(record)
-        for other in self.excused_by(site):
-            self.records[other].since_ms = self.now_ms
-        if self.silence(site) >= self.pace.floor_ms:
-            record.back_ms = self.now_ms
-        record.heard_ms = record.since_ms = self.now_ms
+        for other in excused:
+            self.records[other].since_ms = now_ms
+        if silence_ms >= self.pace.floor_ms:
+            record.back_ms = now_ms
+        record.heard_ms = record.since_ms = now_ms
 
     def _wake(self, now_ms: int) -> None:
         """Advance the time; time during which this site was held up does not count as silence of others.

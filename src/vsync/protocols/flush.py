@@ -24,7 +24,7 @@ from typing import Any
 from vsync.actions import action, as_json
 from vsync.effects import ProcessEffect, Send
 from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.messages import Data, Flush, Message, Packet, Ready, messages_in
+from vsync.messages import WITH_MESSAGES, Data, Flush, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
 
 Mark = tuple[Address, int]
@@ -36,6 +36,11 @@ class FlushMachine:
     Arguments: ``who`` is the address of the process; with ``recording``, actions record their trace lines. The
     attributes bear the names of the TLA+ variables.
     """
+
+    # With those of the machines above, they are more than Python finds quickly without slots.
+    __slots__ = (
+        "_continuing", "_members", "current", "flushes", "known", "readies", "received", "recording", "views", "who",
+    )  # fmt: skip
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         self.who = who
@@ -70,15 +75,15 @@ class FlushMachine:
         Membership is checked only for the views that this process still knows.
         """
         k = packet.view
-        if not k > 0 or not self._may_be_in(k, q):
+        members = self._members.get(k)
+        if not k > 0 or (members is not None and q not in members):
             return False
-        messages = messages_in(packet)
-        if not messages:
+        if type(packet) not in WITH_MESSAGES:
             return True
-        if isinstance(packet, Data) and packet.message.id.sender != q:
+        if type(packet) is Data and packet.message.id.sender != q:
             return False
-        before = isinstance(packet, Flush)
-        for m in messages:
+        before = type(packet) is Flush
+        for m in messages_in(packet):
             if not (m.view < k if before else m.view == k) or not self._may_be_in(m.view, m.id.sender):
                 return False
         return True
@@ -90,15 +95,15 @@ class FlushMachine:
 
     def has_flushes(self, k: int) -> bool:
         """Whether ``Flush(k)`` has come from all members that continue into k.  Spec: Flush!HasFlushes."""
-        return all((q, k) in self.flushes for q in self.continuing(k))
+        return self._have_all(self.flushes, k)
 
     def has_readies(self, k: int) -> bool:
         """Whether ``Ready(k)`` has come from all members that continue into k.  Spec: Flush!HasReadies."""
-        return all((q, k) in self.readies for q in self.continuing(k))
+        return self._have_all(self.readies, k)
 
     def may_install(self) -> bool:
         """Whether the flush of some later view is complete.  Spec: Flush!MayInstall."""
-        return any(self.has_readies(k) for k in self._awaited())
+        return any(map(self.has_readies, self._awaited()))
 
     def to_confirm(self) -> int | None:
         """A view for which the process may send ``Ready`` now, if there is one.  Spec: Flush!Confirm."""
@@ -216,13 +221,18 @@ class FlushMachine:
 
     # -- Helpers --------------------------------------------------------------------------------
 
+    def _have_all(self, marks: set[Mark], k: int) -> bool:
+        """Whether there is a mark for view k of each member that continues into it."""
+        continuing = self.continuing(k)
+        return len(marks) >= len(continuing) and marks.issuperset([(q, k) for q in continuing])
+
     def _may_be_in(self, k: int, q: Address) -> bool:
         members = self._members.get(k)
         return members is None or q in members
 
     def _awaited(self) -> range:
         """The views that the process was told of and has not installed, latest first."""
-        first = max(self.current + 1, min(self.views, default=1))
+        first = self.current + 1 if self.current else min(self.views, default=1)
         return range(self.known, first - 1, -1)
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
@@ -231,5 +241,5 @@ class FlushMachine:
                 self.received[message.id] = message
 
     def send(self, to: tuple[Address, ...], packet: Packet) -> list[ProcessEffect]:
-        others = tuple([member for member in to if member != self.who])
+        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to
         return [Send(to=others, packet=packet)] if others else []

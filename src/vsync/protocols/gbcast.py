@@ -14,12 +14,13 @@ Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communic
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from vsync.actions import action
 from vsync.effects import BeginEpoch, Deliver, ProcessEffect, RecordMulticast
-from vsync.messages import Close, Content, Message, Packet, Primitive, Settled
+from vsync.messages import Close, Content, Message, Primitive, Settled
 from vsync.protocols.abcast import AbcastMachine
+from vsync.protocols.cbcast_lists import Handlers
 from vsync.types import Address, MessageId
 
 Mark = tuple[Address, int, int]
@@ -32,6 +33,12 @@ class GbcastMachine(AbcastMachine):
     """
 
     kinds: tuple[str, ...] = ("cbcast", "abcast", "uniform", "gbcast")
+    handlers: ClassVar[Handlers] = AbcastMachine.handlers | {
+        Close: lambda self, q, packet: self.receive_close(q, packet.view, packet.epoch, packet.messages),
+        Settled: lambda self, q, packet: self.receive_settle(q, packet.view, packet.epoch),
+    }
+
+    __slots__ = ("closes", "patient", "settles")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
@@ -43,9 +50,9 @@ class GbcastMachine(AbcastMachine):
 
     def to_close(self) -> bool:
         """Whether another member is closing the epoch and this one has not joined in yet.  Spec: Gbcast!ToClose."""
-        if self.frozen or not self.closes:
+        if not self.closes or self.closing or self.blocked:
             return False
-        return any(self._mark(q) in self.closes for q in self.views[self.current].members)
+        return not self.closes.isdisjoint(self._marks())
 
     def has_begun(self) -> bool:
         """Whether this member has begun what it was to multicast while it could not.  Spec: Gbcast!HasBegun."""
@@ -55,16 +62,17 @@ class GbcastMachine(AbcastMachine):
         """Whether all members have sent their messages of the epoch.  Spec: Gbcast!MaySettle."""
         return (
             self.closing
-            and not self.blocked
+            and len(self.closes) >= len(self._members[self.current])
             and self._mark(self.who) not in self.settles
-            and all(self._mark(q) in self.closes for q in self.views[self.current].members)
+            and not self.blocked
+            and self.closes.issuperset(self._marks())
         )
 
     def all_settled(self) -> bool:
         """Whether every member has announced that it has the whole epoch.  Spec: Gbcast!AllSettled."""
-        if not self.current or not self.settles:
+        if not self.current or len(self.settles) < len(self._members[self.current]):
             return False
-        return all(self._mark(q) in self.settles for q in self.views[self.current].members)
+        return self.settles.issuperset(self._marks())
 
     def closed(self) -> bool:
         """Whether all remaining members have the same messages of the epoch.  Spec: Gbcast!Closed."""
@@ -115,7 +123,7 @@ class GbcastMachine(AbcastMachine):
     @action("Gbcast!ReceiveClose")
     def receive_close(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
         """Take all messages that q holds."""
-        self._hold(tuple(m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch))
+        self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
         self.closes.add((q, k, e))
         return []
 
@@ -169,15 +177,8 @@ class GbcastMachine(AbcastMachine):
 
     # -- Of the protocols below -----------------------------------------------------------------
 
-    def handle(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        if isinstance(packet, Close):
-            return self.receive_close(q, packet.view, packet.epoch, packet.messages)
-        if isinstance(packet, Settled):
-            return self.receive_settle(q, packet.view, packet.epoch)
-        return super().handle(q, packet)
-
     def act_on_messages(self) -> list[ProcessEffect] | None:
-        if (taken := super().act_on_messages()) is not None:
+        if (taken := AbcastMachine.act_on_messages(self)) is not None:
             return taken
         if not self.current or not (self.closes or self.settles or self.known > self.current):
             return None
@@ -185,9 +186,10 @@ class GbcastMachine(AbcastMachine):
             return self.close()
         if self.may_settle():
             return self.settle_epoch()
-        if self.all_settled() and (m := self.next_of_rest()) is not None:
+        all_settled = self.all_settled()
+        if all_settled and (m := self.next_of_rest()) is not None:
             return self.deliver_rest(m)
-        return self.end() if self.may_end() else None
+        return self.end() if (all_settled or self.known > self.current) and self.may_end() else None
 
     def is_quiet(self) -> bool:
         held = self.received
@@ -197,7 +199,7 @@ class GbcastMachine(AbcastMachine):
         )  # fmt: skip
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        return kind == "gbcast" or super().may_begin(kind, to)
+        return kind == "gbcast" or AbcastMachine.may_begin(self, kind, to)
 
     def begin_request(self, kind: Primitive, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
         if kind == "gbcast":
@@ -214,6 +216,11 @@ class GbcastMachine(AbcastMachine):
 
     def _mark(self, q: Address) -> Mark:
         return (q, self.current, self.epoch)
+
+    def _marks(self) -> list[Mark]:
+        """The marks of all members for this epoch."""
+        k, e = self.current, self.epoch
+        return [(q, k, e) for q in self._members[k]]
 
     def _tell_all(self) -> list[ProcessEffect]:
         self.closing = True

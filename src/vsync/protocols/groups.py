@@ -279,7 +279,7 @@ class GroupsMachine:
         """Raise ``RemoteProtocolError`` if a site speaks for processes of another site."""
         for m in messages_in(packet):
             content = m.payload
-            if isinstance(content, ProcessMessage) and content.id.sender.at == m.id.sender:
+            if type(content) is ProcessMessage and content.id.sender.at == m.id.sender:
                 continue  # mostly it is
             if others := [p for p in spoken_for(m.payload) if p.at != m.id.sender]:
                 raise RemoteProtocolError(
@@ -292,7 +292,7 @@ class GroupsMachine:
         Content that no correct site sends is ignored here. The packet alone does not show it, so it was accepted; but
         all sites have the same directory at this point, so either all of them ignore the content or none.
         """
-        if isinstance(m.payload, ProcessMessage | Gathered):
+        if isinstance(m.payload, (ProcessMessage, Gathered)):
             return self.deliver(m.payload)
         site = m.id.sender
         if not self.genuine(site, m.payload):
@@ -383,15 +383,15 @@ class GroupsMachine:
         """Whether ``take_up`` has something to begin as soon as the protocols below accept it."""
         return bool(
             self.changes
-            or self._undecided()
-            or self._unasked()
-            or self.next_request(waiting)
-            or self.newcomers.able(self.directory, self.running, as_told)
+            or (self.asked and self._undecided())
+            or (self.asking and self._unasked())
+            or (self.requests.length and self.next_request(waiting))
+            or (self.newcomers.unwelcomed and self.newcomers.able(self.directory, self.running, as_told))
         )
 
     def next_request(self, waiting: frozenset[Address] = frozenset(), on_way: OnWay = nothing_is) -> Request | None:
         """The request that comes next, if there is one of a process that waits for nothing else, not even company."""
-        firsts = self.requests.firsts() if self.requests else []
+        firsts = self.requests.firsts() if self.requests.length else []
         if len(firsts) > 1:
             on_way = asked_once(on_way)
         for request in firsts:
@@ -491,6 +491,9 @@ class GroupsMachine:
                 groups = [g for g in m.to if p in self._view_of(g).members]
                 for message in messages:
                     self.newcomers.delivered(p, message, groups)
+        if len(here) == 1:
+            (only,) = here
+            return [ForProcess(process=only, effect=Deliver(message=message)) for message in messages]
         return [ForProcess(process=p, effect=Deliver(message=message)) for message in messages for p in here]
 
     @action("Groups!ReceiveRequest")
@@ -577,6 +580,8 @@ class GroupsMachine:
         leaving = {
             r.change.group for r in self.requests if isinstance(r, Changing) and isinstance(r.change, LeaveGroup)
         }
+        if not turn and not leaving:
+            return None
         able = self.newcomers.able(self.directory, self.running, as_told)
         if now := tuple(newcomer for newcomer in able if newcomer[0] in turn | leaving):
             return self.welcome(now)
@@ -613,8 +618,7 @@ class GroupsMachine:
 
     def _has_to_inform(self) -> bool:
         """Spec: Groups!Informs."""
-        is_oldest = self.site_view.members[:1] == (self.who,)
-        return is_oldest and (bool(self.uninformed) or not self.informed)
+        return (bool(self.uninformed) or not self.informed) and self.site_view.members[:1] == (self.who,)
 
     def _fail(self, p: Address) -> None:
         """Forget a local process; announce its failure if it is in a group, or may be added to one."""
@@ -657,13 +661,13 @@ class GroupsMachine:
 
     def _first_multicast(self, request: Request) -> tuple[str, frozenset[Address]]:
         """The kind and the destinations of the request's first multicast; no destinations if it begins with none."""
+        if type(request) is Multicasting:
+            return request.kind, self.reached(request.to)[0]
         match request:
             case Joining(name=name) if (group := self.lookup(name)) is not None:
                 return "cbcast", self.sites_of((group.address,))
             case Killing(group=g):
                 return "abcast", self.sites_of((g,))
-            case Multicasting(to=to, kind=kind):
-                return kind, self.reached(to)[0]
             case _:
                 return "cbcast", frozenset()
 
@@ -671,7 +675,10 @@ class GroupsMachine:
         """Begin a request; the process makes no other until it has ended (``_end``)."""
         self.requests.take(request.process)
         self.ahead = max(0, self.ahead - 1)
-        if not isinstance(request, Multicasting | Flushing):
+        if isinstance(request, Multicasting):
+            corrected = self._correct(request.process, request.cached) if request.cached else []
+            return corrected + self._multicast(request, waiting)
+        if not isinstance(request, Flushing):
             self.calling[request.process] = request
         match request:
             case Creating(process=p, name=name, credentials=credentials):
@@ -689,22 +696,22 @@ class GroupsMachine:
                 return self.ask_to_kill(p, g, sealed(credentials, g))
             case Flushing(process=p, ticket=ticket):
                 return [CallFlush(process=p, ticket=ticket)]
-            case Multicasting(process=p, to=to, payload=payload, cached=cached):
-                corrected = self._correct(p, cached) if cached else []
-                if not self.reached(to)[0]:
-                    return [*corrected, ForProcess(process=p, effect=LackDestinations(to=to, payload=payload))]
-                return corrected + self._multicast(request, waiting)
 
     def _multicast(self, first: Multicasting, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Begin a multicast, together with those that can travel with it."""
-        others = self.requests.take_along(first, lambda p: self._is_free(p, waiting)) if self.requests else []
-        self.ahead = max(0, self.ahead - len(others))
-        ids: list[MessageId] = []
-        for request in (first, *others):
-            self.running[request.process] += 1
-            ids.append(MessageId(request.process, self.running[request.process]))
-        payloads = tuple([first.payload, *[request.payload for request in others]])
-        return self.multicast(tuple(ids), first.to, first.kind, payloads)
+        if not self.reached(first.to)[0]:
+            return [ForProcess(process=first.process, effect=LackDestinations(to=first.to, payload=first.payload))]
+        together = [first]
+        if self.requests.length:
+            together += self.requests.take_along(first, lambda p: self._is_free(p, waiting))
+            self.ahead = max(0, self.ahead + 1 - len(together))
+        running, ids, payloads = self.running, [], []
+        for request in together:
+            p = request.process
+            running[p] = number = running[p] + 1
+            ids.append(MessageId(p, number))
+            payloads.append(request.payload)
+        return self.multicast(tuple(ids), first.to, first.kind, tuple(payloads))
 
     def _begin_to_change(self, p: Address, change: LeaveGroup | EnrolProcess | Configure) -> list[GroupsEffect]:
         """Begin to leave a group, to add another process to it, or to configure it."""
@@ -837,7 +844,7 @@ class GroupsMachine:
             if p in self.running
             for effect in self._never_joined(g, p)
         ]
-        for g, group in sorted(after.items()):
+        for g, group in sorted([(g, group) for g, group in after.items() if group is not self.before.get(g)]):
             old = self.before[g].view if g in self.before else NO_VIEW
             if group.view != old:
                 effects += self._tell(group, old, left)
@@ -916,7 +923,7 @@ class GroupsMachine:
 
     def _sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
         """The sites where the group has got a member since p asked to join."""
-        return self.sites_of((g,)) - self.asking[g, p].sites
+        return self.reached((g,))[0] - self.asking[g, p].sites
 
     def accepts(self, request: JoinAsked) -> bool:
         """Whether the request has the group's credentials.  Spec: Groups!Accepts."""

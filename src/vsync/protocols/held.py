@@ -10,11 +10,12 @@ Paper: none.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 
 from vsync.messages import Message
 from vsync.types import Address, MessageId
+
+_store = dict.__setitem__
 
 
 class Held(dict[MessageId, Message]):
@@ -29,8 +30,12 @@ class Held(dict[MessageId, Message]):
     - ``numbers``: for each message, its number as others say that are held.
     """
 
+    __slots__ = (
+        "_lacking", "_lacks", "abcasts", "cbcasts", "lists", "news", "numbered", "numbers", "open", "own", "stable",
+        "unsure", "who",
+    )  # fmt: skip
+
     def __init__(self, who: Address, messages: Iterable[Message] = ()) -> None:
-        super().__init__()
         self.who = who
         self.cbcasts: dict[MessageId, Message] = {}
         self.abcasts: dict[MessageId, Message] = {}
@@ -40,22 +45,23 @@ class Held(dict[MessageId, Message]):
         self.news: dict[MessageId, Message] = {}
         self.unsure: dict[MessageId, Message] = {}
         self.stable: dict[MessageId, Message] = {}
-        self.lists: Counter[frozenset[Address]] = Counter()
+        self.lists: dict[frozenset[Address], int] = {}
         self.numbers: dict[MessageId, dict[MessageId, int]] = {}
         self._lacks: dict[MessageId, Address] = {}  # for the messages of which it is sure: who has not delivered them
-        self._lacking: dict[Address, set[MessageId]] = {}  # the same by member
+        self._lacking: dict[Address, list[MessageId]] = {}  # the same by member, for the other members
         for m in messages:
             self[m.id] = m
 
     def __reduce__(self) -> tuple[type[Held], tuple[Address, tuple[Message, ...]]]:
         return type(self), (self.who, tuple(self.values()))
 
-    def __setitem__(self, id: MessageId, m: Message) -> None:
+    def hold(self, id: MessageId, m: Message) -> None:
+        """Hold a message, or another copy of it."""
         is_new = id not in self
         if not is_new:
             self._uncount(self[id])
-        super().__setitem__(id, m)
-        self.lists[m.to] += 1
+        _store(self, id, m)
+        self.lists[m.to] = self.lists.get(m.to, 0) + 1
         for x in m.stamp.after:
             if x.number:
                 self.numbers.setdefault(x.id, {})[id] = x.number
@@ -79,32 +85,36 @@ class Held(dict[MessageId, Message]):
                 self.unsure[id] = m
         elif is_for_me:
             self._lacks[id] = self.who
-            self._lacking.setdefault(self.who, set()).add(id)
         else:
             self.unsure[id] = m
 
-    def __delitem__(self, id: MessageId) -> None:
-        self._uncount(self[id])
-        super().__delitem__(id)
-        for collection in self._collections:
-            if id in collection:
-                del collection[id]
-        if id in self._lacks:
-            self._lacking[self._lacks.pop(id)].remove(id)
+    __setitem__ = hold
+
+    def forget(self, id: MessageId) -> None:
+        """Forget a stable message: this member has delivered it, if it was a destination."""
+        self._uncount(self.pop(id))
+        self.stable.pop(id, None)
+        self.unsure.pop(id, None)
+        if id in self.own:
+            del self.own[id]
+            self.closed(id)
 
     def learn(self, m: Message) -> None:
         """Hold a message with the number that this member has learned."""
         id = m.id
-        super().__setitem__(id, m)
+        _store(self, id, m)
         if id in self.own:
             self.own[id] = m
             if id in self.open:
                 self.open[id] = self.news[id] = m
-                following = next((x for x in self.open.values() if not x.stamp.number), None)
-                if following is not None:
-                    self.news[following.id] = following  # it may have waited for the number of this one
+                for following in self.open.values():
+                    if not following.stamp.number:
+                        self.news[following.id] = following  # it may have waited for the number of this one
+                        break
         if id in self.abcasts:
-            self.abcasts[id] = self.numbered[id] = self.news[id] = m
+            self.abcasts[id] = self.numbered[id] = m
+            if m.stamp.kind == "uniform" or id in self.news:
+                self.news[id] = m
         if id in self.unsure:
             self.unsure[id] = m
 
@@ -129,14 +139,7 @@ class Held(dict[MessageId, Message]):
             self.news.pop(id, None)
         if self._lacks.get(id) == self.who:
             del self._lacks[id]
-            self._lacking[self.who].remove(id)
             self.unsure[id] = self[id]
-
-    @property
-    def _collections(self) -> tuple[dict[MessageId, Message], ...]:
-        return (
-            self.stable, self.own, self.open, self.news, self.unsure, self.cbcasts, self.abcasts, self.numbered
-        )  # fmt: skip
 
     def settled(self, id: MessageId) -> None:
         """Note that a message is stable, and can be forgotten."""
@@ -146,7 +149,8 @@ class Held(dict[MessageId, Message]):
         """Note that a message is not stable before this member has delivered it."""
         del self.unsure[id]
         self._lacks[id] = q
-        self._lacking.setdefault(q, set()).add(id)
+        if q != self.who:
+            self._lacking.setdefault(q, []).append(id)
 
     def heard_from(self, q: Address) -> None:
         """Note that a member may have delivered more."""

@@ -55,7 +55,9 @@ ACKNOWLEDGE = "acknowledge"
 
 def fragments(payload: bytes) -> tuple[Fragment, ...]:
     """Cut a message into fragments: all are full but the last.  Spec: Link!Fragments."""
-    starts = range(0, max(len(payload), 1), FRAGMENT_BYTES_MAX)
+    if len(payload) <= FRAGMENT_BYTES_MAX:
+        return (Fragment(part=payload, last=True),)
+    starts = range(0, len(payload), FRAGMENT_BYTES_MAX)
     return tuple(
         Fragment(part=payload[i : i + FRAGMENT_BYTES_MAX], last=i + FRAGMENT_BYTES_MAX >= len(payload)) for i in starts
     )
@@ -201,6 +203,8 @@ class LinkMachine:
         """
         self.check(packet)
         self._tell_time(now_ms)
+        if packet.fragment is None and not self.queue and not self.owing:
+            return self.receive(self.peer, packet)  # a heartbeat on an idle link: nothing follows
         was_full, acknowledged, taken = not self.may_send(), self.acknowledged, self.taken
         effects = self.receive(self.peer, packet)
         while self.taken + 1 in self.early:
@@ -247,7 +251,7 @@ class LinkMachine:
     def may_transmit(self) -> bool:
         """Whether a fragment is waiting and the window has room for it.  Spec: Link!MayTransmit."""
         under_way = self.sent - self.acknowledged
-        return under_way < min(self.window, len(self.queue))
+        return under_way < len(self.queue) and under_way < self.window
 
     def check(self, packet: LinkPacket) -> None:
         """Raise ``RemoteProtocolError`` for a packet that no correct peer sends."""
@@ -259,6 +263,8 @@ class LinkMachine:
             raise RemoteProtocolError(
                 f"{self.peer} sends fragment {packet.number}; the window ends at {self.taken + self.window}"
             )
+        if not self.partial and not self.early:
+            return  # a single fragment makes no message too long
         length = len(self.partial)
         arriving = {packet.number: packet.fragment} if packet.fragment else {}
         for number in range(self.taken + 1, self.taken + self.window + 1):
@@ -387,13 +393,17 @@ class LinkMachine:
     def _settle(self, *, at_once: bool = False) -> list[LinkEffect]:
         """Send what may be sent, acknowledge what must be, and set the timers."""
         effects: list[LinkEffect] = []
-        while self.may_transmit():
+        while self.queue and self.may_transmit():
             effects += self.transmit(self.peer)
         if self.owing and (at_once or self.taken - self.told >= ACKNOWLEDGE_EVERY):
             effects += self.acknowledge(self.peer)
         elif self.owing:
             self.deadlines.setdefault(ACKNOWLEDGE, self.now_ms + ACKNOWLEDGE_MS)
-        return effects + [effect for kind in (RETRANSMIT, ACKNOWLEDGE) for effect in self._set_timer(kind)]
+        if RETRANSMIT in self.deadlines:
+            effects += self._set_timer(RETRANSMIT)
+        if ACKNOWLEDGE in self.deadlines:
+            effects += self._set_timer(ACKNOWLEDGE)
+        return effects
 
     def _set_timer(self, kind: str) -> list[LinkEffect]:
         """Set a timer, unless one is already set that fires early enough."""
@@ -403,7 +413,7 @@ class LinkMachine:
         if kind in self.timers and self.timers[kind][1] <= due_ms:
             return []
         self.timers_set += 1
-        name = f"{kind} {self.peer} {self.timers_set}"
+        name = f"{kind} {self.peer!s} {self.timers_set}"
         self.timers[kind] = name, due_ms
         delay_ms = max(due_ms - self.now_ms, 1)
         return [SetTimer(timer=name, min_ms=delay_ms, max_ms=delay_ms)]
@@ -450,13 +460,14 @@ class Links:
 
         Errors: those of ``LinkMachine.send``; ``LocalProtocolError`` if ``to`` is at this site.
         """
+        if link := self.linked.get(to):
+            return link.send(payload, now_ms)
         check_size(payload)
         if to.site == self.who.site or to.kind is not Kind.SITE:
             raise LocalProtocolError(f"a link goes to another site; {to} is none for {self.who}")
         if to.incarnation < self._oldest(to):
             return []
-        met = [] if to in self.linked else self.meet(to)
-        return met + self.linked[to].send(payload, now_ms)
+        return self.meet(to) + self.linked[to].send(payload, now_ms)
 
     def latest(self, peer: Address) -> Address:
         """This incarnation of a site; if it is over, the one that has followed it."""
@@ -479,14 +490,15 @@ class Links:
             self.damaged += 1
             return []
         q = packet.source
+        if (link := self.linked.get(q)) and meant(self.who, packet):  # who is linked is fresh
+            self.heard = self.overheard = q
+            return link.packet_received(packet, now_ms)
         is_fresh = fresh(self._oldest(q), packet)
         if is_fresh and packet.to.site == self.who.site:
             self.overheard = q
         if not is_fresh or not meant(self.who, packet):
             return self.discard(q.site, packet)
         self.heard = q
-        if q in self.linked:
-            return self.linked[q].packet_received(packet, now_ms)
         self._new(q).check(packet)
         return self.meet(q) + self.linked[q].packet_received(packet, now_ms)
 
@@ -504,11 +516,9 @@ class Links:
 
     def greet(self, to: Address) -> list[LinkEffect]:
         """Show a peer that this site works, by an acknowledgement that nobody answers; nothing if the peer is over."""
-        if to.incarnation < self._oldest(to):
-            return []
-        met = [] if to in self.linked else self.meet(to)
-        link = self.linked[to]
-        return met + (link.acknowledge(to) if link.owing else link.greet(to))
+        if link := self.linked.get(to):
+            return link.acknowledge(to) if link.owing else link.greet(to)
+        return [] if to.incarnation < self._oldest(to) else self.meet(to) + self.linked[to].greet(to)
 
     def forget(self, peer: Address) -> list[LinkEffect]:
         """Drop the link to a peer that has failed, or is taken to have failed, and ignore that incarnation for good."""

@@ -108,7 +108,10 @@ def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address
     if not changes:
         return ()
     failed, joining = whom(changes, "fail"), whom(changes, "join")
-    return tuple([site for site in sites if site in failed or any(earlier(site, new) for new in joining)])
+    latest = {new.site: new for new in sorted(joining)}
+    return tuple(
+        [site for site in sites if site in failed or (site.site in latest and earlier(site, latest[site.site]))]
+    )
 
 
 def coordinator(view: SiteView, changes: Collection[Change]) -> Address | None:
@@ -278,7 +281,7 @@ class SiteViewsMachine:
     @property
     def suspects(self) -> tuple[Address, ...]:
         """The sites of the view that this site holds for gone.  Spec: SiteViews!Suspects."""
-        return gone(self.current.sites, self.wanted) if self.known else ()
+        return gone(self.current.sites, self.wanted) if self.wanted else ()
 
     @property
     def suspected(self) -> tuple[Address, ...]:
@@ -340,7 +343,7 @@ class SiteViewsMachine:
         """Whether this site's proposal leaves out a site that it trusts again.  Spec: SiteViews!Overtaken."""
         if self.accepted is None or not self.accepted.free:
             return False
-        return any(site not in self.accepted.view.sites for site in self.current.sites if site not in self.suspects)
+        return not {*self.accepted.view.sites, *self.suspects}.issuperset(self.current.sites)
 
     def to_propose(self) -> SiteView | None:
         """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""

@@ -164,7 +164,10 @@ class StateTransferMachine:
 
     def anyone_waits(self) -> bool:
         """Whether some local process does."""
-        return any([inbox.waiting for inbox in self.inboxes.values()])
+        for inbox in self.inboxes.values():
+            if inbox.waiting:
+                return True
+        return False
 
     def await_welcome(self, process: Address, group: Address) -> None:
         """Let everything for a local process wait until it is welcomed in a group that it joins now."""

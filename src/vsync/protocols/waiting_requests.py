@@ -19,7 +19,6 @@ from typing import Final
 
 from vsync.requests import Multicasting, Request
 from vsync.types import Address
-from vsync.wire.sizes import weight
 
 TOGETHER_BYTES_MAX: Final = 1 << 18
 """About how many bytes of messages travel together at most."""
@@ -81,6 +80,8 @@ class WaitingRequests:
         return self.length
 
     def __iter__(self) -> Iterator[Request]:
+        if not self.length:
+            return iter(())
         waiting = [each for line in self._lines.values() for each in line.waiting]
         return iter([request for _, request, _ in sorted(waiting, key=lambda each: each[0])])
 
@@ -106,7 +107,7 @@ class WaitingRequests:
         line = self._lines.get(request.process)
         if line is None:
             line = self._lines[request.process] = _Line()
-        was_full = line.is_full()
+        was_full = bool(line.waiting) and line.is_full()
         size = size_of(request)
         self._last += 1
         self.length += 1
@@ -141,9 +142,11 @@ class WaitingRequests:
 
     def firsts(self) -> list[Request]:
         """The next request of each process, in the order in which they came."""
+        if len(self._lines) == 1:
+            (line,) = self._lines.values()
+            return [line.waiting[0][1]]
         firsts = [line.waiting[0] for line in self._lines.values()]
-        if len(firsts) > 1:
-            firsts.sort(key=lambda each: each[0])
+        firsts.sort()  # no two have the same number
         return [request for _, request, _ in firsts]
 
     def waits_for_company(self, first: Request, on_way: OnWay) -> bool:
@@ -151,7 +154,7 @@ class WaitingRequests:
         if type(first) is not Multicasting:
             return False
         line = self._lines[first.process]
-        return not travels_alone(weight(first.payload)) and on_way(first) and not line.is_full()
+        return on_way(first) and not travels_alone(first.payload.weight) and not line.is_full()
 
     def take(self, process: Address) -> Request:
         """Take the next request of a process out."""
@@ -167,7 +170,7 @@ class WaitingRequests:
         """Take out the multicasts that travel together with this one, which has been taken out."""
         taken: list[Multicasting] = []
         kind, to, size = first.kind, first.to, size_of(first)
-        if kind == "gbcast" or travels_alone(weight(first.payload)):
+        if kind == "gbcast" or travels_alone(first.payload.weight):
             return taken
         left = TOGETHER_BYTES_MAX - size
         for process, line in [(process, line) for process, line in self._lines.items() if is_free(process)]:
@@ -176,7 +179,7 @@ class WaitingRequests:
                 _, request, size = waiting[0]
                 if type(request) is not Multicasting or request.kind != kind or request.to != to or request.cached:
                     break
-                if size > left or travels_alone(size - FRAME_BYTES):
+                if size > left or size >= ALONE_BYTES_MIN + FRAME_BYTES:
                     break
                 left -= size
                 taken.append(request)
@@ -200,4 +203,4 @@ def travels_alone(weight: int) -> bool:
 
 def size_of(request: Request) -> int:
     """About how many bytes a request adds to a multicast, and takes while it waits."""
-    return FRAME_BYTES + weight(request.payload) if type(request) is Multicasting else 0
+    return FRAME_BYTES + request.payload.weight if type(request) is Multicasting else 0

@@ -15,7 +15,8 @@ from __future__ import annotations
 import heapq
 from collections import Counter, deque
 from collections.abc import Callable
-from functools import partial
+from functools import lru_cache, partial
+from operator import call
 from random import Random
 from typing import Any, TypeVar
 
@@ -24,13 +25,17 @@ from attrs import define, field
 from vsync.linked_site import of_link
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
-from vsync.sim.moves import Move, move_name
+from vsync.sim.moves import Move
 from vsync.sim.network import Channel
-from vsync.sim.world import BulkOpened, TimerSet, World
+from vsync.sim.world import BulkOpened, News, Sent, TimerSet, World
 from vsync.types import Address
 from vsync.wire.link_format import DATAGRAM_BYTES_MAX
 
 T = TypeVar("T")
+
+#: An event: its time, its number, a function with its argument, the site that takes it, whether it is of a link.
+_Entry = tuple[int, int, Callable[[Any], None], Any, Address | None, bool]
+_COUNTED = {kind: f"move {name}" for name, kind in moves.MOVES.items()}
 
 
 @define
@@ -53,7 +58,7 @@ class Agenda:
         self.chance = chance
         self.counts = counts
         self.now_ms = 0
-        self.entries: list[tuple[int, int, Callable[[], None]]] = []
+        self.entries: list[_Entry] = []
         self.entered = 0
         self.of_links = 0  # how many entries are datagrams or timers of links
         self.arrival_ms: dict[Channel, int] = {}  # the arrival time of the last packet sent
@@ -89,17 +94,19 @@ class Agenda:
         Arguments: the time; the function to call; the site that takes the event, later if it is paused or slow;
         ``of_link``, whether the event is ignored by ``is_done``.
         """
-        self.entered += 1
-        if site is not None:
-            what = partial(self._come, site, what)
-        if of_link:
-            what = partial(self._of_link, what)
-            self.of_links += 1
-        heapq.heappush(self.entries, (time_ms, self.entered, what))
+        self._enter(time_ms, call, what, site, of_link)
 
-    def _of_link(self, what: Callable[[], None]) -> None:
-        self.of_links -= 1
-        what()
+    def _enter(self, time_ms: int, what: Callable[[T], None], about: T, site: Address | None, of_link: bool) -> None:
+        self.entered += 1
+        self.of_links += of_link
+        heapq.heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
+
+    def _between(self, least: int, most: int) -> int:
+        """Draw a number, as ``randint`` does, but without its checks: there is one for each packet and timer."""
+        bits = (most - least + 1).bit_length()
+        while (drawn := least + self.chance.getrandbits(bits)) > most:
+            pass
+        return drawn
 
     # -- Paused and slow sites ------------------------------------------------------------------
 
@@ -113,11 +120,8 @@ class Agenda:
         while waiting:
             waiting.popleft()()
 
-    def _come(self, site: Address, what: Callable[[], None]) -> None:
-        backlog = self.backlogs.get(site)
-        if backlog is None:
-            what()
-            return
+    def _put_off(self, site: Address, what: Callable[[], None]) -> None:
+        backlog = self.backlogs[site]
         backlog.waiting.append(what)
         if len(backlog.waiting) == 1:
             self._take_next(site, backlog)
@@ -138,33 +142,40 @@ class Agenda:
 
     def go_on(self, until_ms: int) -> None:
         """Carry out the events up to this time, in order."""
-        while self.entries and self.entries[0][0] <= until_ms:
-            time_ms, _, what = heapq.heappop(self.entries)
-            self.now_ms = max(self.now_ms, time_ms)
-            what()
-            for watcher in tuple(self.watchers):
-                watcher()
+        entries = self.entries
+        while entries and entries[0][0] <= until_ms:
+            time_ms, _, what, about, site, of_link = heapq.heappop(entries)
+            if time_ms > self.now_ms:
+                self.now_ms = time_ms
+            self.of_links -= of_link
+            if self.backlogs and site is not None and site in self.backlogs:
+                self._put_off(site, partial(what, about))
+            else:
+                what(about)
+            if self.watchers:
+                for watcher in tuple(self.watchers):
+                    watcher()
         self.now_ms = until_ms
 
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
-        self.counts[f"move {move_name(move)}"] += 1
-        for news in self.world.make(move, at_ms=self.now_ms, **self._further_notes(move)):
-            if isinstance(news, BulkOpened):
+        self.counts[_COUNTED[type(move)]] += 1
+        for news in self._made(move):
+            if type(news) is Sent:
+                if news.datagram is None:
+                    self.schedule_arrival(news.source, news.destination)
+                else:
+                    self._schedule_datagram((news.source, news.destination), news.datagram)
+            elif type(news) is TimerSet:
+                timer = news.timer
+                due_ms = self.now_ms + self._between(timer.min_ms, timer.max_ms)
+                self._enter(due_ms, self._fire, (news.owner, timer.timer), news.owner, of_link(timer.timer))
+            elif type(news) is BulkOpened:
                 self._schedule_blocks(news)
-            elif isinstance(news, TimerSet):
-                fire = moves.Fire(owner=news.owner, timer=news.timer.timer)
-                after = self.chance.randint(news.timer.min_ms, news.timer.max_ms)
-                due = partial(self._fire, fire)
-                self.at(self.now_ms + after, due, site=fire.owner, of_link=of_link(fire.timer))
-            elif news.datagram is None:
-                self.schedule_arrival(news.source, news.destination)
-            else:
-                self._schedule_datagram(news.source, news.destination, news.datagram)
 
-    def _further_notes(self, move: Move) -> dict[str, int]:
-        """What the line of this move has besides its time."""
-        return {}
+    def _made(self, move: Move) -> list[News]:
+        """Have the world make a move now."""
+        return self.world.make(move, at_ms=self.now_ms)
 
     def hold(self, channel: Channel, delay_ms: int) -> None:
         """Delay the packets under way in a channel, and those behind them."""
@@ -173,52 +184,57 @@ class Agenda:
 
     def schedule_arrival(self, source: Address, destination: Address) -> None:
         """Schedule the arrival of one more packet, after those before it in the channel."""
-        earliest = self.arrival_ms.get((source, destination), 0)
-        arrival_ms = max(self.now_ms + self._latency_ms(source, destination), earliest)
-        self.arrival_ms[source, destination] = arrival_ms
-        self.at(arrival_ms, partial(self._arrive, source, destination), site=destination)
+        channel = source, destination
+        arrival_ms = self._in_order(channel, self.now_ms + self._latency_ms(channel))
+        self._enter(arrival_ms, self._arrive, channel, destination, False)
 
-    def _latency_ms(self, source: Address, destination: Address) -> int:
-        latency_ms = self.chance.randint(1, self.configuration.latency_ms_max)
-        return latency_ms + self.clogged.get((source, destination), 0)
+    def _latency_ms(self, channel: Channel) -> int:
+        latency_ms = self._between(1, self.configuration.latency_ms_max)
+        return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
 
-    def _schedule_datagram(self, source: Address, destination: Address, number: int) -> None:
+    def _in_order(self, channel: Channel, arrival_ms: int) -> int:
+        """When something arrives that is due at this time, but overtakes nothing in its channel."""
+        if (earliest := self.arrival_ms.get(channel, 0)) > arrival_ms:
+            return earliest
+        self.arrival_ms[channel] = arrival_ms
+        return arrival_ms
+
+    def _schedule_datagram(self, channel: Channel, number: int) -> None:
         """Schedule a datagram: usually after the previous ones; if it overtakes them, it delays no others."""
-        arrival_ms = self.now_ms + self._latency_ms(source, destination)
+        arrival_ms = self.now_ms + self._latency_ms(channel)
         if not self._happens(self.configuration.reordering):
-            arrival_ms = max(arrival_ms, self.arrival_ms.get((source, destination), 0))
-            self.arrival_ms[source, destination] = arrival_ms
-        self.at(arrival_ms, partial(self._datagram, source, destination, number), site=destination, of_link=True)
+            arrival_ms = self._in_order(channel, arrival_ms)
+        self._enter(arrival_ms, self._datagram, number, channel[1], True)
 
-    def _datagram(self, source: Address, destination: Address, number: int) -> None:
+    def _datagram(self, number: int) -> None:
         """Let a datagram arrive, or lose, duplicate or damage it."""
         datagram = self.world.datagrams.in_flight.get(number)
         if datagram is None:
             return  # lost by a crash or a cut
-        which: dict[str, Any] = {"source": source, "destination": destination, "datagram": number}
-        if self._happens(self.configuration.loss):
-            self.make(moves.LoseDatagram(**which))
+        source, to, network = datagram.source, datagram.destination, self.configuration
+        if network.loss and self._happens(network.loss):
+            self.make(moves.LoseDatagram(source=source, destination=to, datagram=number))
             return
-        if self._happens(self.configuration.duplication):
-            self.make(moves.DuplicateDatagram(**which))
-        if self._happens(self.configuration.corruption):
+        if network.duplication and self._happens(network.duplication):
+            self.make(moves.DuplicateDatagram(source=source, destination=to, datagram=number))
+        if network.corruption and self._happens(network.corruption):
             length = len(datagram.data)
             left = length if self.chance.random() < 0.5 else self.chance.randint(0, length)
             bit = self.chance.randint(0, 8 * DATAGRAM_BYTES_MAX)
-            self.make(moves.DamageDatagram(left=left, bit=bit, **which))
-        self.make(moves.ArriveDatagram(**which))
+            self.make(moves.DamageDatagram(source=source, destination=to, datagram=number, left=left, bit=bit))
+        self.make(moves.ArriveDatagram(source=source, destination=to, datagram=number))
 
     def _happens(self, percent: int) -> bool:
         return percent > 0 and self.chance.random() * 100 < percent
 
-    def _arrive(self, source: Address, destination: Address) -> None:
-        if not self.world.network.waiting(source, destination) or (source, destination) in self.world.cut:
+    def _arrive(self, channel: Channel) -> None:
+        if not self.world.network.channels.get(channel) or channel in self.world.cut:
             return  # lost by a crash, or held back until the cut is healed
-        held_until = self.held_until_ms.get((source, destination), 0)
+        held_until = self.held_until_ms.get(channel, 0)
         if held_until > self.now_ms + self.configuration.latency_ms_max:
-            self.at(held_until, partial(self._arrive, source, destination), site=destination)
+            self._enter(held_until, self._arrive, channel, channel[1], False)
             return
-        self.make(moves.Arrive(source=source, destination=destination))
+        self.make(_arrival(channel))
 
     def _schedule_blocks(self, opened: BulkOpened) -> None:
         """Schedule the arrival of the blocks of a state, in order; sometimes the channel breaks first."""
@@ -240,6 +256,16 @@ class Agenda:
         if (move.process, move.group) in self.world.bulk:
             self.make(move)
 
-    def _fire(self, fire: moves.Fire) -> None:
-        if (fire.owner, fire.timer) in self.world.timers:
-            self.make(fire)
+    def _fire(self, timer: tuple[Address, str]) -> None:
+        if timer in self.world.timers:
+            self.make(_firing(timer))
+
+
+@lru_cache(maxsize=1 << 10)  # the same few moves are made again and again
+def _arrival(channel: Channel) -> moves.Arrive:
+    return moves.Arrive(source=channel[0], destination=channel[1])
+
+
+@lru_cache(maxsize=1 << 12)
+def _firing(timer: tuple[Address, str]) -> moves.Fire:
+    return moves.Fire(owner=timer[0], timer=timer[1])

@@ -17,7 +17,7 @@ from typing import Final
 from vsync.protocols.failure_detector import Pace
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
-from vsync.sim.midst import DONOR, FLUSH, JOINER, midst_of
+from vsync.sim.midst import DONOR, FLUSH, JOINER, is_amid
 from vsync.sim.network import Channel
 from vsync.types import Address
 
@@ -97,7 +97,7 @@ class Faults:
 
         def strike() -> None:
             nonlocal steps
-            amid = [site for site in self._victims() if set(midsts) & {*midst_of(self.world.sites[site])}]
+            amid = [site for site in self._victims() if is_amid(self.world.sites[site], midsts)]
             steps -= bool(amid)
             if amid and not steps:
                 self.agenda.watchers.remove(strike)

@@ -334,14 +334,14 @@ _NAMES = {kind: name for name, kind in MOVES.items()}
 
 def acting_site(move: Move) -> Address | None:
     """The site that acts in a move, itself or through a process; None if no existing site does."""
-    match move:
-        case Arrive(destination=site) | ArriveDatagram(destination=site) | Fire(owner=site):
-            return site
-        case Suspect(site=site) | Trust(site=site):
-            return site
-        case _:
-            process: Address | None = getattr(move, "process", None)
-            return process.at if process else None
+    if type(move) is ArriveDatagram or type(move) is Arrive:
+        return move.destination
+    if type(move) is Fire:
+        return move.owner
+    if isinstance(move, Suspect | Trust):
+        return move.site
+    process: Address | None = getattr(move, "process", None)
+    return process.at if process else None
 
 
 def move_name(move: Move) -> str:

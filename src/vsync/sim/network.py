@@ -29,7 +29,9 @@ class Network:
 
     def send(self, source: Address, destination: Address, payload: Payload) -> None:
         """Put a packet at the end of its channel.  Spec: Network!Send."""
-        self.channels.setdefault((source, destination), deque()).append(payload)
+        if (packets := self.channels.get((source, destination))) is None:
+            packets = self.channels[source, destination] = deque()
+        packets.append(payload)
 
     def arriving(self) -> list[Channel]:
         """The channels with packets under way, sorted."""

@@ -99,8 +99,9 @@ class Simulation:
         """Let sites suspect crashed sites after a short time, and in the calm phase trust working ones."""
         for site in self.agenda.operational():
             state = self.world.sites[site].views
+            suspects = state.suspects
             for other in state.current.sites:
-                works, suspected = self._heard(site, other), other in state.suspects
+                works, suspected = self._heard(site, other), other in suspects
                 if works == suspected and (calm or not works) and (site, other) not in self.detections:
                     self.detections.add((site, other))
                     after = self.agenda.chance.randint(1, 2 * self.DETECT_MS)
@@ -138,7 +139,7 @@ class Simulation:
 
     def _count(self, on_line: Callable[[Line], None] | None) -> Callable[[Line], None]:
         def counted(line: Line) -> None:
-            kind = next((key for key in ("event", "action") if key in line), None)
+            kind = "event" if "event" in line else "action" if "action" in line else None
             if kind:
                 self.counts[f"{kind} {line[kind]}"] += 1
             if on_line is not None:

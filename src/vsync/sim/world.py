@@ -54,7 +54,7 @@ from vsync.sim.moves import Move, acting_site, move_as_json
 from vsync.sim.network import Channel, DatagramNetwork, Network
 from vsync.sim.nodes.wrong_calls import call_wrongly
 from vsync.site import Site
-from vsync.types import Address, Kind, SiteView, View
+from vsync.types import Address, Kind, MessageId, SiteView, View
 
 Asked = (
     moves.CreateGroup | moves.JoinGroup | moves.AddMember | moves.LeaveGroup | moves.KillGroup
@@ -157,7 +157,7 @@ class World:
         self.bulk: dict[tuple[Address, Address], deque[tuple[Address, StateBlock]]] = {}
         """The blocks under way, each with the site of its donor, by joiner and group."""
         self._cut: list[tuple[TakeState, tuple[bytes, ...]]] = []  # states to pass to the site after its step
-        self._group_of: dict[ProcessMessage, Address | None] = {}  # the group, for a multicast of a member to it alone
+        self._group_of: dict[MessageId, Address | None] = {}  # the group, for a multicast of a member to it alone
         self._unsafe: dict[Address, list[ProcessMessage]] = {}  # the multicasts of each process since its last flush
         self._news: list[News] = []
 
@@ -197,7 +197,7 @@ class World:
 
     # -- Moves ----------------------------------------------------------------------------------
 
-    def make(self, move: Move, **notes: Any) -> list[News]:
+    def make(self, move: Move, *, at_ms: int | None = None, clock_ms: int | None = None, **notes: Any) -> list[News]:
         """Carry out a move and its immediate consequences.
 
         Arguments: the move; further fields for its line in the trace, such as the virtual time ``at_ms``, and
@@ -206,12 +206,14 @@ class World:
         Errors: ``InputError`` if the move is not possible, for instance because the process does not exist.
         """
         self._news = []
-        self.now_ms = int(notes.get("clock_ms", notes.get("at_ms", self.now_ms)))
-        self.is_timed = "at_ms" in notes
+        if (now_ms := at_ms if clock_ms is None else clock_ms) is not None:
+            self.now_ms = int(now_ms)
+        self.is_timed = at_ms is not None
         if self.paused and (site := acting_site(move)) in self.paused:
             raise InputError(f"{site} stands still and does nothing until it goes on; {move} came")
         if self.recording:
-            self._record(move_as_json(move) | notes)
+            times = {name: ms for name, ms in (("at_ms", at_ms), ("clock_ms", clock_ms)) if ms is not None}
+            self._record(move_as_json(move) | times | notes)
         try:
             self._dispatch(move)
         except KeyError as error:
@@ -230,6 +232,30 @@ class World:
         self._event("mark", who, label="is told of an error", error=reason)
 
     def _dispatch(self, move: Move) -> None:
+        """Let a packet arrive or a timer fire, as nearly all moves do; or else let something happen."""
+        if type(move) is moves.ArriveDatagram:
+            datagram = self.datagrams.take(move.datagram)
+            if effects := self.linked[datagram.destination].datagram_received(datagram.data, self.now_ms):
+                self._perform(datagram.destination, effects)
+        elif type(move) is moves.Arrive:
+            source, destination = move.source, move.destination
+            if self.cut and (source, destination) in self.cut:
+                raise InputError(f"nothing passes from {source} to {destination} until it is healed")
+            payload = self.network.take(source, destination)
+            self._carry_out(destination, self.sites[destination].received(source, payload, self.now_ms))
+        elif type(move) is moves.Fire:
+            owner, timer = move.owner, move.timer
+            self.timers.discard((owner, timer))
+            if owner in self.linked:
+                self._perform(owner, self.linked[owner].timer_fired(timer, self.now_ms))
+            elif owner in self.sites:
+                self._carry_out(owner, self.sites[owner].timer_fired(timer, self.now_ms))
+        elif isinstance(move, Asked):
+            self._carry_out(move.process.at, self._asked(self.sites[move.process.at], move))
+        else:
+            self._happen(move)
+
+    def _happen(self, move: Move) -> None:
         match move:
             case moves.Found(sites=sites):
                 self._found(sites)
@@ -237,11 +263,6 @@ class World:
                 self._new(site)
                 self._set_up(self._site(site, SiteView(id=1, sites=sites)))
                 self._carry_out(site, self.sites[site].found(self.now_ms))
-            case moves.Arrive(source=source, destination=destination):
-                if (source, destination) in self.cut:
-                    raise InputError(f"nothing passes from {source} to {destination} until it is healed")
-                payload = self.network.take(source, destination)
-                self._carry_out(destination, self.sites[destination].received(source, payload, self.now_ms))
             case moves.ArriveBlock(process=process, group=group):
                 _, block = self.bulk[process, group].popleft()
                 if not self.bulk[process, group]:
@@ -252,10 +273,6 @@ class World:
                 self._carry_out(process.at, self.sites[process.at].bulk_broken(process, group, kept=kept))
             case moves.Delay() | moves.Clog() | moves.Overload():
                 pass  # the order of the later moves contains the effect
-            case moves.ArriveDatagram(datagram=number):
-                datagram = self.datagrams.take(number)
-                linked = self.linked[datagram.destination]
-                self._perform(datagram.destination, linked.datagram_received(datagram.data, self.now_ms))
             case moves.LoseDatagram(datagram=number):
                 self.datagrams.take(number)
             case moves.DuplicateDatagram(source=source, destination=destination, datagram=number):
@@ -274,12 +291,6 @@ class World:
                 self.paused.add(site)
             case moves.Resume(site=site):
                 self.paused.remove(site)
-            case moves.Fire(owner=owner, timer=timer):
-                self.timers.discard((owner, timer))
-                if owner in self.linked:
-                    self._perform(owner, self.linked[owner].timer_fired(timer, self.now_ms))
-                elif owner in self.sites:
-                    self._carry_out(owner, self.sites[owner].timer_fired(timer, self.now_ms))
             case moves.StartProcess(process=process):
                 self._new(process)
                 self._event("mark", process, label="starts")
@@ -311,7 +322,7 @@ class World:
             case moves.Trust(site=who, suspected=suspected):
                 self._carry_out(who, self.sites[who].trust(suspected))
             case _:
-                self._carry_out(move.process.at, self._asked(self.sites[move.process.at], move))
+                raise InputError(f"expected one of the moves of vsync.sim.moves; {move!r} came")
 
     def _asked(self, site: Site, move: Asked) -> list[SiteEffect]:
         """Pass the request of a process to its site."""
@@ -379,8 +390,9 @@ class World:
 
         Effects that are only records do not count towards the crash, so that recording changes nothing.
         """
-        real = sum(not isinstance(effect, ActionTaken) for effect in effects)
-        strike = self.crash_after.pop(site, None) if real else None
+        strike = None
+        if self.crash_after and not all(isinstance(effect, ActionTaken) for effect in effects):
+            strike = self.crash_after.pop(site, None)
         for effect in effects:
             if strike == 0:
                 break
@@ -399,8 +411,8 @@ class World:
 
     def _check_primary(self, site: Address) -> None:
         """Assert that there is only one primary component: site views with the same number have the same sites."""
-        view = self.sites[site].views.view
-        if view is not None:
+        known = self.sites[site].views.known
+        if known and (view := known[-1]) is not self.primaries.get(view.id):
             first = self.primaries.setdefault(view.id, view)
             assert first.sites == view.sites, (
                 f"two primary components: {site} is in the site view {view.id} of {view.sites}, "
@@ -408,24 +420,30 @@ class World:
             )
 
     def _effect(self, site: Address, effect: LinkedEffect) -> None:
+        if type(effect) is SendDatagram:
+            to = effect.to
+            if to not in self.sites:  # a later incarnation may run on that machine
+                to = max([to, *(other for other in self.sites if other.site == effect.to.site)])
+            if to in self.sites and not (self.cut and (site, to) in self.cut):
+                self._news.append(
+                    Sent(source=site, destination=to, datagram=self.datagrams.send(site, to, effect.data))
+                )
+        elif type(effect) is SendToSite:
+            if effect.to in self.sites:
+                self.network.send(site, effect.to, effect.payload)
+                self._news.append(Sent(source=site, destination=effect.to))
+        elif type(effect) is SetTimerFor:
+            self.timers.add((effect.owner, effect.timer.timer))
+            self._news.append(TimerSet(owner=effect.owner, timer=effect.timer))
+        elif type(effect) is ForProcess:
+            self._for_process(effect.process, effect.effect)
+        elif type(effect) is ActionTaken:
+            self._record(action_line(effect))
+        else:
+            self._rare_effect(site, effect)
+
+    def _rare_effect(self, site: Address, effect: LinkedEffect) -> None:
         match effect:
-            case ActionTaken():
-                self._record(action_line(effect))
-            case SendToSite(to=to, payload=payload):
-                if to in self.sites:
-                    self.network.send(site, to, payload)
-                    self._news.append(Sent(source=site, destination=to))
-            case SendDatagram(to=to, data=data):
-                if to not in self.sites:  # a later incarnation may run on that machine
-                    to = next((other for other in self.sites if other.site == to.site and other > to), to)
-                if to in self.sites and (site, to) not in self.cut:
-                    number = self.datagrams.send(site, to, data)
-                    self._news.append(Sent(source=site, destination=to, datagram=number))
-            case SetTimerFor(owner=owner, timer=timer):
-                self.timers.add((owner, timer.timer))
-                self._news.append(TimerSet(owner=owner, timer=timer))
-            case ForProcess(process=process, effect=for_process):
-                self._for_process(process, for_process)
             case TakeState():
                 self._take_state(effect)
             case GiveState(process=process, group=group, view=view_number, blocks=blocks, origin=origin):
@@ -454,7 +472,7 @@ class World:
             case RecordMulticast(message=ProcessMessage() as message):
                 self._multicast(process, message)
             case Deliver(message=ProcessMessage() as message):
-                group = self._group_of.get(message)
+                group = self._group_of.get(message.id)
                 within = {} if group is None else {"group": str(group)}
                 self._event("deliver", process, message=str(message.id), sender=str(message.id.sender), **within)
                 for to in message.to:
@@ -508,7 +526,7 @@ class World:
     def _multicast(self, process: Address, message: ProcessMessage) -> None:
         """Record a multicast: with its group, if a member multicasts to its group alone; otherwise with a list."""
         alone = message.to[0] if len(message.to) == 1 and (process, message.to[0]) in self.within else None
-        self._group_of[message] = alone
+        self._group_of[message.id] = alone
         self._unsafe.setdefault(process, []).append(message)
         where = {"to": list(map(str, message.to))} if alone is None else {"group": str(alone)}
         how = {} if message.kind == "cbcast" else {"primitive": message.kind}
@@ -519,7 +537,7 @@ class World:
         unsafe = self._unsafe.get(process, [])
         self._unsafe[process] = [message for message in unsafe if message.id.number > count]
         for message in unsafe[: len(unsafe) - len(self._unsafe[process])]:
-            group = self._group_of[message]
+            group = self._group_of[message.id]
             within = {} if group is None else {"group": str(group)}
             self._event("safe", process, message=str(message.id), **within)
 

@@ -1,8 +1,8 @@
 """The codec: packets between sites as bytes, and back.
 
 An encoding is the byte of the version, and then MessagePack, written and read by msgspec: it follows the types of the
-fields, and refuses what does not fit them.  This module adds what types do not say: how addresses, message identifiers
-and symbol tables are written, and that each value has one encoding only.  What its fields must say together is in
+fields, and refuses what does not fit them.  This module adds what types do not say: how addresses and symbol tables
+are written, and that each value has one encoding only.  What its fields must say together is in
 ``vsync.wire.rules``.
 
 ``FORMAT.md``, beside this module, says the same to who writes another decoder.  To add a packet is to add its class,
@@ -14,7 +14,6 @@ Paper: Birman and Joseph 1987, section 4.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import lru_cache
 from typing import Any, Final
 
@@ -22,8 +21,8 @@ import msgspec
 
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import Bundle, Part, Payload, Vouch
-from vsync.symbol_table import DEPTH_MAX, SYSTEM, Field, FieldType, SymbolTable
-from vsync.types import Address, Kind, MessageId
+from vsync.symbol_table import DEPTH_MAX, SYSTEM, TEXT, Field, FieldType, SymbolTable
+from vsync.types import Address
 from vsync.wire.rules import broken_rule
 
 VERSION: Final = 2
@@ -90,7 +89,7 @@ def _refusal(reason: str) -> RemoteProtocolError:
     return RemoteProtocolError(f"{reason}: drop what was received")
 
 
-# -- Addresses and message identifiers ------------------------------------------------------------
+# -- Addresses ------------------------------------------------------------------------------------
 
 
 _KNOWN: Final = 1 << 9  # addresses: the same few come again and again, and others fill no memory
@@ -116,21 +115,14 @@ def _address(number: object) -> Address:
     return address
 
 
-def _message_id(parts: object) -> MessageId:
-    if isinstance(parts, list | tuple) and len(parts) == 2:  # a tuple inside a set
-        sender, number = parts
-        address = _address(sender)
-        if address.kind is not Kind.GROUP and type(number) is int and 1 <= number < 1 << 62:
-            return MessageId(address, number)
-    raise ValueError("expected a message identifier: its sender, no group, and its number from 1")
-
-
 # -- Symbol tables --------------------------------------------------------------------------------
 
 
 def _fields_of(table: SymbolTable) -> list[tuple[str, int, Any]]:
     """The fields as they travel: name, type, value."""
-    if system := [each.name for each in table if each.is_system]:
+    if (text := table.only_text) is not None:
+        return [(TEXT, _TEXT_TYPE, text)]
+    if not table.is_plain and (system := [each.name for each in table if each.is_system]):
         raise ValueError(f"system fields do not travel, and {', '.join(system)} came: send its without_system_fields()")
     return [(each.name, int(each.type), _sent(each.value)) for each in table]
 
@@ -140,6 +132,7 @@ def _sent(value: Any) -> Any:
 
 
 _EMPTY: Final = SymbolTable()
+_TEXT_TYPE: Final = int(FieldType.TEXT)
 
 
 def _table(fields: object, depth: int = 1) -> SymbolTable:
@@ -149,6 +142,9 @@ def _table(fields: object, depth: int = 1) -> SymbolTable:
         return _EMPTY
     if depth > DEPTH_MAX:  # looked for on the way down: a packet may have thousands
         raise ValueError(f"expected symbol tables at most {DEPTH_MAX} deep in each other")
+    match fields:
+        case [["text", code, text]] if code == _TEXT_TYPE and type(text) is str:
+            return SymbolTable.of_text(text)
     try:
         return SymbolTable(_fields(fields, depth))
     except (LocalProtocolError, TypeError) as error:
@@ -185,27 +181,18 @@ def _item(kind: FieldType, value: Any, depth: int) -> Any:
 
 def _write(value: Any) -> Any:
     """What stands for a value that msgspec does not know."""
-    writer = _WRITERS.get(type(value))
-    if writer is None:
-        raise TypeError(f"{type(value).__name__} came")
-    return writer(value)
+    if type(value) is Address:
+        return _number(value)
+    if type(value) is SymbolTable:
+        return _fields_of(value)
+    raise TypeError(f"{type(value).__name__} came")
 
 
 def _read(python: type, value: Any) -> Any:
     """The value that this stands for."""
-    return _READERS[python](value)
+    return _address(value) if python is Address else _table(value)
 
 
-_WRITERS: Final[dict[type, Callable[[Any], Any]]] = {
-    Address: _number,
-    MessageId: lambda id: (_number(id.sender), id.number),
-    SymbolTable: _fields_of,
-}
-_READERS: Final[dict[type, Callable[[Any], Any]]] = {
-    Address: _address,
-    MessageId: _message_id,
-    SymbolTable: _table,
-}
 _PREFIX: Final = bytes([VERSION])
 _ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=_write, order="deterministic")
 _DECODER: Final = msgspec.msgpack.Decoder(Packets, dec_hook=_read)

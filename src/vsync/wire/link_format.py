@@ -28,6 +28,7 @@ from __future__ import annotations
 
 import struct
 import zlib
+from functools import lru_cache
 from typing import Any
 
 from msgspec import Struct
@@ -41,7 +42,7 @@ NUMBER_MAX = 2**64 - 1
 
 ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
 
-_HEADER = struct.Struct(">BBH8s8sQQ")
+_HEADER = struct.Struct(">BBHQQQQ")
 _CRC = struct.Struct(">I")
 HEADER_BYTES = _HEADER.size + _CRC.size
 DATAGRAM_BYTES_MAX = HEADER_BYTES + FRAGMENT_BYTES_MAX
@@ -90,9 +91,7 @@ def encode(packet: LinkPacket) -> bytes:
         kind, part = ACKNOWLEDGEMENT, b""
     else:
         kind, part = (LAST_FRAGMENT if packet.fragment.last else FRAGMENT), packet.fragment.part
-    header = _HEADER.pack(
-        VERSION, kind, len(part), bytes(packet.source), bytes(packet.to), packet.number, packet.acknowledgement
-    )
+    header = _HEADER.pack(VERSION, kind, len(part), packet.source, packet.to, packet.number, packet.acknowledgement)
     return header + _CRC.pack(zlib.crc32(part, zlib.crc32(header))) + part
 
 
@@ -113,23 +112,18 @@ def decode(data: bytes) -> LinkPacket:
     expected, (came,) = zlib.crc32(part, zlib.crc32(header)), _CRC.unpack_from(data, _HEADER.size)
     if came != expected:
         raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}; {came:#010x} came")
-    packet = LinkPacket(
-        source=_site(source),
-        to=_site(to),
-        number=number,
-        fragment=_fragment(kind, part),
-        acknowledgement=acknowledgement,
-    )
-    if packet.source.site == packet.to.site:
-        raise RemoteProtocolError(f"a datagram goes from one site to another; this one from {source!r} to {to!r}")
-    if (number == 0) != (packet.fragment is None):
+    source, to, fragment = _site(source), _site(to), _fragment(kind, part)
+    if source.site == to.site:
+        raise RemoteProtocolError(f"a datagram goes from one site to another; this one from {source} to {to}")
+    if (number == 0) != (fragment is None):
         raise RemoteProtocolError(f"a fragment has a number from 1, an acknowledgement 0; {number} came")
-    return packet
+    return LinkPacket(source=source, to=to, number=number, fragment=fragment, acknowledgement=acknowledgement)
 
 
-def _site(data: bytes) -> Address:
+@lru_cache(maxsize=1 << 9)  # the same few come again and again
+def _site(number: int) -> Address:
     try:
-        address = Address.of_bytes(data)
+        address = Address.of_bytes(number.to_bytes(8, "big"))
     except InputError as error:
         raise RemoteProtocolError(f"a datagram names two sites; instead: {error}") from error
     if address.kind is not Kind.SITE or address.incarnation == 0:

@@ -20,7 +20,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
-from vsync.messages import Bundle, Close, Data, Flush, Message, Omitted, Packet, Part, Payload, Vouch
+from vsync.messages import Bundle, Close, Data, Flush, Message, Omitted, Packet, Part, Payload, Vouch, messages_in
 from vsync.types import MessageId
 from vsync.wire.codec import PACKET_BYTES_MAX, decode, encode
 
@@ -32,11 +32,7 @@ OMITTED: Final = Omitted()
 
 def held_in(packet: Any) -> tuple[Message, ...]:
     """The messages that a packet passes on: those in it that may have been sent before."""
-    match packet:
-        case Data(carried=held) | Flush(unstable=held) | Close(messages=held):
-            return held
-        case _:
-            return ()
+    return packet.carried if type(packet) is Data else messages_in(packet)
 
 
 def abridged(packet: Packet, had: Collection[MessageId]) -> Packet:
@@ -49,7 +45,7 @@ def abridged(packet: Packet, had: Collection[MessageId]) -> Packet:
 def completed(packet: Packet, received: Mapping[MessageId, Message]) -> Packet:
     """The packet with the contents that its sender has left out, as far as the receiver still holds them."""
     held = held_in(packet)
-    if not any(m.payload == OMITTED for m in held):
+    if Omitted not in [type(m.payload) for m in held]:
         return packet
     return _holding(packet, tuple(_completed(m, received.get(m.id)) for m in held))
 

@@ -18,11 +18,13 @@ from vsync.messages import (
     Flush,
     Gathered,
     Message,
+    ProcessMessage,
     Propounded,
     Report,
     Response,
     ViewsMessage,
     messages_in,
+    senders_in,
 )
 from vsync.types import Address, Group, Kind, SiteView
 
@@ -32,6 +34,7 @@ AT_SITES = "members at the sites of the view, each once"
 WHO = "a site that fails or joins, no group that starts or stops"
 CONTENT = "what sites multicast, no text"
 PREDECESSORS = "predecessors of a message, each once"
+SENDER = "the sender of a message, no group"
 GATHERED = "at least two multicasts that travel together, each with its payload"
 GROUP = "a group: its address, and members, at least one, each once"
 NEWCOMERS = "newcomers that are members of their groups"
@@ -78,7 +81,12 @@ def _of_message(message: Message) -> str | None:
     after = message.stamp.after
     if len(after) > 1 and len({x.id for x in after}) < len(after):
         return PREDECESSORS
-    match message.payload:
+    content = message.payload
+    if any(sender.kind is Kind.GROUP for sender in (message.id.sender, *senders_in(content))):
+        return SENDER
+    if type(content) is ProcessMessage:
+        return None
+    match content:
         case str():
             return CONTENT
         case Gathered(ids=ids, payloads=payloads) if not 1 < len(ids) == len(payloads):

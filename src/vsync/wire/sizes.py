@@ -46,10 +46,10 @@ def _handed_in(request: Request) -> Any:
 
 def weight(content: Content | SymbolTable) -> int:
     """About how many bytes a content has: for a multicast of a process, those of its texts and other values."""
+    if type(content) is ProcessMessage:
+        return content.payload.weight
+    if type(content) is Gathered:
+        return sum([payload.weight for payload in content.payloads])
     if isinstance(content, SymbolTable):
         return content.weight
-    if isinstance(content, ProcessMessage):
-        return content.payload.weight
-    if isinstance(content, Gathered):
-        return sum([payload.weight for payload in content.payloads])
     return len(content) if isinstance(content, str) else len(encode(content, PACKET_BYTES_MAX))

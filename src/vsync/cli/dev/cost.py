@@ -110,6 +110,7 @@ def _growth_table(grown: list[Growth]) -> Table:
     table = Table(title="Growth: groups of eight that overlap, multicasts that follow upon each other")
     for title in (
         "sites", "messages", "for stability", "bytes", "ordering bytes", "carried", "view: messages", "view: ms",
+        "heartbeats",
     ):  # fmt: skip
         table.add_column(title, justify="right")
     for one in grown:
@@ -122,5 +123,6 @@ def _growth_table(grown: list[Growth]) -> Table:
             f"{one.carried:.2f}",
             str(one.view_messages),
             str(one.view_ms),
+            f"{one.heartbeats:.0f}",
         )
     return table

@@ -110,6 +110,21 @@ def three_joins() -> list[Line]:
     return run.lines
 
 
+@recorded(
+    "gbcast/large_view",
+    "vsync.dev.recorded.multicasts: among nine sites, the news that a message is stable follows its copies",
+    sites=9,
+)
+def large_view() -> list[Line]:
+    """The second site carries a message of the first to the third and the fourth."""
+    run = Multicasts(9)
+    run.multicast(ONE, "cbcast", ONE, TWO)
+    run.arrive(ONE, TWO)
+    run.multicast(TWO, "abcast", THREE, FOUR)
+    run.settle()
+    return run.lines
+
+
 # -- Places ---------------------------------------------------------------------------------------
 
 
@@ -385,3 +400,11 @@ def delivers_by_hearsay(trace: Draft) -> Line:
     answer = trace.all("Flush!Receive", by=str(THREE), q=str(TWO), before=order)[-1]
     step = {**answer, "action": "Abcast!DeliverInOrder", "arguments": {"m": name}}
     return trace.insert(step, before=trace.lines[trace.place(answer) + 1])
+
+
+@tampered("gbcast/takes_more_for_stable", large_view, "a site takes a message for stable of which nobody has said so")
+def takes_more_for_stable(trace: Draft) -> Line:
+    """The first news says only what was delivered."""
+    told = trace.first("CbcastLists!ReceiveStability")
+    told["arguments"]["stable"] = [f"{TWO}:1"]
+    return told

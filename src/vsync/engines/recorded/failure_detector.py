@@ -1,7 +1,8 @@
 """Writes the steps of failure detectors for TraceFailureDetector, which judges each site separately.
 
 Steps of the environment are added between the recorded ones: time passes, a packet arrives, a site pauses. They are
-derived from ``at_ms`` and ``source`` in the moves of the trace, and the recorded variables must agree with them.
+derived from ``at_ms`` and ``source`` in the moves of the trace, and the recorded variables must agree with them. For
+whom the oldest site of a large view vouches is not recorded: there, the detector is taken at its word.
 
 Spec: TraceFailureDetector.
 """
@@ -15,6 +16,7 @@ from vsync.engines.recorded.writing import Line, Names, Steps, Writer, record, s
 from vsync.errors import InputError
 from vsync.linked_site import of_link
 from vsync.protocols.failure_detector import Pace
+from vsync.protocols.heartbeats import FEW
 
 _PACE: Final = Pace()
 _ATTENDING: Final = ("Hear", "Trust", "Discard")
@@ -94,9 +96,15 @@ class _Observers:
             site = self.sites.setdefault(line["site"], _Observer(line["site"]))
             self._look_at_the_clock(number, line["site"])
             if action.endswith(_ATTENDING) and "source" in self.move:
-                site.add(number, "come", t=site.names(self.move["source"]))
+                site.add(number, "come", t=site.names(self._heard(line)))
                 self.untaken = None
             site.take(number, line)
+
+    def _heard(self, line: Line) -> str:
+        """Whose heartbeat has come: that of the last packet's sender, or then one that it may have vouched for."""
+        source, view = self.move["source"], line["variables"]["view"]
+        vouches = self.untaken is None and "datagram" in self.move and len(view) > FEW and view[0] == source
+        return str(line["arguments"]["t"] if vouches else source)
 
     def _moved(self, number: int, move: Line) -> None:
         self.move = move

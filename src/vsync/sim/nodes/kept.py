@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import pickle
 from collections import deque
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Any
 
 from vsync.linked_site import LinkedSite
@@ -27,28 +27,26 @@ def tables(site: LinkedSite) -> dict[str, int]:
     sizes: dict[str, int] = {}
     parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
     for name, part in parts.items():
-        for place, size in _within(part, name):
-            sizes[place] = max(sizes.get(place, 0), size)
+        _measure((part,), name, sizes)
     return sizes
 
 
-def _within(value: Any, place: str) -> Iterator[tuple[str, int]]:
-    if value is None or isinstance(value, int):
-        return  # numbers, truth values, addresses
-    if isinstance(value, str | bytes):
-        yield f"{place} (bytes)", len(value)
-    elif isinstance(value, dict):
-        yield place, len(value)
-        for key, item in value.items():
-            yield from _within(key, place)
-            yield from _within(item, f"{place}[]")
-    elif isinstance(value, list | tuple | set | frozenset | deque):
-        yield place, len(value)
-        for item in value:
-            yield from _within(item, f"{place}[]")
-    else:
-        for name in _fields(value):
-            yield from _within(getattr(value, name, None), f"{place}.{name}")
+def _measure(values: Iterable[Any], place: str, sizes: dict[str, int]) -> None:
+    """Note the sizes of these values, which stand at one place, and of all that is in them."""
+    for value in values:
+        if value is None or isinstance(value, int):
+            continue  # numbers, truth values, addresses
+        if isinstance(value, (str, bytes)):
+            sizes[f"{place} (bytes)"] = max(sizes.get(f"{place} (bytes)", 0), len(value))
+        elif isinstance(value, (dict, list, tuple, set, frozenset, deque)):
+            sizes[place] = max(sizes.get(place, 0), len(value))
+            if isinstance(value, dict):
+                _measure(value, place, sizes)
+            _measure(value.values() if isinstance(value, dict) else value, f"{place}[]", sizes)
+        else:
+            for name in _fields(value):
+                if not isinstance(part := getattr(value, name, None), int):
+                    _measure((part,), f"{place}.{name}", sizes)
 
 
 def _fields(value: Any) -> Iterable[str]:

@@ -101,6 +101,8 @@ class Progress:
     def before(self, move: Move, now_ms: int) -> dict[str, bytes]:
         """Note a move that is about to be made; returns the imprint of the site if it is likely to refuse it."""
         self.now_ms = now_ms
+        if type(move) is moves.ArriveDatagram or type(move) is moves.Fire:
+            return {}
         self.calls.begin(move, now_ms)
         match move:
             case moves.CallWrongly():
@@ -111,16 +113,18 @@ class Progress:
 
     def after(self, move: Move, before: dict[str, bytes]) -> None:
         """Note that a move has been made, and whether a site has refused it."""
-        self.cases["NoWrongRefusal"] += isinstance(move, moves.ArriveDatagram)
+        if type(move) is moves.ArriveDatagram:
+            self.cases["NoWrongRefusal"] += 1
+        if not self.world.refusals or self.world.refusals[-1][0] is not move:
+            return
         refused = [error for one, error in self.world.refusals if one is move]
-        if refused:
-            self.calls.refused(move)
-            if isinstance(move, moves.ArriveDatagram):
-                self._break(
-                    "NoWrongRefusal",
-                    f"at {self.now_ms} ms, {move.destination} refuses what {move.source} has sent: {refused[0]}"[:500],
-                )
-        if refused and before and isinstance(move, moves.CallWrongly | moves.Multicast):
+        self.calls.refused(move)
+        if isinstance(move, moves.ArriveDatagram):
+            self._break(
+                "NoWrongRefusal",
+                f"at {self.now_ms} ms, {move.destination} refuses what {move.source} has sent: {refused[0]}"[:500],
+            )
+        if before and isinstance(move, moves.CallWrongly | moves.Multicast):
             self.cases["CleanRefusal"] += 1
             after = imprint(self.world.linked[move.process.at])
             if changed := [name for name, part in after.items() if part != before.get(name)]:

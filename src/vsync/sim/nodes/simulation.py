@@ -17,13 +17,14 @@ from random import Random
 from vsync.sim import rest
 from vsync.sim.agenda import Agenda
 from vsync.sim.moves import Move, acting_site
+from vsync.sim.network import Channel
 from vsync.sim.nodes.configuration import NodeConfiguration
 from vsync.sim.nodes.faults import NodeFaults
 from vsync.sim.nodes.premises import RECOVERY_MS, Fates
 from vsync.sim.nodes.progress import Progress, Verdict
 from vsync.sim.nodes.storm import NodeStorm
 from vsync.sim.simulation import Outcome, Simulation
-from vsync.sim.world import Line, World
+from vsync.sim.world import Line, News, World
 from vsync.types import Address, Kind
 
 #: By how much the clocks of two sites may differ.
@@ -46,26 +47,27 @@ class NodeAgenda(Agenda):
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
         before = self.progress.before(move, self.now_ms)
-        super().make(move)
+        Agenda.make(self, move)
         self.progress.after(move, before)
 
-    def _further_notes(self, move: Move) -> dict[str, int]:
-        """The time by the clock of the site that acts."""
+    def _made(self, move: Move) -> list[News]:
+        """Have the world make a move now, which is another time by the clock of the site that acts."""
         site = acting_site(move) or getattr(move, "site", None)
         if site is None:
-            return {}
+            return super()._made(move)
         if site not in self.clocks:
             self.clocks[site] = self.chance.randint(0, CLOCK_MS_MAX)
-        return {"clock_ms": self.now_ms + self.clocks[site]}
+        return self.world.make(move, at_ms=self.now_ms, clock_ms=self.now_ms + self.clocks[site])
 
     def _block_ms(self) -> int:
         return self.chance.randint(1, self.block_ms_max)
 
-    def _latency_ms(self, source: Address, destination: Address) -> int:
-        latency_ms = super()._latency_ms(source, destination)
+    def _latency_ms(self, channel: Channel) -> int:
+        latency_ms = Agenda._latency_ms(self, channel)
         if not self.distance_ms_max:
             return latency_ms
-        pair = (min(source.site, destination.site), max(source.site, destination.site))
+        one, other = channel[0].site, channel[1].site
+        pair = (one, other) if one < other else (other, one)
         if pair not in self.distances:
             self.distances[pair] = self.chance.randint(0, self.distance_ms_max)
         return latency_ms + self.distances[pair]

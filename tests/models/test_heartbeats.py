@@ -1,0 +1,146 @@
+"""Heartbeats in large views are few, and the detectors are as right as with heartbeats of all with all.
+
+Spec: Heartbeats.
+"""
+
+from __future__ import annotations
+
+import itertools
+
+import pytest
+from hypothesis import settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, rule, run_state_machine_as_test
+
+from vsync.dev.cost import heartbeats as idle_datagrams
+from vsync.dev.driven import DrivenSites
+from vsync.messages import Vouch
+from vsync.protocols import heartbeats
+from vsync.protocols.failure_detector import Pace
+from vsync.protocols.heartbeats import Heartbeats
+from vsync.protocols.link import LinkMachine
+from vsync.types import Address
+
+SITES = [Address.of_site(number) for number in range(1, 11)]
+
+
+def running(number: int = len(SITES), pace: Pace | None = None) -> DrivenSites:
+    sites = DrivenSites(number, pace=pace or Pace())
+    sites.run(550)
+    return sites
+
+
+def all_are_in_one_view_but(sites: DrivenSites, *gone: Address) -> None:
+    expected = tuple(site for site in SITES if site not in gone)
+    assert tuple(sites.linked) == expected
+    assert {linked.site.views.current.sites for linked in sites.linked.values()} == {expected}
+
+
+def multicast(sites: DrivenSites, source: Address, to: Address) -> None:
+    sites.ask(source, lambda site: site.multicast(source.process(1), [to.process(1)], "m"))
+
+
+def test_the_heartbeats_of_a_site_do_not_grow_with_the_view() -> None:
+    """In each period, there are a heartbeat, a vouch and its acknowledgement for each site."""
+    assert idle_datagrams(3) == 20
+    assert 20 < idle_datagrams(9) < idle_datagrams(40) < 30
+
+
+def test_a_busy_link_needs_no_heartbeats(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nor is a fragment sent again that is just under way."""
+    sites, needless = running(2), []
+    for name in ("greet", "remind"):
+        monkeypatch.setattr(LinkMachine, name, lambda self, _: needless.append(self.who) or [])
+    sites.ask(SITES[0], lambda site: site.start(SITES[0].process(1)))
+    for _ in range(200):
+        multicast(sites, *SITES[:2])
+        sites.run(8)
+    assert not needless
+    sites.run(200)
+    assert needless
+
+
+@pytest.mark.parametrize("crashed", [[0], [5], [0, 1], [0, 9], [3, 4, 5]])
+def test_who_crashes_is_excluded_and_nobody_else(crashed: list[int]) -> None:
+    """That holds for the oldest site, too, and when the view becomes a small one."""
+    sites = running()
+    for number in crashed:
+        del sites.linked[SITES[number]]
+    sites.run(1800)
+    all_are_in_one_view_but(sites, *(SITES[number] for number in crashed))
+
+
+@pytest.mark.parametrize("crashed", [[], [0], [7]])
+def test_all_who_work_go_on_after_an_outage(crashed: list[int]) -> None:
+    """The whole network is away for three seconds."""
+    sites = running()
+    sites.cut.update(itertools.permutations(SITES, 2))
+    sites.run(3000)
+    for number in crashed:
+        del sites.linked[SITES[number]]
+    sites.cut.clear()
+    sites.run(4000)
+    all_are_in_one_view_but(sites, *(SITES[number] for number in crashed))
+
+
+@pytest.mark.parametrize("cut", [[(3, 6)], [(6, 3)], [(3, 6), (6, 3)]])
+def test_a_cut_between_two_is_found_when_one_waits_for_the_other(cut: list[tuple[int, int]]) -> None:
+    """The oldest vouches for both. The younger of the two goes."""
+    sites = running()
+    sites.cut.update((SITES[one], SITES[other]) for one, other in cut)
+    sites.ask(SITES[3], lambda site: site.start(SITES[3].process(1)))
+    multicast(sites, SITES[3], SITES[6])
+    sites.run(5000)
+    all_are_in_one_view_but(sites, SITES[6])
+
+
+class Silences(RuleBasedStateMachine):
+    """Four sites whose time-outs never end, so that the view stays: how long does each not hear of another?"""
+
+    one = st.sampled_from(SITES[:4])
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.sites = running(4, Pace(floor_ms=10**6, cap_ms=10**6))
+        self.crashed_ms: dict[Address, int] = {}
+        self.spoilt: set[frozenset[Address]] = set()
+
+    @rule(site=one)
+    def crash(self, site: Address) -> None:
+        if self.sites.linked.pop(site, None):
+            self.crashed_ms[site] = self.sites.now_ms
+
+    @rule(source=one, to=one)
+    def cut_or_heal(self, source: Address, to: Address) -> None:
+        self.sites.cut ^= {(source, to)}
+        self.spoilt.add(frozenset({source, to}))
+
+    @rule(ms=st.sampled_from([30, 100, 900]))
+    def wait(self, ms: int) -> None:
+        self.sites.run(ms)
+        for who, linked in self.sites.linked.items():
+            for other, record in linked.site.detector.records.items():
+                if other not in self.crashed_ms:
+                    assert {who, other} in self.spoilt or self.sites.now_ms - record.heard_ms <= 500, "AccurateInv"
+                elif {who, SITES[0]} not in self.spoilt and {other, SITES[0]} not in self.spoilt:
+                    assert record.heard_ms <= self.crashed_ms[other] + 300, "CompleteInv"
+
+
+def test_silences_are_bounded_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Who runs is heard of, whatever befalls the oldest; who has crashed is not."""
+    monkeypatch.setattr(heartbeats, "FEW", 2)
+    run_state_machine_as_test(Silences, settings=settings(max_examples=40, stateful_step_count=15))
+
+
+@pytest.mark.parametrize("broken", ["AccurateInv", "CompleteInv"])
+def test_the_planted_bugs_of_the_specification_are_found(broken: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nobody probes; or the oldest vouches for all."""
+    monkeypatch.setattr(heartbeats, "FEW", 2)
+    if broken == "AccurateInv":
+        monkeypatch.setattr(Heartbeats, "lately", lambda self, site: True)
+    else:
+        monkeypatch.setattr(Heartbeats, "vouched", lambda self, view: Vouch(view=view.id, but=()))
+    machine = Silences()
+    machine.crash(SITES[0 if broken == "AccurateInv" else 3])
+    with pytest.raises(AssertionError, match=broken):
+        machine.wait(900)
