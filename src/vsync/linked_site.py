@@ -55,6 +55,7 @@ from vsync.messages import (
     Message,
     Part,
     Payload,
+    Report,
     SiteMessage,
     Vouch,
     is_packet,
@@ -63,6 +64,7 @@ from vsync.messages import (
 from vsync.protocols.failure_detector import BEAT
 from vsync.protocols.heartbeats import Heartbeats
 from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
+from vsync.protocols.site_views import whom
 from vsync.site import Site
 from vsync.types import Address, MessageId, View
 from vsync.wire.bundles import bundled, unbundled
@@ -209,7 +211,8 @@ class LinkedSite:
                 shown = links.send(to, PROBE, now_ms)
             elif sign == "vouch" and heartbeats and links.may_send(to):
                 vouch = vouch or encode(heartbeats.vouched(self.site.views.current))
-                shown = links.send(to, vouch, now_ms)
+                shown = links.remind(to, now_ms) if to in heartbeats.stalled else []
+                shown += links.send(to, vouch, now_ms)
             else:
                 shown = link.remind(now_ms) if link and link.queue else links.greet(to)
             out += self._linked(shown, now_ms)
@@ -264,6 +267,8 @@ class LinkedSite:
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
             elif (whole := self._whole(source, packet)) is not None:
                 effects = site.received(source, whole, now_ms)
+                if type(whole) is Report and self.heartbeats:
+                    self.heartbeats.doubt(whom(whole.wanted, "fail"))
             else:
                 continue
             self._has_heard = True

@@ -42,8 +42,38 @@ def multicast(sites: DrivenSites, source: Address, to: Address) -> None:
 
 def test_the_heartbeats_of_a_site_do_not_grow_with_the_view() -> None:
     """In each period, there are a heartbeat, a vouch and its acknowledgement for each site."""
-    assert idle_datagrams(3) == 20
-    assert 20 < idle_datagrams(9) < idle_datagrams(40) < 30
+    assert 20 <= idle_datagrams(3) < idle_datagrams(9) < idle_datagrams(40) < 33
+
+
+def test_heartbeats_are_gathered_over_long_distances_too() -> None:
+    """An answer takes three periods."""
+    sites = running()
+    sites.latency_ms = 150
+    sites.run(3000)
+    before = sites.datagrams
+    sites.run(1000)
+    assert sites.datagrams - before < 40 * len(SITES)
+
+
+@pytest.mark.parametrize(("number", "waits"), [(3, False), (10, False), (3, True), (24, True)])
+def test_a_deaf_oldest_site_goes(number: int, waits: bool) -> None:
+    """The second site has to take over, though it has nothing for the oldest; at once, if the third one waits."""
+    sites = running(number)
+    sites.run(1500)
+    sites.cut.update((other, SITES[0]) for other in sites.linked)
+    if waits:
+        sites.ask(SITES[2], lambda site: site.start(SITES[2].process(1)))
+        multicast(sites, SITES[2], SITES[0])
+    sites.run(6000 if waits else 1000 * number + 4000)
+    assert sites.site(SITES[1]).views.current.sites == tuple(sites.linked)[1:]
+
+
+def test_a_cut_between_two_idle_sites_is_found_in_the_end() -> None:
+    """Each site probes the others in turn."""
+    sites = running()
+    sites.cut.add((SITES[3], SITES[6]))
+    sites.run(14_000)
+    all_are_in_one_view_but(sites, SITES[6])
 
 
 def test_a_busy_link_needs_no_heartbeats(monkeypatch: pytest.MonkeyPatch) -> None:

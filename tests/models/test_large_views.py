@@ -27,7 +27,7 @@ def carried_along() -> tuple[Multicasts, set[str]]:
     """Of twelve sites, the second carries a message of the first to the third; returns also who has taken steps."""
     run = Multicasts(12)
     run.lines.clear()
-    run.multicast(ONE, "cbcast", TWO)
+    run.multicast(ONE, "cbcast", ONE, TWO)
     run.arrive(ONE, TWO)
     run.multicast(TWO, "abcast", THREE)
     run.settle()

@@ -123,3 +123,17 @@ def test_a_joiner_that_was_in_a_forgotten_view_is_told_so() -> None:
     (sent,) = [effect for effect in contact.heard(FOURTH) if isinstance(effect, SendToSite)]
     assert Cease() in joiner.message_received(second, sent.payload)
     assert not contact.heard(FOURTH), "once in a view is enough"
+
+
+@pytest.mark.parametrize("machines", [(1, 2, 4), (4, 5, 6)])
+def test_a_system_that_is_founded_anew_is_not_dismissed_by_the_old_one(machines) -> None:
+    """The third site is left in view 2 without a majority. That is a higher number than the new founders have."""
+    sites = DrivenSites(4, pace=Pace())
+    for gone in ((4,), (1, 2)):
+        for machine in gone:
+            del sites.linked[Address.of_site(machine)]
+        sites.run(3000)
+    founders = tuple(Address.of_site(machine, 2) for machine in machines)
+    sites.found(founders)
+    sites.run(20_000)
+    assert sites.linked.keys() >= set(founders)

@@ -41,6 +41,8 @@ from vsync.actions import ACTIONS
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
 from vsync.sim.moves import MOVES, Move
+from vsync.sim.nodes.configuration import NodeConfiguration
+from vsync.sim.nodes.simulation import NodeSimulation
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS
 from vsync.types import Address, Kind
@@ -449,6 +451,9 @@ def test_every_action_is_reached() -> None:
     lose_a_state = 89, 116, 138  # a rare end: all who have the state crash while others wait for it
     for configuration, seed in product((rough, long_transfers), (*range(60), *lose_a_state)):
         counts.update(Simulation(configuration, seed).run().counts)
+    counts.update(Simulation(Configuration(sites=10), 1).run().counts)  # a large view
+    upgraded = NodeConfiguration(sites=4, links=True, detector=True, site_crashes=0, wrong_suspicions=0, upgrades=1)
+    counts.update(NodeSimulation(upgraded, 1).run().counts)
     reached = {name.removeprefix("action ") for name in counts if name.startswith("action ")}
     modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}

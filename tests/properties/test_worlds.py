@@ -49,6 +49,7 @@ def test_founders_may_start_minutes_apart(sites: int) -> None:
     """Work begins when more than half of them run; who starts later comes back as the next site of its machine."""
     slow = attrs.evolve(CALM, sites=sites, apart_ms=180_000, storm_ms=180_000)
     simulation = NodeSimulation(slow, 1, recording=False)
+    simulation.storm.RETURNING = 1
     assert simulation.run().settled
     assert not simulation.progress.broken
     incarnations = sorted(site.incarnation for site in simulation.world.sites)
@@ -180,3 +181,21 @@ def test_what_a_site_keeps_is_measured_whole() -> None:
     linked.site.groups.joining.update({number: None for number in range(500)})  # type: ignore[misc]
     assert tables(linked)["groups.joining"] >= 500
     assert [name for name, part in imprint(linked).items() if part != before[name]] == ["groups"]
+
+
+def test_no_run_is_judged_before_its_founders_have_started() -> None:
+    """In this one, the network is away until after the stormy phase, and so are all founders."""
+    simulation = NodeSimulation(node_configuration_for(3), 3, recording=False)
+    assert simulation.progress.unfinished() == {"MembershipPrecision": "no site runs"}
+    assert simulation.run().settled
+    assert len(simulation.world.sites) >= simulation.configuration.sites
+
+
+@pytest.mark.parametrize("dismisses", [True, False])
+def test_an_upgrade_strands_a_site_unless_it_is_dismissed(dismisses: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All others restart while it is cut off. A majority goes on all the time."""
+    if not dismisses:
+        monkeypatch.setattr(Site, "overheard", lambda self, source: [])
+    simulation = NodeSimulation(attrs.evolve(CALM, sites=4, upgrades=1), 1, recording=False)
+    assert simulation.run().settled == dismisses
+    assert list(simulation.progress.broken) == ([] if dismisses else ["MembershipPrecision"])

@@ -42,7 +42,12 @@ class DrivenSites:
         self.cut: set[tuple[Address, Address]] = set()
         self.told: list[tuple[Address, ToProcess]] = []
         self.linked: dict[Address, LinkedSite] = {}
-        founding = SiteView(id=1, sites=tuple(map(Address.of_site, range(1, number + 1))))
+        self.latency_ms = LATENCY_MS
+        self.found(tuple(map(Address.of_site, range(1, number + 1))))
+
+    def found(self, founders: tuple[Address, ...]) -> None:
+        """Start sites that found a system together."""
+        founding = SiteView(id=1, sites=founders)
         for who in founding.sites:
             self._new(who, founding)
         for who in founding.sites:
@@ -95,7 +100,7 @@ class DrivenSites:
                     self.datagrams += 1
                     there = to if to in self.linked else next((s for s in self.linked if s.site == to.site), to)
                     if (who, there) not in self.cut:
-                        self._at(LATENCY_MS, there, data)
+                        self._at(self.latency_ms, there, data)
                 case SetTimerFor(timer=timer):
                     self._at(timer.min_ms, who, timer.timer)
                 case ForProcess(process=process, effect=for_process):

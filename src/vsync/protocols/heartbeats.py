@@ -8,6 +8,8 @@ A detector asks for a heartbeat to each site of its view, once in a period. This
 - A site that was not heard of lately, in either way, gets a probe: a packet, which its link answers. So nothing depends
   on the oldest site, or on whether the other one has the same view.
 - A site takes nobody's word for another from which it awaits an answer: the two may not reach each other.
+- Only an answer shows that another site hears this one. So each site probes the others in turn, and at once any site
+  that is reported to it as failed: it may be deaf, and this site may be the one that has to exclude it.
 
 Spec: Heartbeats.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -15,6 +17,7 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final, Literal
 
 from vsync.messages import Vouch
@@ -28,6 +31,12 @@ FEW = 8
 BUSY: Final = 4
 """A link is busy if it has sent a datagram in the last quarter of a period."""
 
+TURN_PERIODS: Final = 10
+"""Once in so many periods, a site probes the next one in turn."""
+
+VOUCHES_MAX: Final = 8
+"""How many fragments may wait for a stalled peer that still gets vouches: it may merely be far away."""
+
 Sign = Literal["nothing", "beat", "probe", "vouch"]
 
 
@@ -38,6 +47,8 @@ class Heartbeats:
         self.detector = detector
         self.links = links
         self.stalled: set[Address] = set()
+        self.doubted: set[Address] = set()  # the sites to probe in the next period
+        self._periods = 0
         self._acknowledged: dict[Address, int] = {}  # how much each peer had acknowledged a period ago
 
     def period_over(self) -> None:
@@ -46,17 +57,30 @@ class Heartbeats:
         self._acknowledged = {peer: link.acknowledged for peer, link in self.links.linked.items() if link.queue}
         self.stalled = {peer for peer, number in self._acknowledged.items() if before.get(peer) == number}
         self.detector.unanswered(self.stalled)
+        self._periods += 1
+        view = self.detector.view
+        if self._periods % TURN_PERIODS == 0 and len(view) > 1:
+            ahead = 1 + self._periods // TURN_PERIODS % (len(view) - 1)
+            self.doubt([view[(view.index(self.detector.who) + ahead) % len(view)]])
+
+    def doubt(self, sites: Iterable[Address]) -> None:
+        """Find out whether these sites hear this one.  Spec: Heartbeats!Wait."""
+        self.doubted = self.detector.records.keys() & {*self.doubted, *sites}
 
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
         """What this site gets in the present period, over this link.  Spec: Heartbeats!Round."""
         detector = self.detector
-        if to in self.stalled or to not in detector.records:
+        if to not in detector.records:
             return "beat"
-        is_large, oldest = len(detector.view) > FEW, detector.view[0]
-        if is_large and detector.who == oldest:
+        if is_doubted := to in self.doubted:
+            self.doubted.remove(to)
+        is_large, oldest, queued = len(detector.view) > FEW, detector.view[0], len(link.queue) if link else 0
+        if is_large and detector.who == oldest and (to not in self.stalled or queued < VOUCHES_MAX):
             return "vouch"
-        if link is None or not link.queue:
-            if not self.lately(to):
+        if to in self.stalled:
+            return "beat"
+        if not queued:
+            if is_doubted or not self.lately(to):
                 return "probe"
             if is_large and to != oldest:
                 return "nothing"

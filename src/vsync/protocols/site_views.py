@@ -245,6 +245,8 @@ class SiteViewsMachine:
         if isinstance(message, JoinRequest):
             return self.ask(join(q))
         self.check(q, message)
+        if isinstance(message, Dismissal) and self.of_another_system(message.views[-1]):
+            return []
         self.shown_by[q] = max(self.shown_by.get(q, 0), message.views[-1].id)
         effects = self._catch_up(q, message)
         if self.known and not (effects and isinstance(message, Commitment)):
@@ -377,6 +379,17 @@ class SiteViewsMachine:
         last = message.views[-1]
         was_in = last.id > self.current.id if self.known else any(self.who in view.sites for view in message.views)
         return was_in and self.who not in last.sites
+
+    def of_another_system(self, view: SiteView) -> bool:
+        """Whether a view with a higher number has no machine of this site's view, or an earlier incarnation of one.
+
+        Such a view comes from a site that is left over when a system has lost its majority and was founded anew.
+        """
+        if not self.known or view.id <= self.current.id:
+            return False
+        mine = {site.site: site for site in self.current.sites}
+        shared = [site for site in view.sites if site.site in mine]
+        return not shared or any(earlier(site, mine[site.site]) for site in shared)
 
     def asks_in_vain(self, q: Address, message: ViewsMessage) -> bool:
         """Whether the message shows a joiner that nobody will add it.  Spec: a case of SiteViews!Foreign."""

@@ -95,5 +95,6 @@ class Parts:
         self.came, self.bytes = [], 0
         packet = decode(data, PACKET_BYTES_MAX)
         if isinstance(packet, Part | Bundle | Vouch):
-            raise RemoteProtocolError("expected the parts of a packet, but those of something else came: drop it")
+            kind = type(packet).__name__.lower()
+            raise RemoteProtocolError(f"expected the parts of a packet, but a part of a {kind} came: drop it")
         return packet

@@ -18,10 +18,15 @@ from vsync.messages import (
     Flush,
     Gathered,
     Message,
+    NumberGiven,
+    NumberNoted,
+    NumberProposed,
     ProcessMessage,
     Propounded,
+    Released,
     Report,
     Response,
+    Stability,
     ViewsMessage,
     messages_in,
     senders_in,
@@ -82,7 +87,7 @@ def _of_message(message: Message) -> str | None:
     if len(after) > 1 and len({x.id for x in after}) < len(after):
         return PREDECESSORS
     content = message.payload
-    if any(sender.kind is Kind.GROUP for sender in (message.id.sender, *senders_in(content))):
+    if _of_senders([message.id.sender, *senders_in(content), *[x.id.sender for x in after]]):
         return SENDER
     if type(content) is ProcessMessage:
         return None
@@ -100,6 +105,10 @@ def _of_message(message: Message) -> str | None:
             return None
 
 
+def _of_senders(senders: list[Address]) -> str | None:
+    return SENDER if Kind.GROUP in [sender.kind for sender in senders] else None
+
+
 def _is_group(group: Group) -> bool:
     members = group.view.members
     return group.address.kind is Kind.GROUP and bool(members) and _distinct(members)
@@ -113,4 +122,6 @@ def _distinct(items: Iterable[Address]) -> bool:
 _RULES: Final[dict[type, Callable[[Any], str | None]]] = {
     **dict.fromkeys(get_args(ViewsMessage), _of_views),
     **dict.fromkeys((Data, Flush, Close), _of_messages),
+    **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), lambda said: _of_senders([said.id.sender])),
+    Stability: lambda said: _of_senders([id.sender for id in said.stable]),
 }

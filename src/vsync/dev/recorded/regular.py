@@ -26,8 +26,8 @@ MS_MAX: Final = 10_000
 class _Regular(Random):
     """Chooses the least of a range, and lets nothing happen that need not."""
 
-    def randint(self, a: int, b: int) -> int:
-        return a
+    def getrandbits(self, k: int, /) -> int:
+        return 0
 
     def random(self) -> float:
         return 1 - 2**-53

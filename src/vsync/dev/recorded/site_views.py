@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from vsync.dev.recorded.draft import Draft, Line
 from vsync.dev.recorded.one_group import OneGroup
-from vsync.dev.recorded.recipes import recorded, tampered
+from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
+from vsync.dev.recorded.regular import RegularRun
+from vsync.sim import moves
 from vsync.types import Address
 
-ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
+ONE, TWO, THREE, FOUR, FIVE = (Address.of_site(number) for number in range(1, 6))
 
 
 @recorded(
@@ -62,6 +64,32 @@ def wrongly_suspected_site_returns() -> list[Line]:
     run.multicast(again.process(1), "m3")
     run.settle()
     return run.lines
+
+
+@recorded(
+    "site_views/joiners_ask_the_past",
+    "vsync.sim.world: two joiners ask an incarnation that has been replaced; the one with no other contact ceases",
+    links=True,
+)
+def joiners_ask_the_past() -> list[Line]:
+    """The other one is dismissed, too, before its request comes to its second contact."""
+    run = RegularRun(3, {"links": True})
+    run.crash(THREE)
+    run.make(moves.StartSite(site=Address.of_site(3, 2), contacts=(ONE,)))
+    run.go_on(100)
+    run.agenda.clogged[FIVE, ONE] = 20
+    run.make(moves.StartSite(site=FOUR, contacts=(THREE,)))
+    run.make(moves.StartSite(site=FIVE, contacts=(THREE, ONE)))
+    run.go_on(200)
+    return run.lines
+
+
+@tampered("site_views/dismisses_a_member", joiners_ask_the_past, "a site dismisses one that is in its view", BEGINNING)
+def dismisses_a_member(trace: Draft) -> Line:
+    """The oldest site stands in place of the joiner."""
+    step = trace.first("SiteViews!Dismiss")
+    step["arguments"]["q"] = str(ONE)
+    return step
 
 
 @tampered("site_views/never_asked", coordinator_crashes, "a process is in the view that never asked")

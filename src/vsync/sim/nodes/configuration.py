@@ -38,6 +38,7 @@ class NodeConfiguration(Configuration):
     - ``block_ms_max``: how long each block of a large state takes, up to this;
     - ``calm_abcasts``: how many ABCASTs a member makes after the faults, before the sites are measured;
     - ``tireless``: whether a member configures its group again and again, until all others are done (0 or 1);
+    - ``upgrades``: whether, after the faults, all machines restart in turn while one is cut off (0 or 1);
     - ``steadfast``: whether more than half of the machines never fail and are never cut off.
     """
 
@@ -57,6 +58,7 @@ class NodeConfiguration(Configuration):
     block_ms_max: int = field(default=20, validator=COUNT)
     calm_abcasts: int = field(default=0, validator=COUNT)
     tireless: int = field(default=0, validator=COUNT)
+    upgrades: int = field(default=0, validator=COUNT)
     steadfast: bool = field(default=True, validator=validators.instance_of(bool))
 
 
@@ -124,5 +126,6 @@ def node_configuration_for(seed: int) -> NodeConfiguration:
         "calm_abcasts": seldom(1, 0.1) * 100,
         "steadfast": chance.random() < 0.8,
         "tireless": seldom(1, 0.1),
+        "upgrades": seldom(1, 0.05),
     }
     return NodeConfiguration(**drawn)

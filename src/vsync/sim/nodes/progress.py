@@ -222,6 +222,8 @@ class Progress:
 
     def _apart(self) -> str:
         views = {site: state.views.view for site, state in sorted(self.world.sites.items())}
+        if not views:
+            return "no site runs"
         for site, view in views.items():
             if view is None:
                 return f"{site} works, and is in no view"

@@ -125,8 +125,13 @@ class NodeSimulation(Simulation):
         """End the faults, let the system recover, call the roll, and judge the progress; return how the run ended."""
         ended_ms = self.agenda.now_ms
         self.faults.end()
+        while self.agenda.now_ms < self.node_faults.back_ms:  # some machines start only after an outage
+            self.go_on()
         unfinished = self._recovered()
         self.storm.tireless = None
+        if self.storm.nodes.upgrades and not unfinished and not self.fates.rushed and len(self.world.sites) > 3:
+            self.node_faults.upgrade(self.go_on)
+            ended_ms, unfinished = self.agenda.now_ms, self._recovered()
         for further in (self.storm.work_calmly, self.storm.call_the_roll):
             if not unfinished:
                 further()
@@ -152,7 +157,7 @@ class NodeSimulation(Simulation):
         later if the state of a group is still coming.
         """
         given_ms = RECOVERY_MS if self.fates.majority_goes_on else self.WITHOUT_MAJORITY_MS
-        busy_ms = max(self.agenda.now_ms, self.node_faults.back_ms)  # some machines start only after an outage
+        busy_ms = self.agenda.now_ms
         ends_ms = busy_ms + given_ms
         come = self._blocks()
         while (unfinished := self.progress.unfinished()) and self.agenda.now_ms < ends_ms:

@@ -17,7 +17,7 @@ from vsync.sim.agenda import Agenda
 from vsync.sim.moves import Move
 from vsync.sim.nodes.calls import AGAIN
 from vsync.sim.nodes.configuration import NodeConfiguration
-from vsync.sim.nodes.faults import NodeFaults
+from vsync.sim.nodes.faults import AWAY_MS, NodeFaults
 from vsync.sim.nodes.wrong_calls import WRONG_CALLS
 from vsync.sim.storm import CREDENTIALS, Storm
 from vsync.sim.world import Line
@@ -29,6 +29,9 @@ ROLL = "roll call"
 
 class NodeStorm(Storm):
     """The stormy phase of a run, and the roll call after it."""
+
+    #: The share of the machines that come back when they have failed in the stormy phase.
+    RETURNING = 0.8
 
     def __init__(self, agenda: Agenda, configuration: NodeConfiguration, faults: NodeFaults) -> None:
         super().__init__(agenda, faults)
@@ -73,9 +76,9 @@ class NodeStorm(Storm):
         return process
 
     def gone(self, site: Address) -> None:
-        """Let a machine come back whose site has crashed or ceased; some stay away until the storm is over."""
-        if self.chance.random() < 0.8 or self.agenda.now_ms >= self.nodes.storm_ms:
-            away_ms = self.chance.choice((20, 100, 500, 2000))
+        """Let a machine come back whose site has crashed or ceased; some that fail in the storm stay away."""
+        if self.chance.random() < self.RETURNING or self.agenda.now_ms >= self.nodes.storm_ms:
+            away_ms = self.chance.choice(AWAY_MS)
             self.agenda.at(self.agenda.now_ms + away_ms, partial(self._come_back, site.site))
 
     def _come_back(self, machine: int) -> None:
