@@ -28,7 +28,6 @@ from vsync.effects import (
     Deliver,
     FailureDetectorEffect,
     ForProcess,
-    GiveState,
     GroupsEffect,
     GroupViewInstalled,
     InstallSiteView,
@@ -37,7 +36,6 @@ from vsync.effects import (
     MulticastToSites,
     NeverJoined,
     Notify,
-    OpenBulk,
     ProcessEffect,
     RecordMulticast,
     RecordSiteView,
@@ -47,9 +45,7 @@ from vsync.effects import (
     SetTimerFor,
     SiteEffect,
     SiteViewsEffect,
-    StateLost,
     Suspect,
-    TakeState,
     TransferEffect,
     Trust,
     Welcomed,
@@ -104,7 +100,7 @@ from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, Group, SiteView, Unknown, View
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size, weight
 
-_Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect | TransferEffect
+_Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect
 _PLAIN = frozenset({Send, SendToSite, SetTimer, ActionTaken})
 
 
@@ -657,8 +653,6 @@ class Site:
                 self._notify(self.monitors.group_view_installed(group, view, previous, left), hearers, out)
                 passed = self.transfers.group_view_installed(group, view, previous, with_state, self.groups.running)
                 return self._tell(self.telling.handed_over(passed), out)
-            case TakeState() | GiveState() | StateLost() | OpenBulk():
-                out.append(effect)
         return []
 
     def _multicast(self, effect: MulticastToSites) -> list[_Effect]:

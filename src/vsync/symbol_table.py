@@ -130,12 +130,12 @@ class SymbolTable:
     accepts system fields.
     """
 
-    __slots__ = ("_depth", "_fields", "_is_plain", "_text", "_weight")
+    __slots__ = ("_depth", "_fields", "_is_plain", "_only", "_weight")
     __match_args__ = ("fields",)
     _fields: tuple[Field, ...] | None
     _depth: int
     _is_plain: bool
-    _text: str | None
+    _only: str | bytes | None
     _weight: int
 
     def __init__(self, fields: tuple[Field, ...] = ()) -> None:
@@ -150,7 +150,7 @@ class SymbolTable:
             raise LocalProtocolError(f"tables may stand {DEPTH_MAX} deep in each other; {depth} deep came")
         self._fields = fields
         self._depth = depth
-        self._text = None
+        self._only = None
         self._weight = -1
 
     def __eq__(self, other: object) -> bool:
@@ -166,8 +166,8 @@ class SymbolTable:
     def fields(self) -> tuple[Field, ...]:
         """The fields, sorted by name."""
         if (fields := self._fields) is None:
-            assert self._text is not None
-            fields = (Field(TEXT, FieldType.TEXT, self._text),)
+            assert self._only is not None
+            fields = (Field.of(TEXT if isinstance(self._only, str) else DATA, self._only),)
             self._fields = fields
         return fields
 
@@ -182,9 +182,9 @@ class SymbolTable:
         return self._is_plain
 
     @property
-    def only_text(self) -> str | None:
-        """The text, if the table was made from one text alone."""
-        return self._text
+    def only(self) -> str | bytes | None:
+        """The text or the bytes, if the table was made by ``of_text`` or ``of_bytes``."""
+        return self._only
 
     @property
     def weight(self) -> int:
@@ -202,11 +202,21 @@ class SymbolTable:
         """
         size = len(text) if text.isascii() else len(_utf8(text, f"the text in {TEXT!r}"))
         table = cls.__new__(cls)
-        table._weight = _TEXT_FRAME_BYTES + size
-        table._fields = None
-        table._depth = 1
-        table._is_plain = True
-        table._text = text
+        table._fields, table._depth, table._is_plain = None, 1, True
+        table._only, table._weight = text, _ONLY_FRAME_BYTES + size
+        return table
+
+    @classmethod
+    def of_bytes(cls, data: bytes) -> SymbolTable:
+        """Make a table with the one field ``data``, as cheaply as ``of_text`` does.
+
+        Errors: ``LocalProtocolError`` for anything but bytes.
+        """
+        if type(data) is not bytes:
+            _check_item(DATA, FieldType.BYTES, data)
+        table = cls.__new__(cls)
+        table._fields, table._depth, table._is_plain = None, 1, True
+        table._only, table._weight = data, _ONLY_FRAME_BYTES + len(data)
         return table
 
     @classmethod
@@ -282,8 +292,8 @@ class SymbolTable:
 
     def as_json(self) -> Any:
         """The table as it appears in a trace: an object with keys like ``amount:integer``, or only the text."""
-        if self._text is not None:
-            return self._text
+        if isinstance(self._only, str):
+            return self._only
         match self.fields:
             case (Field(name="text", type=FieldType.TEXT, value=text),):
                 return text
@@ -335,6 +345,8 @@ T = TypeVar("T", bool, int, float, str, bytes, Address, SymbolTable)
 
 TEXT = "text"
 """The name of the field, for a message that is only one text."""
+DATA = "data"
+"""The same for one that is only bytes."""
 
 SENDER = "$sender"
 SESSION = "$session"
@@ -491,7 +503,7 @@ def _type_of(name: str, python: type) -> FieldType:
 #: The longest encoding of a number or an address; of what stands before a text, a list or a table; and the same of a
 #: table with one text, its name included.
 _PLAIN_BYTES, _HEADER_BYTES = 9, 5
-_TEXT_FRAME_BYTES = 3 * _HEADER_BYTES + 2 + len(TEXT)
+_ONLY_FRAME_BYTES = 3 * _HEADER_BYTES + 2 + max(len(TEXT), len(DATA))
 
 
 def _bytes_of(text: str) -> int:

@@ -26,6 +26,7 @@ from vsync.symbol_table import (
     stamped,
 )
 from vsync.types import Address
+from vsync.wire.codec import encode
 
 ADA = Address.of_site(1).process(1)
 EVE = Address.of_site(2).process(1)
@@ -221,3 +222,13 @@ def test_what_is_no_message_in_a_trace_is_refused(value: Any) -> None:
     """A field without a type, with a wrong type, or with the name of a system field is refused."""
     with pytest.raises((VsyncError, TypeError, ValueError)):
         SymbolTable.from_json(value)
+
+
+@given(st.binary() | st.text())
+def test_a_table_of_one_value_is_the_same_however_it_is_made(value) -> None:
+    """It is equal, and has the same encoding and weight."""
+    is_text = isinstance(value, str)
+    quick = SymbolTable.of_text(value) if is_text else SymbolTable.of_bytes(value)
+    plain = SymbolTable.of({"text" if is_text else "data": value})
+    assert (encode(quick), quick.weight, quick.as_json()) == (encode(plain), plain.weight, plain.as_json())
+    assert (quick, hash(quick)) == (plain, hash(plain))

@@ -21,7 +21,7 @@ import msgspec
 
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import Bundle, Part, Payload, Vouch
-from vsync.symbol_table import DEPTH_MAX, SYSTEM, TEXT, Field, FieldType, SymbolTable
+from vsync.symbol_table import DATA, DEPTH_MAX, SYSTEM, TEXT, Field, FieldType, SymbolTable
 from vsync.types import Address
 from vsync.wire.rules import broken_rule
 
@@ -120,8 +120,8 @@ def _address(number: object) -> Address:
 
 def _fields_of(table: SymbolTable) -> list[tuple[str, int, Any]]:
     """The fields as they travel: name, type, value."""
-    if (text := table.only_text) is not None:
-        return [(TEXT, _TEXT_TYPE, text)]
+    if (only := table.only) is not None:
+        return [(TEXT, _TEXT_TYPE, only) if type(only) is str else (DATA, _BYTES_TYPE, only)]
     if not table.is_plain and (system := [each.name for each in table if each.is_system]):
         raise ValueError(f"system fields do not travel, and {', '.join(system)} came: send its without_system_fields()")
     return [(each.name, int(each.type), _sent(each.value)) for each in table]
@@ -133,6 +133,7 @@ def _sent(value: Any) -> Any:
 
 _EMPTY: Final = SymbolTable()
 _TEXT_TYPE: Final = int(FieldType.TEXT)
+_BYTES_TYPE: Final = int(FieldType.BYTES)
 
 
 def _table(fields: object, depth: int = 1) -> SymbolTable:
@@ -143,6 +144,8 @@ def _table(fields: object, depth: int = 1) -> SymbolTable:
     if depth > DEPTH_MAX:  # looked for on the way down: a packet may have thousands
         raise ValueError(f"expected symbol tables at most {DEPTH_MAX} deep in each other")
     match fields:
+        case [["data", code, data]] if code == _BYTES_TYPE and type(data) is bytes:
+            return SymbolTable.of_bytes(data)
         case [["text", code, text]] if code == _TEXT_TYPE and type(text) is str:
             return SymbolTable.of_text(text)
     try:
