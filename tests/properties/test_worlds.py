@@ -18,6 +18,7 @@ from vsync.sim.campaign import judged_run, written_run
 from vsync.sim.nodes import storm
 from vsync.sim.nodes.configuration import NodeConfiguration, node_configuration_for
 from vsync.sim.nodes.kept import imprint, tables
+from vsync.sim.nodes.premises import VIEW_MS, Fates
 from vsync.sim.nodes.progress import PROGRESS, Progress
 from vsync.sim.nodes.simulation import NodeSimulation
 from vsync.sim.nodes.wrong_calls import WRONG_CALLS
@@ -199,3 +200,18 @@ def test_an_upgrade_strands_a_site_unless_it_is_dismissed(dismisses: bool, monke
     simulation = NodeSimulation(attrs.evolve(CALM, sites=4, upgrades=1), 1, recording=False)
     assert simulation.run().settled == dismisses
     assert list(simulation.progress.broken) == ([] if dismisses else ["MembershipPrecision"])
+
+
+def test_who_has_never_joined_one_destination_owes_nothing_when_it_joins_another() -> None:
+    """A newcomer's group ends before its welcome. Later it joins a second group, to which a message had gone, too."""
+    simulation = NodeSimulation(node_configuration_for(2001680), 2001680, recording=False)
+    assert simulation.run().settled
+
+
+@pytest.mark.parametrize(("after_ms", "goes_on"), [(100, False), (VIEW_MS, True)])
+def test_a_new_machine_counts_when_there_was_time_to_admit_it(after_ms: int, goes_on: bool) -> None:
+    """Two of four founders crash. A fifth machine has no vote before a view has admitted it."""
+    fates = Fates(range(1, 5))
+    fates.starts(5, 0)
+    fates.fails([2, 4], after_ms)
+    assert fates.majority_goes_on == goes_on

@@ -28,7 +28,8 @@ class Fates:
     - ``estranged``: those that did not reach some other machine, or were not reached by it; one of the two may go;
     - ``recent``: those that have failed since there was time for a new view;
     - ``troubled``: whether anything has failed at all, a machine or the network;
-    - ``few``: whether half of the machines, or more, had failed at some time;
+    - ``few``: whether half of the machines, or more, had failed at some time; a new one counts when there was time
+      for a view with it;
     - ``rushed``: whether a failure left too few of the last view, or came before there was time for a new one.
     """
 
@@ -59,7 +60,7 @@ class Fates:
         self.failed |= failing
         self.recent |= failing
         settled = [machine for machine, since in self.running.items() if now_ms - since >= VIEW_MS]
-        self.few = self.few or 2 * len(self.failed) >= len(self.machines)
+        self.few = self.few or 2 * len(self.failed) >= len(self.failed.union(settled))
         self.rushed = self.rushed or len(settled) <= len(self.recent)
 
     def excluded(self, machine: int, now_ms: int) -> None:

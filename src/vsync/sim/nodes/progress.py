@@ -93,7 +93,7 @@ class Progress:
         self.broken: dict[str, str] = {}
         self.view: tuple[int, tuple[str, ...]] = (0, ())  # the latest view of the sites
         self.awaited: dict[str, set[str]] = {}  # for each message, the processes that must still deliver it
-        self.sent_to: dict[str, list[str]] = {}  # the groups and processes to which each of these messages goes
+        self.sent_to: dict[str, dict[str, set[str]]] = {}  # for each: who was meant by each group or process
         self.numbers: dict[str, int] = {}  # the number of the call that has multicast each of these messages
 
     # -- Watching -------------------------------------------------------------------------------
@@ -142,8 +142,8 @@ class Progress:
             case {"event": "multicast", "message": message, "process": sender}:
                 self.cases["DeliveryTermination"] += 1
                 to = line.get("to") or [line["group"]]
-                self.awaited[message] = self._destinations(Address.parse(sender), to)
-                self.sent_to[message] = to
+                self.sent_to[message] = {each: self._destinations(Address.parse(sender), each) for each in to}
+                self.awaited[message] = set().union(*self.sent_to[message].values())
                 self.numbers[message] = min((call.number for call in ended), default=self.calls.made)
             case {"label": "flush returns", "process": process} if ended:
                 self._flushed(process, ended[0].number)
@@ -161,10 +161,10 @@ class Progress:
             return move.call
         return f"a message of {len(str(move.payload))} characters" if isinstance(move, moves.Multicast) else "a call"
 
-    def _destinations(self, sender: Address, to: list[str]) -> set[str]:
+    def _destinations(self, sender: Address, to: str) -> set[str]:
         """The running processes that a multicast goes to, as the site of its sender sees groups and sites."""
         groups = self.world.sites[sender.at].groups
-        meant = groups.recipients(map(Address.parse, to)).intersection(self.world.processes())
+        meant = groups.recipients([Address.parse(to)]).intersection(self.world.processes())
         return {str(process) for process in meant if process.at in groups.site_view.members}
 
     def _needless(self, process: str, message: str) -> None:
@@ -251,7 +251,8 @@ class Progress:
         One that is out of the group again before it was welcomed has never been in it. It need not deliver the message.
         """
         sender = Address.parse(message.partition(":")[0])
-        return self.awaited[message] & self._destinations(sender, self.sent_to[message])
+        still = (meant & self._destinations(sender, to) for to, meant in self.sent_to[message].items())
+        return self.awaited[message] & set().union(*still)
 
     def measure(self) -> None:
         """Judge what the sites keep, if nothing is under way."""

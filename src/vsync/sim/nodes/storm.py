@@ -91,6 +91,8 @@ class NodeStorm(Storm):
         if not contacts:
             self.agenda.at(self.agenda.now_ms + 1000, partial(self._come_back, machine))
             return
+        founders = {Address.of_site(number) for number in range(1, self.nodes.sites + 1)}
+        contacts = tuple(sorted({*contacts, *(founders - self.world.gone)}))  # also those that have yet to start
         site = self._next_site(machine)
         self.agenda.make(moves.StartSite(site=site, contacts=contacts))
         self.fates.starts(machine, self.agenda.now_ms)
