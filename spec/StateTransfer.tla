@@ -318,7 +318,7 @@ HearEnd(p) ==
         /\ asked'     = [asked EXCEPT ![p] = {r \in @ : Stays(r.joiner, view)}]
         /\ UNCHANGED <<service, complete, origin, net, foundings>>
 
-(* p has left, and failed before it had handed over its state at view k:    *)
+(* p has left, and will not hand over its state at view k, or has failed:   *)
 (* that is lost, and what it would have handed over after it.  (If some of  *)
 (* that was kept, a joiner might found a state, and a younger one get this.) *)
 Forfeit(p, k) ==

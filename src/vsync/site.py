@@ -323,6 +323,10 @@ class Site:
         """Take the blocks of a process's state, for which ``TakeState`` asked."""
         return self._passed(self.transfers.state_taken(process, group, view, blocks))
 
+    def state_withheld(self, process: Address, group: Address) -> list[SiteEffect]:
+        """Note that a process which has left a group will not answer ``TakeState``: joiners ask the next member."""
+        return self._passed(self.transfers.state_withheld(process, group))
+
     def bulk_received(self, block: StateBlock) -> list[SiteEffect]:
         """Take a block of a state from a bulk channel (``OpenBulk``)."""
         return self._passed(self.transfers.bulk_received(block))

@@ -11,6 +11,9 @@ from __future__ import annotations
 from typing import Final
 
 EVERYDAY: Final = {
+    "demo": "run a cluster of three processes, kill one, and judge the run",
+    "key": "make the key for a cluster",
+    "status": "ask a running node how it is",
     "check": "judge traces, of vsync or of any other system",
     "explain": "say why a trace breaks a guarantee",
     "show": "draw a trace as a space-time diagram",

@@ -248,6 +248,12 @@ class StateTransferMachine:
             member.stopped = True
         return self._settle([], *dict.fromkeys(member.group for member in stopped))
 
+    def state_withheld(self, process: Address, group: Address) -> list[TransferEffect]:
+        """Note that a process which has left a group will hand over no more states of it."""
+        for member in self._groups[group].left if group in self._groups else ():
+            member.stopped |= member.who == process
+        return self._settle([], group)
+
     def bulk_received(self, block: StateBlock) -> list[TransferEffect]:
         """Take a block from a bulk channel.
 

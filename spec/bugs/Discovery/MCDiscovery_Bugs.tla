@@ -1,0 +1,18 @@
+-------------------------- MODULE MCDiscovery_Bugs ---------------------------
+(****************************************************************************)
+(* Planted bugs of Discovery. Each is put in place of a definition by a     *)
+(* configuration, MCDiscovery_<Bug>.cfg.                                    *)
+(****************************************************************************)
+EXTENDS MCDiscovery
+
+(* Any majority may found a system: two nodes that restart make a second    *)
+(* one.                                                                     *)
+MajorityFounds(S) == 2 * Cardinality(S) > Cardinality(Node)
+
+(* A founder begins before all have pledged: what it has heard of them may  *)
+(* be old.                                                                  *)
+BeginsAtOnce(S) == TRUE
+
+(* A node that restarts twice in one view gets the same incarnation twice.  *)
+GrantsAgain(m, S, k) == TRUE
+=============================================================================

@@ -1,0 +1,82 @@
+"""Bulk channels: a large state goes to a joiner over a connection of its own, and holds up no multicast.
+
+The donor dials until the joiner's node has answered. From then on, that node notices if the connection breaks, and the
+joiner asks for the rest.
+
+Spec: StateTransfer (the bulk channel).
+Paper: Birman and Joseph 1987, section 3.8.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+
+from vsync.effects import OpenBulk
+from vsync.errors import InputError, RemoteProtocolError
+from vsync.messages import StateBlock
+from vsync.node.driver import Driver
+from vsync.node.frames import Block, Bulk, Frame
+from vsync.node.network import Connection, Network
+from vsync.node.peers import REDIAL_SECONDS, SILENT_SECONDS_MAX
+from vsync.types import Address
+from vsync.wire.codec import decode, encode
+
+
+async def give(effect: OpenBulk, system: str, address: str, network: Network, is_needed: Callable[[], bool]) -> None:
+    """Send the blocks to the node at this address, as long as that is needed."""
+    head = Bulk(system, str(effect.process), str(effect.group), len(effect.blocks))
+    answered = asyncio.Event()
+    while not answered.is_set() and is_needed():
+        with contextlib.suppress(OSError):
+            await _give_once(head, effect.blocks, address, network, answered)
+        await asyncio.sleep(REDIAL_SECONDS)
+
+
+async def _give_once(
+    head: Bulk, blocks: tuple[StateBlock, ...], address: str, network: Network, answered: asyncio.Event
+) -> None:
+    def heard(connection: Connection, frame: Frame) -> None:
+        if isinstance(frame, Bulk):
+            answered.set()
+        if not silence.expired():
+            silence.reschedule(asyncio.get_running_loop().time() + SILENT_SECONDS_MAX)
+
+    async with asyncio.timeout(SILENT_SECONDS_MAX) as silence:
+        with contextlib.closing(Connection(heard)) as connection:
+            await network.dial(address, connection)
+            connection.send(head)
+            for block in blocks:
+                if connection.closed.done():
+                    return
+                connection.send(Block(encode(block)))
+                await asyncio.sleep(0)
+                await connection.room.wait()
+            await connection.ended()
+
+
+def take(connection: Connection, head: Bulk, driver: Driver) -> None:
+    """Hand the site the blocks that come on this connection; tell it if the connection ends before the last."""
+    try:
+        process, group, left = Address.parse(head.process), Address.parse(head.group), head.blocks
+    except InputError as error:
+        raise RemoteProtocolError(str(error)) from None
+
+    def received(connection: Connection, frame: Frame) -> None:
+        nonlocal left
+        block = decode(frame.data) if isinstance(frame, Block) else None
+        if not isinstance(block, StateBlock) or driver.ended:
+            raise RemoteProtocolError("expected a block of a state for a site that runs")
+        driver.do(driver.site.bulk_received(block))
+        left -= 1
+        if not left:
+            connection.close()
+
+    def ended(_: object) -> None:
+        if left and not driver.ended:
+            driver.do(driver.site.bulk_broken(process, group))
+
+    connection.on_frame = received
+    connection.closed.add_done_callback(ended)
+    connection.send(head)

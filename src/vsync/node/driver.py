@@ -1,0 +1,232 @@
+"""The driver: runs one site in an event loop. It gives the site its inputs and the time, and carries out its effects.
+
+What the application asks for in one turn of the loop goes out together at its end. No code of the application runs
+inside a step: events go to queues, and who waits is woken afterwards.
+
+While the application is far behind with reading, the site does not acknowledge deliveries. So nothing becomes stable,
+and the senders have to wait; heartbeats go on, and nobody takes the site for failed.
+
+Spec: none; it is the environment of ``LinkedSite``.
+Paper: Birman and Joseph 1987, sections 3.7 and 4.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import traceback
+from collections import Counter
+from collections.abc import Callable, Iterable
+from typing import Protocol
+
+from vsync.effects import (
+    Cease,
+    ForProcess,
+    GiveState,
+    Notify,
+    OpenBulk,
+    RecordSiteView,
+    SendDatagram,
+    SetTimerFor,
+    SiteEffect,
+    StateLost,
+    TakeState,
+    ToProcess,
+)
+from vsync.errors import RemoteProtocolError
+from vsync.linked_site import LinkedEffect, LinkedSite
+from vsync.node.events import Excluded
+from vsync.node.log import Log
+from vsync.node.recorder import Recorder
+from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS
+from vsync.protocols.company import GATHER
+from vsync.protocols.failure_detector import Pace
+from vsync.site import Site
+from vsync.types import Address, SiteView
+
+
+class Client(Protocol):
+    """The process that runs at the site."""
+
+    address: Address
+    is_joining: bool
+
+    def told(self, effect: ToProcess | TakeState | GiveState | StateLost) -> None: ...
+
+    def note_configurations(self) -> None: ...
+
+    def is_behind(self) -> bool: ...
+
+    def end(self, reason: str) -> None: ...
+
+
+class Host(Protocol):
+    """What the site runs on."""
+
+    log: Log
+    counts: Counter[str]
+
+    def send(self, number: int, datagrams: list[bytes]) -> None: ...
+
+    def open_bulk(self, effect: OpenBulk) -> None: ...
+
+    def reconsider(self) -> None: ...
+
+
+class Driver:
+    """One site. ``ended`` says why it has ended, if it has."""
+
+    def __init__(self, who: Address, founding: SiteView | None, host: Host, recorder: Recorder | None) -> None:
+        self.site = Site(who, founding, recording=False, pace=Pace())
+        self.linked = LinkedSite(self.site, recording=False)
+        self.host = host
+        self.recorder = recorder
+        self.client: Client | None = None
+        self.started = 0  # how many processes there have been
+        self.ended = ""
+        self._loop = asyncio.get_running_loop()
+        self._now_ms = 0
+        self._unsent: dict[int, list[bytes]] = {}
+        self._waiting: list[tuple[Callable[[], object], asyncio.Future[None]]] = []
+        self._gathers = self._will_send = False
+
+    @property
+    def has_majority(self) -> bool:
+        """Whether the site is in a view, and trusts more than half of it."""
+        views = self.site.views
+        return bool(views.known) and 2 * len(views.suspects) < len(views.current.sites)
+
+    def has_to_send(self) -> bool:
+        """Whether a request waits, or a site that is trusted has not got all that is meant for it."""
+        if not self.has_majority:
+            return False
+        views = self.site.views
+        trusted = [site for site in views.current.sites if site not in views.suspects]
+        return bool(self.site.groups.requests) or any(map(self.linked.under_way, trusted))
+
+    def now_ms(self) -> int:
+        """The time by the loop's clock, which nobody sets."""
+        self._now_ms = max(self._now_ms, int(self._loop.time() * 1000))
+        return self._now_ms
+
+    def do(self, effects: Iterable[SiteEffect]) -> None:
+        """Carry out what the site has returned; its packets go out at the end of this turn of the loop."""
+        self._carry_out(self.linked.outgoing(effects, self.now_ms(), more=True))
+        if not self._will_send:
+            self._will_send = True
+            self._loop.call_soon(self._step, self._nothing)
+
+    def datagrams_received(self, datagrams: list[bytes]) -> None:
+        """Hand the site what has come from another one."""
+
+        def take() -> None:
+            now_ms = self.now_ms()
+            for data in datagrams:
+                self._carry_out(self.linked.datagram_received(data, now_ms, more=True))
+
+        self._step(take)
+
+    async def until(self, is_so: Callable[[], object]) -> None:
+        """Wait until something is so after a step.  Errors: ``Excluded`` if the site ends before."""
+        while not is_so():
+            if self.ended:
+                raise Excluded(self.ended)
+            woken = self._loop.create_future()
+            self._waiting.append((is_so, woken))
+            await woken
+
+    def end(self, reason: str) -> None:
+        """Stop the site, and its process."""
+        if not self.ended:
+            self.ended = reason
+            if self.client:
+                self.client.end(reason)
+            if self.recorder:
+                self.recorder.close()
+            self._wake()
+            self._loop.call_soon(self.host.reconsider)
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _step(self, take: Callable[[], None]) -> None:
+        """Take an input, and send what follows. A site that cannot do that stops: the others can cope with a crash."""
+        try:
+            if not self.ended:
+                take()
+            if self._gathers and not self.ended:
+                self._gathers = False
+                self._carry_out(self.linked.timer_fired(GATHER, self._now_ms))
+            if self.linked.due:
+                self._carry_out(self.linked.outgoing((), self._now_ms))
+        except Exception as error:
+            cause = "another node has broken the protocol" if isinstance(error, RemoteProtocolError) else "vsync failed"
+            self.host.log.error(cause, traceback=traceback.format_exc())
+            self.end(f"{cause}: {error!r}")
+        self._send()
+        if self._waiting:
+            self._wake()
+
+    def _nothing(self) -> None:
+        self._will_send = False
+
+    def _send(self) -> None:
+        if self.recorder:
+            self.recorder.write()
+        unsent, self._unsent = self._unsent, {}
+        for number, datagrams in unsent.items():
+            self.host.counts["datagrams"] += len(datagrams)
+            self.host.send(number, datagrams)
+
+    def _wake(self) -> None:
+        waiting, self._waiting = self._waiting, []
+        for is_so, woken in waiting:
+            if woken.done():
+                continue  # its task was cancelled
+            if self.ended or is_so():
+                woken.set_result(None)
+            else:
+                self._waiting.append((is_so, woken))
+
+    def _carry_out(self, effects: Iterable[LinkedEffect]) -> None:
+        if self.ended:
+            return
+        if self.client and self.client.is_joining:
+            self.client.note_configurations()
+        for effect in effects:
+            if type(effect) is ForProcess:
+                if client := self.client:
+                    if self.recorder:
+                        self.recorder.told(effect.process, effect.effect)
+                    client.told(effect.effect)
+            elif type(effect) is SendDatagram:
+                self._unsent.setdefault(effect.to.site, []).append(effect.data)
+            elif type(effect) is SetTimerFor:
+                self._set_timer(effect.timer.timer, effect.timer.min_ms)
+            else:
+                self._carry_out_rare(effect)
+
+    def _carry_out_rare(self, effect: LinkedEffect) -> None:
+        match effect:
+            case TakeState() | GiveState() | StateLost() | Notify() if self.client:
+                self.client.told(effect)
+            case OpenBulk():
+                self.host.open_bulk(effect)
+            case RecordSiteView(view=view):
+                self.host.counts["views"] += 1
+                self.host.log.info("view", number=view.id, sites=view.members)
+                self._loop.call_soon(self.host.reconsider)
+            case Cease():
+                self.end("the other nodes have gone on without this one: it was cut off, or too slow")
+
+    def _set_timer(self, timer: str, in_ms: int) -> None:
+        if timer == GATHER:
+            self._gathers = True  # no company comes after this turn of the loop
+        else:
+            due_ms = self._now_ms + in_ms
+            self._loop.call_at(due_ms / 1000, self._step, lambda: self._fire(timer, due_ms))
+
+    def _fire(self, timer: str, due_ms: int) -> None:
+        self._now_ms = max(self.now_ms(), due_ms)  # the loop may be a little early, and an early timer is ignored
+        if timer == ACKNOWLEDGE and self.client and self.client.is_behind():
+            self._set_timer(timer, ACKNOWLEDGE_MS[0])
+        else:
+            self._carry_out(self.linked.timer_fired(timer, self._now_ms))

@@ -1,0 +1,66 @@
+"""What an application is told: the events of its groups, and the errors of its calls.
+
+Spec: the events of VirtualSynchrony.
+Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+from msgspec import Struct
+
+from vsync.errors import VsyncError
+from vsync.types import Address
+
+
+class View(Struct, frozen=True):
+    """The members of a group from now on, oldest first; ``rank`` is the place of this one among them, from 0."""
+
+    members: tuple[Address, ...]
+    rank: int
+    number: int
+
+
+class Message(Struct, frozen=True, gc=False):
+    """A multicast: its content, and the process that has sent it."""
+
+    body: Any
+    sender: Address
+
+
+class Unreadable(Struct, frozen=True):
+    """A multicast whose content does not have the expected type: why not, and who has sent it."""
+
+    reason: str
+    sender: Address
+
+
+class Configured(Struct, frozen=True):
+    """A part of the group's configuration has a new value."""
+
+    key: str
+    value: str
+
+
+Event = View | Message | Unreadable | Configured
+
+
+class State(Protocol):
+    """What each member of a group keeps, and a new member gets."""
+
+    def save(self) -> bytes: ...
+
+    def load(self, data: bytes, /) -> object: ...
+
+
+class Refused(VsyncError):
+    """A call was refused, and has changed nothing."""
+
+
+class StateLost(Refused):
+    """No member is left that could give a joiner the state of the group. The joiner has left the group again."""
+
+
+class Excluded(VsyncError):
+    """The process has failed for the others, and is in none of its groups any more. It may join them anew."""

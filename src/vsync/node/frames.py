@@ -1,0 +1,110 @@
+"""Frames: what nodes say to each other over a connection.
+
+A frame is its length in four bytes, most significant first, and then a MessagePack map whose ``type`` names its class.
+Unknown keys are passed over, so that a later release can say more.
+
+Spec: Discovery (``Hello``); Network, with the guarantee "lossy" (``Datagrams``).
+Paper: none.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from vsync.errors import RemoteProtocolError
+from vsync.types import SITE_MAX
+
+VERSIONS = (1, 1)
+"""The oldest and the newest version that this release speaks with other nodes."""
+
+LENGTH_BYTES: Final = 4
+BYTES_MAX: Final = 1 << 25
+
+Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
+
+
+class _Frame(msgspec.Struct, frozen=True, tag=str.lower):
+    pass
+
+
+class Hello(_Frame, frozen=True, kw_only=True):
+    """Who a node is; the first frame of its connection, and sent again when something in it changes.
+
+    ``system`` is empty while it seeks one; ``incarnation`` is 0 until it is a site. ``grants`` has a life and an
+    incarnation for some nodes; ``sites`` are those of its view, if it grants them.
+    """
+
+    versions: tuple[int, int]
+    cluster: str
+    number: Number
+    life: str
+    new: bool
+    system: str
+    incarnation: Annotated[int, msgspec.Meta(ge=0, le=SITE_MAX)]
+    grants: dict[Number, tuple[str, Number]]
+    sites: tuple[tuple[Number, Number], ...]
+
+
+class Datagrams(_Frame, frozen=True):
+    """Datagrams of a link."""
+
+    datagrams: list[bytes]
+
+
+class Ping(_Frame, frozen=True):
+    """The connection works."""
+
+
+class Bulk(_Frame, frozen=True):
+    """This connection brings so many blocks of a group's state for a process. The same frame is the answer."""
+
+    system: str
+    process: str
+    group: str
+    blocks: int
+
+
+class Block(_Frame, frozen=True):
+    """The encoding of a ``StateBlock``."""
+
+    data: bytes
+
+
+class Status(_Frame, frozen=True):
+    """Without fields, the question how a node is; with them, its answer."""
+
+    fields: dict[str, Any] | None = None
+
+
+Frame = Hello | Datagrams | Ping | Bulk | Block | Status
+
+_ENCODER: Final = msgspec.msgpack.Encoder()
+_DECODER: Final = msgspec.msgpack.Decoder(Frame)
+
+
+def framed(frame: Frame) -> bytes:
+    """The bytes of a frame."""
+    body = _ENCODER.encode(frame)
+    return len(body).to_bytes(LENGTH_BYTES) + body
+
+
+def taken(buffer: bytearray) -> Frame | None:
+    """Take the first frame out of what has come, if it is complete.
+
+    Errors: ``RemoteProtocolError`` for anything but a frame.
+    """
+    if len(buffer) < LENGTH_BYTES:
+        return None
+    end = LENGTH_BYTES + int.from_bytes(buffer[:LENGTH_BYTES])
+    if end > BYTES_MAX:
+        raise RemoteProtocolError("expected a frame of vsync, but other bytes came: has only one of the two a key?")
+    if len(buffer) < end:
+        return None
+    try:
+        frame: Frame = _DECODER.decode(buffer[LENGTH_BYTES:end])
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        raise RemoteProtocolError(f"expected a frame of vsync, but: {error}") from None
+    del buffer[:end]
+    return frame

@@ -1,0 +1,70 @@
+"""The key of a cluster: one file that all its nodes have, and with which they speak TLS 1.3 to each other.
+
+The file has a private key and a certificate for it, in PEM. Each end of a connection proves that it has a key which the
+other one knows. A node shows the first of its keys and accepts all of them, so keys can be changed node by node.
+
+Spec: none.
+Paper: Birman and Joseph 1987, section 3.9, trusts the network instead.
+"""
+
+from __future__ import annotations
+
+import datetime
+import os
+import secrets
+import ssl
+from collections.abc import Sequence
+from pathlib import Path
+
+from vsync.errors import InputError
+
+
+def write_key(path: Path) -> None:
+    """Make a new key in a file that only its owner can read.  Errors: ``InputError`` if the file exists."""
+    data = _new_key()
+    try:
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    except OSError as error:
+        raise InputError(f"{path}: expected a place for a new key, but: {error.strerror}: name another file") from None
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(data)
+    except OSError:
+        path.unlink()
+        raise
+
+
+def context_of(keys: Sequence[str], *, listening: bool) -> ssl.SSLContext | None:
+    """What one end of a connection needs; None without keys.  Errors: ``InputError`` if a file is no key."""
+    if not keys:
+        return None
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if listening else ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    context.check_hostname = False  # the key is that of a cluster, not of a host
+    context.verify_mode = ssl.CERT_REQUIRED
+    for key in reversed(keys):
+        try:
+            context.load_verify_locations(key)
+            context.load_cert_chain(key, password="")
+        except OSError as error:
+            reason = "it is something else" if isinstance(error, ssl.SSLError) else error.strerror
+            raise InputError(f"{key}: expected a file that `vsync key` has made, but: {reason}") from None
+    return context
+
+
+def _new_key() -> bytes:
+    from cryptography import x509
+    from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+    from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+    key = Ed25519PrivateKey.generate()
+    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, f"vsync key 1 {secrets.token_hex(8)}")])
+    certificate = x509.CertificateBuilder(
+        issuer_name=name,
+        subject_name=name,
+        public_key=key.public_key(),
+        serial_number=x509.random_serial_number(),
+        not_valid_before=datetime.datetime(1970, 1, 1),  # no wrong clock locks a node out
+        not_valid_after=datetime.datetime(9999, 12, 31),
+    ).sign(key, None)
+    return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + certificate.public_bytes(Encoding.PEM)

@@ -1,0 +1,99 @@
+"""A cluster of real processes on this machine, for the demonstration, measurements and tests.
+
+Spec: none.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import socket
+import sys
+from collections.abc import Sequence
+from random import SystemRandom
+from typing import Final, Self
+
+from vsync.errors import EngineError
+from vsync.node.settings import PREFIX
+
+PORTS: Final = range(10_000, 32_000)
+"""Systems take the ports of outgoing connections from above these: so none is taken while its node restarts."""
+
+
+def free_addresses(number: int) -> list[str]:
+    """So many loopback addresses at which nobody listens now, in the order of their sites."""
+    ports: list[int] = []
+    for port in SystemRandom().sample(PORTS, 100 + number):
+        with socket.socket() as trial, contextlib.suppress(OSError):
+            trial.bind(("127.0.0.1", port))
+            ports.append(port)
+        if len(ports) == number:
+            return [f"127.0.0.1:{port}" for port in sorted(ports)]
+    raise EngineError("expected free ports at 127.0.0.1, but found none: is the loopback interface up?")
+
+
+class LocalCluster:
+    """Runs ``python ARGUMENTS`` for each node, with its settings in the environment; kills them when the block ends.
+
+    ``{number}`` in a setting stands for the number of the node. Nodes are numbered from 1.
+    """
+
+    def __init__(self, arguments: Sequence[str], nodes: int = 3, **settings: str) -> None:
+        self.addresses = dict(enumerate(free_addresses(nodes), start=1))
+        self.processes: dict[int, asyncio.subprocess.Process] = {}
+        self.errors: dict[int, bytes] = {}  # the end of what each has written to standard error
+        self._command = [sys.executable, "-u", "-P", *arguments]
+        self._settings = {"cluster": ",".join(self.addresses.values())} | settings
+        self._lines: asyncio.Queue[tuple[int, str | None]] = asyncio.Queue()
+        self._readers: dict[int, asyncio.Future[object]] = {}
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.kill(*self.processes)
+
+    async def start(self, *numbers: int) -> None:
+        """Start these nodes; without numbers, all."""
+        for number in numbers or self.addresses:
+            settings = self._settings | {"address": self.addresses[number]}
+            environment = {name: value for name, value in os.environ.items() if not name.startswith(PREFIX)}
+            environment |= {
+                PREFIX + key.upper(): text.replace("{number}", str(number)) for key, text in settings.items()
+            }
+            pipe = asyncio.subprocess.PIPE
+            self.processes[number] = process = await asyncio.create_subprocess_exec(
+                *self._command, env=environment, stdin=pipe, stdout=pipe, stderr=pipe
+            )
+            self._readers[number] = asyncio.ensure_future(self._read(number, process))
+
+    async def kill(self, *numbers: int) -> None:
+        """Kill these nodes at once, with SIGKILL."""
+        for number in numbers:
+            with contextlib.suppress(ProcessLookupError):
+                self.processes.pop(number).kill()
+        for number in numbers:
+            await self._readers.pop(number)
+
+    async def line(self) -> tuple[int, str]:
+        """The next line that a node prints.  Errors: ``EngineError`` if one has ended with an error."""
+        number, line = await self._lines.get()
+        if line is None:
+            last = self.errors[number].decode(errors="replace").strip().rpartition("\n")[2]
+            raise EngineError(f"expected node {number} to run, but it has ended: {last or 'no message'}")
+        return number, line
+
+    async def _read(self, number: int, process: asyncio.subprocess.Process) -> None:
+        async def keep_errors() -> None:
+            while process.stderr and (data := await process.stderr.read(1 << 16)):
+                self.errors[number] = (self.errors[number] + data)[-(1 << 14) :]
+
+        self.errors[number] = b""
+        keeping = asyncio.create_task(keep_errors())
+        while process.stdout and (line := await process.stdout.readline()):
+            self._lines.put_nowait((number, line.decode(errors="replace").rstrip()))
+        await keeping
+        if await process.wait() and self.processes.get(number) is process:
+            self._lines.put_nowait((number, None))

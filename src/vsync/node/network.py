@@ -1,0 +1,122 @@
+"""Connections that carry frames, and the network that makes them: TCP, with TLS if there is a key.
+
+All that a node needs of the world outside its event loop is a ``Network``. The simulator has another one.
+
+Spec: none.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import secrets
+from collections.abc import Callable, Sequence
+from typing import Final, cast
+
+from vsync.errors import InputError, RemoteProtocolError
+from vsync.node.frames import Frame, framed, taken
+from vsync.node.keys import context_of
+from vsync.node.settings import split
+
+DIAL_SECONDS: Final = 3.0
+UNSENT_BYTES_MAX: Final = 1 << 20
+
+
+class Connection(asyncio.Protocol):
+    """One end of a connection. ``on_frame`` gets what comes; if it raises ``RemoteProtocolError``, the connection ends.
+
+    ``closed`` is done when it has ended, with the reason; ``room`` is set while little waits to be sent. ``silent`` is
+    set to 0 whenever something comes, for an owner who counts it up.
+    """
+
+    def __init__(self, on_frame: Callable[[Connection, Frame], None]) -> None:
+        self.on_frame = on_frame
+        self.closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+        self.room = asyncio.Event()
+        self.silent = 0
+        self._transport: asyncio.Transport | None = None
+        self._buffer = bytearray()
+
+    def send(self, frame: Frame) -> None:
+        """Send a frame, if the connection is open."""
+        if self._transport and not self._transport.is_closing():
+            self._transport.write(framed(frame))
+
+    def close(self, reason: str = "") -> None:
+        """End the connection at once; what has not been sent is lost."""
+        if not self.closed.done():
+            self.closed.set_result(reason)
+        self.room.set()
+        if transport := self._transport:
+            self._transport = None
+            transport.abort()
+
+    async def ended(self) -> str:
+        """Wait for the end of the connection, and return the reason."""
+        return await asyncio.shield(self.closed)
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        self._transport.set_write_buffer_limits(UNSENT_BYTES_MAX)
+        self.room.set()
+        if self.closed.done():
+            self.close()
+
+    def data_received(self, data: bytes) -> None:
+        self.silent = 0
+        self._buffer += data
+        try:
+            while self._buffer and self._transport and (frame := taken(self._buffer)) is not None:
+                self.on_frame(self, frame)
+        except RemoteProtocolError as error:
+            self.close(str(error))
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._transport = None
+        self.close()
+
+    def pause_writing(self) -> None:
+        self.room.clear()
+
+    def resume_writing(self) -> None:
+        self.room.set()
+
+
+class Network:
+    """The real network, for a node with these keys."""
+
+    def __init__(self, keys: Sequence[str] = ()) -> None:
+        self._listening = context_of(keys, listening=True)
+        self._dialling = context_of(keys, listening=False)
+
+    async def listen(self, address: str, accept: Callable[[], asyncio.Protocol]) -> Callable[[], object]:
+        """Accept connections until the returned function is called.  Errors: ``InputError`` if that is impossible."""
+        try:
+            server = await asyncio.get_running_loop().create_server(accept, *split(address), ssl=self._listening)
+        except (OSError, UnicodeError) as error:
+            raise InputError(
+                f"expected to listen at {address}, but: {in_words(error)}: "
+                "take a free port and an address of this machine; a node with this address may run already"
+            ) from None
+        return server.close
+
+    async def dial(self, address: str, connection: Connection) -> None:
+        """Connect to a node.  Errors: ``ConnectionRefusedError`` if nobody listens there; else ``OSError``."""
+        async with asyncio.timeout(DIAL_SECONDS):
+            await asyncio.get_running_loop().create_connection(lambda: connection, *split(address), ssl=self._dialling)
+
+    def name(self) -> str:
+        """A name that nobody has had before."""
+        return secrets.token_hex(16)
+
+
+def in_words(error: Exception) -> str:
+    """Why there is no connection."""
+    if type(error).__module__ == "ssl" or isinstance(error, ConnectionResetError):
+        return "it has another key, or none"
+    if isinstance(error, TimeoutError):
+        return "it does not answer"
+    if isinstance(error, OSError) and error.errno:
+        return os.strerror(error.errno).lower() if error.errno > 0 else "the name does not resolve"
+    return str(error)

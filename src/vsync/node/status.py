@@ -1,0 +1,132 @@
+"""How a node is: as JSON for ``vsync status``, and as OpenMetrics over HTTP.
+
+Spec: none.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter
+from collections.abc import Callable, Mapping
+from typing import Any, Final, cast
+
+from vsync.errors import InputError
+from vsync.node.frames import Frame, Status
+from vsync.node.lives import Lives
+from vsync.node.network import Connection, Network, in_words
+from vsync.node.process import Process
+from vsync.node.stream import Stream
+
+COUNTED: Final = ("multicasts", "deliveries", "datagrams", "views", "exclusions")
+ANSWER_SECONDS: Final = 5
+REQUEST_BYTES_MAX: Final = 1 << 14
+
+
+class Meter:
+    """Collects the figures of a node."""
+
+    def __init__(self, lives: Lives) -> None:
+        self.lives = lives
+        self._rates = dict.fromkeys(COUNTED, 0)
+        self._before: Counter[str] = Counter()
+        self._before_at: float | None = None
+
+    def collect(self, process: Process | None) -> None:
+        """Add what a process has counted to the counts of the node."""
+        if process:
+            self.lives.counts.update(multicasts=process.multicasts, deliveries=process.deliveries)
+            process.multicasts = process.deliveries = 0
+
+    def second_over(self, process: Process | None) -> None:
+        """Work out the rates."""
+        self.collect(process)
+        counts, now = self.lives.counts, asyncio.get_running_loop().time()
+        seconds = 1 if self._before_at is None else now - self._before_at
+        self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTED}
+        self._before, self._before_at = counts.copy(), now
+
+    def status(self, process: Process | None) -> dict[str, Any]:
+        """The status; the manual explains its fields."""
+        self.collect(process)
+        lives, nodes = self.lives, self.lives.settings.nodes
+        site = lives.driver.site if lives.driver else None
+        view = site.views.view if site else None
+        groups = site.groups.directory.values() if site else ()
+        streams: list[Stream[Any]] = [process.inbox, *process.memberships.values()] if process else []
+        return {
+            "address": lives.settings.address,
+            "ready": not lives.waits_for(),
+            "waits_for": lives.waits_for(),
+            "site": str(site.who) if site else None,
+            "view": view.id if view else 0,
+            "sites": {str(each): nodes[each.site] for each in view.sites} if view else {},
+            "suspected": [nodes[each.site] for each in site.views.suspects] if site else [],
+            "unconnected": {nodes[number]: reason for number, reason in sorted(lives.peers.troubles.items())},
+            "groups": {group.name: group.view.as_json() for group in groups},
+            "queues": {
+                "unsent": len(site.groups.requests) if site else 0,
+                "unstable": len(site.multicasts.received) if site else 0,
+                "unread": sum(stream.behind for stream in streams),
+            },
+            "slows_senders": bool(process and process.is_behind()),
+            "counts": {name: lives.counts[name] for name in COUNTED},
+            "rates": dict(self._rates),
+        }
+
+
+async def status_of(address: str, network: Network) -> dict[str, Any]:
+    """Ask a node how it is.  Errors: ``InputError`` if it gives no answer."""
+    answer: dict[str, Any] = {}
+
+    def heard(connection: Connection, frame: Frame) -> None:
+        if isinstance(frame, Status):
+            answer.update(frame.fields or {})
+            connection.close()
+
+    try:
+        async with asyncio.timeout(ANSWER_SECONDS):
+            with contextlib.closing(Connection(heard)) as connection:
+                await network.dial(address, connection)
+                connection.send(Status())
+                reason = await connection.ended() or "it hangs up: give the key of its cluster with --key"
+    except OSError as error:
+        reason = in_words(error)
+    if not answer:
+        raise InputError(f"expected a node at {address}, but: {reason}")
+    return answer
+
+
+def open_metrics(status: Mapping[str, Any]) -> str:
+    """The figures of a status, in the text format of OpenMetrics."""
+    gauges = {name: int(status[name]) for name in ("ready", "view", "slows_senders")} | status["queues"]
+    gauges |= {name: len(status[name]) for name in ("sites", "suspected", "unconnected", "groups")}
+    lines = [f"# TYPE vsync_{name} gauge\nvsync_{name} {value}\n" for name, value in gauges.items()]
+    lines += [f"# TYPE vsync_{name} counter\nvsync_{name}_total {value}\n" for name, value in status["counts"].items()]
+    return "".join(lines) + "# EOF\n"
+
+
+class Scrape(asyncio.Protocol):
+    """Answers one HTTP request: for ``/metrics``, or for ``/ready``."""
+
+    def __init__(self, status: Callable[[], dict[str, Any]]) -> None:
+        self.status = status
+        self.request = b""
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.transport = cast(asyncio.Transport, transport)
+        asyncio.get_running_loop().call_later(ANSWER_SECONDS, self.transport.close)
+
+    def data_received(self, data: bytes) -> None:
+        self.request += data
+        if b"\r\n\r\n" not in self.request and len(self.request) < REQUEST_BYTES_MAX:
+            return
+        code, kind, text = "404 Not Found", "text/plain", "expected GET /metrics or GET /ready\n"
+        if self.request.startswith((b"GET /metrics ", b"GET /metrics?")):
+            code, kind, text = "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(self.status())
+        elif self.request.startswith(b"GET /ready "):
+            code, text = ("200 OK", "ready\n") if self.status()["ready"] else ("503 Service Unavailable", "not ready\n")
+        head = f"HTTP/1.0 {code}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {len(text)}\r\n\r\n"
+        self.transport.write((head + text).encode())
+        self.transport.close()

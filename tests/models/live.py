@@ -1,0 +1,119 @@
+"""Clusters of nodes in one event loop, for stories that run on real sockets and in virtual time alike."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from pathlib import Path
+from random import Random
+
+import pytest
+
+import vsync
+from vsync.check.judge import judge_file
+from vsync.node.local import free_addresses
+from vsync.node.settings import settings_of
+from vsync.testing.cluster import joined_by_run
+from vsync.testing.virtual_loop import VirtualLoop
+from vsync.testing.virtual_network import Plug, Wires
+
+
+class Log(list):
+    """A state: all messages so far."""
+
+    def save(self) -> bytes:
+        return json.dumps(self).encode()
+
+    def load(self, data: bytes) -> None:
+        self[:] = json.loads(data)
+
+
+class Member:
+    """A task that joins a group with the state, and reads all events. ``task`` has its error, if one comes."""
+
+    def __init__(self, node: vsync.Node, name: str = "g", log: Log | None = None, react=None) -> None:
+        self.log = Log() if log is None else log
+        self.events, self.group, self.react = [], None, react
+        self.task = asyncio.create_task(self._run(node, name))
+        self.task.add_done_callback(lambda task: task.cancelled() or task.exception())
+
+    async def _run(self, node: vsync.Node, name: str) -> None:
+        async with node.join(name, state=self.log) as self.group:
+            async for event in self.group:
+                self.events.append(event)
+                if isinstance(event, vsync.Message):
+                    self.log.append(event.body)
+                if self.react:
+                    await self.react(self.group, event)
+
+    @property
+    def size(self) -> int:
+        return len(self.group.view.members) if self.group else 0
+
+
+async def until(is_so, seconds: float = 30) -> None:
+    async with asyncio.timeout(seconds):
+        while not is_so():
+            await asyncio.sleep(0.01)
+
+
+class Live:
+    """Nodes by their numbers; with ``wires``, on a simulated network."""
+
+    def __init__(self, folder: Path, wires: Wires | None, size: int, settings: dict) -> None:
+        self.folder, self.wires, self.settings = folder, wires, settings
+        self.addresses = free_addresses(size)
+        self.nodes: dict[int, vsync.Node] = {}
+
+    async def start(self, *numbers: int, **own) -> list[vsync.Node]:
+        numbers = numbers or range(1, len(self.addresses) + 1)
+        for number in numbers:
+            address = self.addresses[number - 1]
+            given = {"address": address, "cluster": self.addresses, "trace": self.folder / f"{number}.jsonl"}
+            node = vsync.Node(settings_of(given | self.settings | own, {}), self.wires and Plug(self.wires, address))
+            self.nodes[number] = await node.__aenter__()
+        return [self.nodes[number] for number in numbers]
+
+    async def members(self, how_many: int | None = None, **named) -> list[Member]:
+        """Start all nodes, and let the first ones join, one after the other."""
+        members = []
+        for node in (await self.start())[:how_many]:
+            members.append(Member(node, **named))
+            await until(lambda: all(each.size == len(members) for each in members))
+        return members
+
+    def crash(self, *numbers: int) -> None:
+        for number in numbers:
+            self.nodes.pop(number).abort()
+
+    def cut(self, *numbers: int) -> None:
+        some = {self.addresses[number - 1] for number in numbers}
+        self.wires.cut |= {(p, q) for p in self.addresses for q in self.addresses if (p in some) != (q in some)}
+
+
+def story(size: int = 3, *, worlds=("virtual", "real"), **settings):
+    """Make a test of a coroutine that takes a ``Live``. Its traces are judged, and no callback of the loop may fail."""
+
+    def make(told):
+        @pytest.mark.parametrize("world", worlds)
+        def test(world: str, tmp_path: Path, caplog) -> None:
+            live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if world == "virtual" else None, size, settings)
+
+            async def run() -> None:
+                try:
+                    async with asyncio.timeout(300 if live.wires else 90):
+                        await told(live)
+                finally:
+                    live.crash(*live.nodes)
+                    await asyncio.sleep(0.01)
+
+            with asyncio.Runner(loop_factory=VirtualLoop if live.wires else None) as runner:
+                runner.run(run())
+            assert not [record.getMessage() for record in caplog.records if record.levelname == "ERROR"]
+            for trace in joined_by_run(sorted(tmp_path.glob("*.jsonl"))):
+                assert not judge_file(trace).violations
+
+        test.__doc__ = told.__doc__
+        return test
+
+    return make

@@ -1,0 +1,227 @@
+"""The calls of an application on a node; readers that are slow; and applications under the simulator."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+
+import msgspec
+import pytest
+
+import vsync
+from models.live import Live, Log, Member, story, until
+from vsync.check.judge import GuaranteeViolated
+from vsync.dev.mutants.catalogue import CODE
+from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
+from vsync.testing import crashes, simulate
+
+VIRTUAL = ("virtual",)
+
+
+class Sold(msgspec.Struct):
+    car: int
+
+
+@story()
+async def test_messages_have_their_type_and_a_wrong_one_stops_nobody(live: Live) -> None:
+    """A client that is no member sends all kinds."""
+    one, two, _ = await live.start()
+    async with one.join("g", messages=Sold) as group:
+        assert await anext(group) == vsync.View((group.me,), 0, 1)
+        while not await two.lookup("g"):
+            await asyncio.sleep(0.01)
+        await two.cbcast("g", "no car")
+        await two.abcast(["g"], Sold(1), uniform=True)
+        await two.gbcast(["g", group.me], Sold(2))
+        await two.flush()
+        wrong, *right = [await anext(group) for _ in range(3)]
+        assert "Expected `object`, got `str`" in wrong.reason
+        assert [each.body for each in (*right, await one.receive(Sold))] == [Sold(1), Sold(2), Sold(2)]
+        assert one.address_of(wrong.sender) == two.address
+
+
+@story()
+async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
+    """And the next call works."""
+    one, two, _ = await live.start()
+    async with one.join("g", credentials="secret") as group:
+        for call, cause in [
+            (two.join("g").__aenter__, "wrong credentials"),
+            (two.join("h", create=False).__aenter__, "no such group"),
+            (two.join("g", credentials="secret", state=Log()).__aenter__, None),
+            (one.join("g").__aenter__, "member already"),
+            (one.join(5).__aenter__, "Expected `str`"),
+            (one.join("h", state={}).__aenter__, "save"),
+            (lambda: group.abcast(object()), "cannot be sent"),
+            (lambda: group.abcast(bytes(2 << 20)), "at most 1048576 bytes"),
+            (lambda: group.configure("key", 5), "Expected `str`"),
+            (lambda: one.cbcast("nowhere", 1), "no group 'nowhere'"),
+            (lambda: one.cbcast([5], 1), "Expected `Address`"),
+        ]:
+            with pytest.raises(vsync.Refused if cause else vsync.StateLost, match=cause):
+                await call()
+        await group.abcast(b"on")
+        await group.leave()
+        assert [event async for event in group if isinstance(event, vsync.Message)] == [vsync.Message(b"on", group.me)]
+        with pytest.raises(vsync.Refused, match="has left"):
+            await group.configure("key", "value")
+
+
+@story()
+async def test_a_joiner_has_the_configuration_of_its_first_view(live: Live) -> None:
+    """What is set while it waits for its state comes as an event, and not before."""
+    one, two, _ = await live.start()
+    seen = []
+
+    async def react(group, event) -> None:
+        seen.append((type(event), dict(group.configuration)))
+
+    async with one.join("g", state=Log()) as group:
+        await group.configure("mode", "old")
+        joiner = Member(two, react=react)
+        await until(lambda: group.behind == 4)
+        await group.configure("mode", "new")
+        while await anext(group) != vsync.Configured("mode", "new"):
+            pass
+        await until(lambda: len(joiner.events) == 2)
+        assert seen == [(vsync.View, {"mode": "old"}), (vsync.Configured, {"mode": "new"})]
+
+
+@story()
+async def test_a_monitor_tells_who_joins_leaves_and_fails(live: Live) -> None:
+    """The last one is killed with its group, and can join anew."""
+    (a,) = await live.members(1)
+    await until(lambda: live.nodes[3].status()["groups"])
+    async with live.nodes[3].monitor("g") as events:
+        async with live.nodes[2].join("g"):
+            pass
+        with pytest.raises(vsync.Excluded, match="'g' was killed"):
+            await a.group.kill()
+        assert [type(await anext(events)) for _ in range(3)] == [ProcessJoined, ProcessLeft, ProcessFailed]
+    again = Member(live.nodes[1])
+    await until(lambda: again.size == 1)
+
+
+@story()
+async def test_a_large_state_comes_although_its_connection_breaks(live: Live) -> None:
+    """The joiner asks for the rest."""
+    one, two, _ = await live.start()
+    a = Member(one, log=Log(["x" * 5_000_000]))
+    await until(lambda: a.size)
+    await two.ready()
+    site, blocks = two._lives.driver.site, itertools.count()
+    received = site.bulk_received
+
+    def breaking(block):
+        if next(blocks) == 2:
+            two._lives.peers.close()
+        return received(block)
+
+    site.bulk_received = breaking
+    b = Member(two)
+    await until(lambda: b.size)
+    assert b.log == a.log
+    assert next(blocks) > 3
+
+
+@story(worlds=VIRTUAL, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
+async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(live: Live) -> None:
+    """What waits for it is bounded, and its node stays in the cluster."""
+    a, _, slow = await live.members()
+    slow.react = lambda group, event: asyncio.sleep(0.05)
+
+    async def flood() -> None:
+        for _ in range(1000):
+            await a.group.abcast("x" * 10_000)
+
+    flooding = asyncio.create_task(flood())
+    await asyncio.sleep(20)
+    assert a.size == 3
+    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 200
+    slow.react = lambda group, event: asyncio.sleep(15)
+    await until(lambda: live.nodes[3].status()["slows_senders"])
+    await flooding
+    assert a.size == 2
+    with pytest.raises(vsync.Excluded, match="read no event of 'g' for 5 s"):
+        await slow.task
+    assert live.nodes[3].status()["view"] == 1
+
+
+@story(worlds=VIRTUAL, unread_seconds_max=5)
+async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: Live) -> None:
+    """It is excluded, and the next one gives the state."""
+    a, b = await live.members(2)
+    a.react = lambda group, event: asyncio.Event().wait()
+    await b.group.abcast(1)
+    await until(lambda: a.log)
+    c = Member(live.nodes[3])
+    await until(lambda: c.size == 2)
+    assert c.log == [1]
+
+
+@story(1)
+async def test_one_node_is_a_cluster(live: Live) -> None:
+    """It needs nobody."""
+    (a,) = await live.members()
+    await a.group.abcast(1)
+    await until(lambda: a.log == [1])
+
+
+def counting(logs: dict[int, Log], kind: str = "abcast"):
+    """An application whose members multicast for ten seconds; ``logs`` has the last state of each node."""
+
+    async def main(node: vsync.Node) -> None:
+        async def count() -> None:
+            while (now := asyncio.get_running_loop().time()) < 10:
+                await getattr(group, kind)([node.number, now])
+                await asyncio.sleep(0.1 - now % 0.1)
+
+        logs[node.number] = log = Log()
+        async with node.join("g", state=log) as group, asyncio.TaskGroup() as tasks:
+            tasks.create_task(count())
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    log.append(event.body)
+
+    return main
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
+    """Nodes crash, lose power and are cut off; the application starts again where it was excluded."""
+    logs = {}
+    run = simulate(counting(logs), nodes=3 + 2 * (seed % 2), seed=seed, faults=crashes(4, cuts=True), seconds=40)
+    assert all(log == logs[1] for log in logs.values())
+    assert len(logs[1]) > 100
+    assert run.judgements[0].counts.crashes > len(logs)
+
+
+def test_a_seed_gives_the_same_run_byte_for_byte() -> None:
+    """And another seed another."""
+    one, again, other = (simulate(counting({}), seed=seed, faults=crashes(2), seconds=20) for seed in (1, 1, 2))
+    assert one.traces == again.traces != other.traces
+
+
+def test_the_simulator_finds_mistakes() -> None:
+    """Those of the application, with the seed and the node; and those of the protocols."""
+    logs = {}
+    simulate(counting(logs, "cbcast"), seconds=11)
+    assert logs[1] != logs[2]
+
+    async def failing(node: vsync.Node) -> None:
+        assert node.number != 2
+
+    with pytest.raises(AssertionError, match=r"(?s)at node 2.*seed=7"):
+        simulate(failing, seed=7)
+    with CODE["tells_a_view_twice"].applied(), pytest.raises(GuaranteeViolated, match="LocalMonotonicity"):
+        simulate(counting({}), seconds=1)
+
+
+def test_a_simulation_ends_when_all_have_returned() -> None:
+    """It gives their results."""
+
+    async def main(node: vsync.Node) -> int:
+        await asyncio.sleep(node.number)
+        return 10 * node.number
+
+    assert simulate(main, seconds=10**9).results == {1: 10, 2: 20, 3: 30}
