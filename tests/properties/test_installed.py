@@ -25,8 +25,8 @@ for words in json.loads(sys.argv[1]):
     assert code == violated, code
 """
 """Runs commands; only those that are about traces with violations may find any."""
-SLOW = {"verify", "models", "dev", "--spec", "--storm-ms", "--minimise"}
-"""Words of commands that take longer than a test may."""
+SLOW = {"verify", "models", "dev", "status", "--spec", "--storm-ms", "--minimise"}
+"""Words of commands that take longer than a test may, or need a node that runs."""
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),
     ("dev", "mutants", "--list", "--full"),

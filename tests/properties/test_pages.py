@@ -140,7 +140,7 @@ def test_the_page_on_traces(elsewhere: Path) -> None:
     assert names["judgement"].counts.events == 3
 
 
-@pytest.mark.parametrize("name", ["README.md", "src/vsync/sim/README.md"])
+@pytest.mark.parametrize("name", ["README.md", "src/vsync/sim/README.md", "src/vsync/node/README.md"])
 def test_the_python_of_other_pages(name: str, elsewhere: Path) -> None:
     """The Python examples run, and their assertions hold."""
     assert [*run_blocks(name)]

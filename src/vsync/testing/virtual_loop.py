@@ -36,7 +36,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self._now += max(timeout, TURN_SECONDS)
         return []
 
-    def run_in_executor(self, *arguments: Any, **named: Any) -> Any:
+    def run_in_executor(self, *arguments: Any) -> Any:  # type: ignore[override]
         raise InputError("expected no threads in a simulation, for a run could not be repeated: call it directly")
 
     def _process_events(self, events: list[Any]) -> None:

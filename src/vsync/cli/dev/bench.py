@@ -8,19 +8,22 @@
 - `hypothesis`: steps of the tests' state machine for CBCAST.
 - `machines`: multicasts that three sites in one process carry a second, with no network between them. With
   `--beside PYTHON`, another release takes turns with this one: that of the environment of that Python.
+- `live`: three real nodes, as processes of this machine: messages a second, and the time of a lone message.
 
-Speeds are measured by processor time, those of TLC also by elapsed time. A low speed is not a violation. If a part
-cannot be measured, the others still are.
+Speeds are measured by processor time, those of TLC also by elapsed time, those of real nodes only so. A low speed is
+not a violation. If a part cannot be measured, the others still are.
 
 JSON: `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they were measured: objects with the fields of
-the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them.
+the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them. `live` has a list, too.
 
 Spec: TraceService. Paper: none.
 """
 
 import argparse
 import shutil
+import tempfile
 from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -33,12 +36,14 @@ from vsync.cli.terminal import Meter, Terminal
 from vsync.dev.bench import machines
 from vsync.dev.bench.alone import Alone
 from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
+from vsync.dev.live import speed
 from vsync.errors import EngineError
+from vsync.node.keys import write_key
 
 DESCRIPTION = (
     "Measure the speed of the streaming judge, of TLC on many traces at once and one by one, of the simulator with and "
     "without recording, of a Hypothesis state machine, and of the state machines of three sites: how many "
-    "multicasts they deliver in a second of one processor, without a network."
+    "multicasts they deliver in a second of one processor, without a network; and of three real nodes."
 )
 Row = tuple[str, str, str]
 ONE_PROCESSOR = "one processor, three sites"
@@ -61,7 +66,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--runs", type=positive, default=5, metavar="N", help="how many simulated runs (5)")
     command.add_argument(
-        "--seconds", type=positive, default=1, metavar="N", help="processor time for each load of the machines (1)"
+        "--seconds", type=positive, default=1, metavar="N", help="seconds for each load of machines and nodes (1)"
     )
     command.add_argument(
         "--beside", type=_python, metavar="PYTHON", help="measure the machines of that environment, too, in turns"
@@ -176,6 +181,23 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
     return rows, found
 
 
+def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+    rows: list[Row] = []
+    found: list[dict[str, Any]] = []
+    with tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
+        write_key(key := Path(scratch, "key"))
+        ways = [*((kind, "") for kind in machines.KINDS), ("abcast", str(key))]
+        for (kind, keys), size in product(ways, machines.SIZES):
+            meter.note(what := f"real nodes{' with TLS' if keys else ''}, {kind}, {size:,} bytes")
+            one, three = (speed.throughput(kind, each, size, arguments.seconds, keys=keys) for each in machines.SENDERS)
+            median, high = speed.latency(kind, size, keys=keys)
+            rows.append((f"{what}, one sends", _speed(one), f"alone: {1000 * median:.2f} ms, p99 {1000 * high:.2f} ms"))
+            rows.append((f"{what}, all send", _speed(three), ""))
+            figures = {"one_sends": one, "all_send": three, "p50_seconds": median, "p99_seconds": high}
+            found.append({"kind": kind, "size": size, "tls": bool(keys)} | figures)
+    return rows, found
+
+
 def _rate(rate: Rate) -> dict[str, Any]:
     return attrs.asdict(rate) | {"per_second": rate.per_second}
 
@@ -198,4 +220,5 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], tuple[list[Row], Any]]] =
     "simulate": _simulate,
     "hypothesis": _hypothesis,
     "machines": _machines,
+    "live": _live,
 }

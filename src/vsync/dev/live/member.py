@@ -1,0 +1,116 @@
+"""The programs of the nodes that are measured and killed: `python member.py PROGRAM ARGUMENT...`.
+
+Each prints JSON, one value a line, and runs until it is killed, or its standard input ends.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import sys
+import threading
+import time
+import zlib
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Final
+
+from vsync.node import Group, Message, Node, View, run
+
+WARM_UP_SECONDS: Final = 0.5
+PAUSE_SECONDS: Final = 0.002
+"""Between two messages that go alone."""
+CHAIN_SECONDS: Final = 0.03
+"""Between two messages of a member, under faults."""
+
+
+async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) -> None:
+    """Multicast as fast as possible, and print how many messages are read a second."""
+
+    async def send() -> None:
+        multicast, body = _multicast(group, kind), bytes(int(size))
+        while node.number <= int(senders):
+            await multicast(body)
+
+    async def measure() -> None:
+        await asyncio.sleep(WARM_UP_SECONDS)
+        began, before = time.monotonic(), read
+        await asyncio.sleep(float(seconds))
+        print((read - before) / (time.monotonic() - began))
+
+    read = 0
+    async with node.join("g", messages=bytes) as group, asyncio.TaskGroup() as tasks:
+        await _complete(group, node)
+        tasks.create_task(send())
+        tasks.create_task(measure())
+        async for _ in group:
+            read += 1
+
+
+async def lone(kind: str, size: str, count: str, node: Node) -> None:
+    """The first node multicasts the time, now and then; all print how many seconds each message took to be read."""
+    async with node.join("g", messages=tuple[float, bytes]) as group:
+        await _complete(group, node)
+        took = []
+        for _ in range(int(count)):
+            if node.number == 1:
+                await asyncio.sleep(PAUSE_SECONDS)
+                await _multicast(group, kind)((time.perf_counter(), bytes(int(size))))
+            event = await anext(group)
+            assert isinstance(event, Message)
+            took.append(round(time.perf_counter() - event.body[0], 6))
+        print(took)
+        await asyncio.Event().wait()
+
+
+class Chain:
+    """A state: how many messages there were, and a checksum of all of them in their order."""
+
+    count = checksum = 0
+
+    def save(self) -> bytes:
+        return json.dumps([self.count, self.checksum]).encode()
+
+    def load(self, data: bytes) -> None:
+        self.count, self.checksum = json.loads(data)
+
+
+async def chain(node: Node) -> None:
+    """Multicast uniform ABCASTs, and print for each event the time, the number of members, and the state."""
+
+    async def send() -> None:
+        while True:
+            await group.abcast(os.urandom(8), uniform=True)
+            await asyncio.sleep(CHAIN_SECONDS)
+
+    state = Chain()
+    async with node.join("g", state=state, messages=bytes) as group, asyncio.TaskGroup() as tasks:
+        tasks.create_task(send())
+        async for event in group:
+            if isinstance(event, Message):
+                state.count, state.checksum = state.count + 1, zlib.crc32(event.body, state.checksum)
+            sys.stdout.write(f"{[time.monotonic(), len(group.view.members), state.count, state.checksum]}\n")
+
+
+async def _complete(group: Group, node: Node) -> None:
+    async for event in group:
+        if isinstance(event, View) and len(event.members) == len(node.settings.cluster):
+            return
+
+
+def _multicast(group: Group, kind: str) -> Callable[[object], Awaitable[None]]:
+    return partial(group.abcast, uniform=True) if kind == "uniform" else getattr(group, kind)
+
+
+def _end_with_the_parent() -> None:
+    os.read(0, 1)
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    threading.Thread(target=_end_with_the_parent, daemon=True).start()
+    programs: dict[str, Callable[..., Awaitable[None]]] = {"flood": flood, "lone": lone, "chain": chain}
+    run(partial(programs[sys.argv[1]], *sys.argv[2:]))
