@@ -42,6 +42,7 @@ from vsync.protocols.company import GATHER
 from vsync.protocols.failure_detector import Pace
 from vsync.site import Site
 from vsync.types import Address, SiteView
+from vsync.wire.link_format import HEADER_BYTES
 
 
 class Client(Protocol):
@@ -198,7 +199,10 @@ class Driver:
                         self.recorder.told(effect.process, effect.effect)
                     client.told(effect.effect)
             elif type(effect) is SendDatagram:
-                self._unsent.setdefault(effect.to.site, []).append(effect.data)
+                unsent = self._unsent.setdefault(effect.to.site, [])
+                if unsent and len(unsent[-1]) == HEADER_BYTES:
+                    unsent.pop()  # a mere acknowledgement: the next datagram has a later one
+                unsent.append(effect.data)
             elif type(effect) is SetTimerFor:
                 self._set_timer(effect.timer.timer, effect.timer.min_ms)
             else:

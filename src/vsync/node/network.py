@@ -21,9 +21,10 @@ from vsync.node.settings import split
 
 DIAL_SECONDS: Final = 3.0
 UNSENT_BYTES_MAX: Final = 1 << 20
+SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 18
 
 
-class Connection(asyncio.Protocol):
+class Connection(asyncio.BufferedProtocol):
     """One end of a connection. ``on_frame`` gets what comes; if it raises ``RemoteProtocolError``, the connection ends.
 
     ``closed`` is done when it has ended, with the reason; ``room`` is set while little waits to be sent. ``silent`` is
@@ -37,6 +38,7 @@ class Connection(asyncio.Protocol):
         self.silent = 0
         self._transport: asyncio.Transport | None = None
         self._buffer = bytearray()
+        self._space = memoryview(bytearray(SPACE_BYTES_MIN))  # else asyncio would allocate 256 kB for each read
 
     def send(self, frame: Frame) -> None:
         """Send a frame, if the connection is open."""
@@ -63,7 +65,16 @@ class Connection(asyncio.Protocol):
         if self.closed.done():
             self.close()
 
-    def data_received(self, data: bytes) -> None:
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._space
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self.data_received(self._space[:nbytes])
+        if nbytes == len(self._space) < SPACE_BYTES_MAX:
+            self._space = memoryview(bytearray(SPACE_BYTES_MAX))
+
+    def data_received(self, data: bytes | memoryview) -> None:
+        """Take bytes that have come."""
         self.silent = 0
         self._buffer += data
         try:
@@ -90,7 +101,7 @@ class Network:
         self._listening = context_of(keys, listening=True)
         self._dialling = context_of(keys, listening=False)
 
-    async def listen(self, address: str, accept: Callable[[], asyncio.Protocol]) -> Callable[[], object]:
+    async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
         """Accept connections until the returned function is called.  Errors: ``InputError`` if that is impossible."""
         try:
             server = await asyncio.get_running_loop().create_server(accept, *split(address), ssl=self._listening)

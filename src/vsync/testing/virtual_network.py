@@ -41,7 +41,7 @@ class Plug(Network):
         super().__init__()
         self.wires = wires
         self.address = address
-        self.accept: Callable[[], asyncio.Protocol] | None = None
+        self.accept: Callable[[], Any] | None = None
         self.has_power = self.is_in = True
         self.ends: dict[_End, None] = {}
         wires.plugs[address] = self
@@ -57,7 +57,7 @@ class Plug(Network):
         there = self.wires.plugs.get(address)
         return (self.address, address) not in self.wires.cut and (there is None or there.has_power)
 
-    async def listen(self, address: str, accept: Callable[[], asyncio.Protocol]) -> Callable[[], object]:
+    async def listen(self, address: str, accept: Callable[[], Any]) -> Callable[[], object]:
         self.accept = accept if self.is_in else None
         return lambda: setattr(self, "accept", None)
 
@@ -83,7 +83,7 @@ class _End(asyncio.Transport):
 
     other: _End
 
-    def __init__(self, plug: Plug, protocol: asyncio.Protocol) -> None:
+    def __init__(self, plug: Plug, protocol: Connection) -> None:
         super().__init__()
         self.plug = plug
         self.protocol = protocol
