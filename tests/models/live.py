@@ -65,13 +65,15 @@ class Live:
         self.addresses = free_addresses(size)
         self.nodes: dict[int, vsync.Node] = {}
 
+    def node(self, number: int, **own) -> vsync.Node:
+        address = self.addresses[number - 1]
+        given = {"address": address, "cluster": self.addresses, "trace": self.folder / f"{number}.jsonl"}
+        return vsync.Node(settings_of(given | self.settings | own, {}), self.wires and Plug(self.wires, address))
+
     async def start(self, *numbers: int, **own) -> list[vsync.Node]:
         numbers = numbers or range(1, len(self.addresses) + 1)
         for number in numbers:
-            address = self.addresses[number - 1]
-            given = {"address": address, "cluster": self.addresses, "trace": self.folder / f"{number}.jsonl"}
-            node = vsync.Node(settings_of(given | self.settings | own, {}), self.wires and Plug(self.wires, address))
-            self.nodes[number] = await node.__aenter__()
+            self.nodes[number] = await self.node(number, **own).__aenter__()
         return [self.nodes[number] for number in numbers]
 
     async def members(self, how_many: int | None = None, **named) -> list[Member]:

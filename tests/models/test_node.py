@@ -13,7 +13,9 @@ from models.live import Live, Log, Member, story, until
 from vsync.check.judge import GuaranteeViolated
 from vsync.dev.mutants.catalogue import CODE
 from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
+from vsync.node.running import served
 from vsync.testing import crashes, simulate
+from vsync.types import Address
 
 VIRTUAL = ("virtual",)
 
@@ -48,7 +50,7 @@ async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
         for call, cause in [
             (two.join("g").__aenter__, "wrong credentials"),
             (two.join("h", create=False).__aenter__, "no such group"),
-            (two.join("g", credentials="secret", state=Log()).__aenter__, None),
+            (two.join("g", credentials="secret", state=Log()).__aenter__, "founder keeps no state"),
             (one.join("g").__aenter__, "member already"),
             (one.join(5).__aenter__, "Expected `str`"),
             (one.join("h", state={}).__aenter__, "save"),
@@ -58,7 +60,7 @@ async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
             (lambda: one.cbcast("nowhere", 1), "no group 'nowhere'"),
             (lambda: one.cbcast([5], 1), "Expected `Address`"),
         ]:
-            with pytest.raises(vsync.Refused if cause else vsync.StateLost, match=cause):
+            with pytest.raises(vsync.Refused, match=cause):
                 await call()
         await group.abcast(b"on")
         await group.leave()
@@ -157,6 +159,128 @@ async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: 
     c = Member(live.nodes[3])
     await until(lambda: c.size == 2)
     assert c.log == [1]
+
+
+@story(worlds=VIRTUAL)
+async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live) -> None:
+    """A process cannot leave while it waits. Both get their states from the third node."""
+    one, two, three = await live.start()
+    founders = [Member(one, "a", Log("a")), Member(two, "b", Log("b"))]
+    await until(lambda: all(each.size for each in founders))
+    others = [Member(three, name) for name in "ab"]
+    await until(lambda: all(each.size == 2 for each in (*founders, *others)))
+    for each in founders:
+        each.react = lambda group, event: asyncio.Event().wait()
+        await each.group.abcast("stop")
+    joiners = [Member(two, "a"), Member(one, "b")]
+    await asyncio.sleep(1)
+    for each in founders:
+        each.task.cancel()
+    await until(lambda: all(each.size for each in joiners), seconds=10)
+    assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
+
+
+@story(5, worlds=VIRTUAL)
+async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
+    """That is the one of the oldest; who may not found the group gets an error."""
+    first, *others, last = await live.start()
+    async with first.join("g", state=Log()):
+        joiners = [Member(node, log=Log([node.number])) for node in others]
+        await asyncio.sleep(1)
+        careful = asyncio.create_task(last.join("g", state=Log(), create=False).__aenter__())
+        await asyncio.sleep(1)
+        live.crash(1)
+    await until(lambda: all(each.size for each in joiners))
+    assert joiners[0].log == joiners[1].log == joiners[2].log != []
+    with pytest.raises(vsync.StateLost):
+        await careful
+
+
+@story(worlds=VIRTUAL)
+async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
+    """It may not have applied the event that it has read last."""
+    one, two, three = await live.start()
+    async with one.join("g", state=Log()) as group:
+        b = Member(two)
+        while len((await anext(group)).members) < 2:
+            pass
+        await group.abcast(1)
+        await anext(group)
+        c = Member(three)
+        await until(lambda: group.behind)
+    await until(lambda: c.size)
+    assert c.log == b.log == [1]
+
+
+@story(worlds=VIRTUAL)
+async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None:
+    """That is so although another task has begun to use the node anew."""
+    a, _ = await live.members(2)
+    client = live.nodes[3]
+    await asyncio.sleep(0.1)
+    live.cut(3)
+    await client.abcast("g", "first")
+    await asyncio.sleep(3)
+    live.wires.cut.clear()
+    await asyncio.sleep(3)
+    await client.ready()
+    with pytest.raises(vsync.Excluded):
+        await client.flush()
+    await client.abcast("g", "second")
+    await until(lambda: a.log == ["second"])
+
+
+@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
+    """The joiner is excluded when too much has come meanwhile."""
+    a, b = await live.members(2)
+    async with live.nodes[3].join("h", state=Log()):
+        joiner = Member(live.nodes[2], "h")
+        await asyncio.sleep(1)
+        for _ in range(50):
+            await a.group.abcast("x" * 10_000)
+        await until(lambda: joiner.task.done() and b.task.done(), seconds=3)
+    assert "while it waited for a state" in str(b.task.exception())
+    assert live.nodes[2].status()["counts"]["exclusions"] == 1
+
+
+@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None:
+    """The reader is slow, and the last messages have to wait for longer than a second."""
+    slow, _ = await live.members(2)
+    slow.react = lambda group, event: asyncio.sleep(0.1)
+    client = live.nodes.pop(3)
+    await asyncio.sleep(0.1)
+    for _ in range(200):
+        await client.cbcast("g", "x" * 10_000)
+    await client.__aexit__(None, None, None)
+    await until(lambda: len(slow.log) == 200)
+
+
+@story()
+async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
+    """The last but one stays, for the last needs it for its majority."""
+
+    async def script(node: vsync.Node) -> int:
+        await asyncio.sleep(0.5 * node.number)
+        async with node.join("g") as group:
+            await group.abcast(1)
+            await group.flush()
+        return node.number
+
+    assert await asyncio.gather(*(served(script, live.node(number)) for number in (1, 2, 3))) == [1, 2, 3]
+
+
+@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
+    """``asyncio.wait_for`` does. The reader gets room all the same when it multicasts, and may send addresses."""
+    one, *_ = await live.start()
+    async with one.join("g", messages=tuple[Address, str]) as group:
+        await asyncio.create_task(anext(group))
+        for _ in range(20):
+            await group.abcast((group.me, "x" * 10_000))
+            await asyncio.sleep(0.02)
+        assert str((await anext(group)).body[0]) == str(group.me)
 
 
 @story(1)

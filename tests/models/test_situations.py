@@ -224,7 +224,7 @@ async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
 
     async def close(number: int) -> None:
         await members[number - 1].group.leave()
-        await live.nodes.pop(number).__aexit__()
+        await live.nodes.pop(number).__aexit__(None, None, None)
 
     await asyncio.gather(*map(close, range(1, 5)))
     await members[4].group.gbcast("on")

@@ -59,7 +59,7 @@ class Refused(VsyncError):
 
 
 class StateLost(Refused):
-    """No member is left that could give a joiner the state of the group. The joiner has left the group again."""
+    """No member is left that could give a joiner the state of the group. The joiner has left it again."""
 
 
 class Excluded(VsyncError):

@@ -33,7 +33,8 @@ class Hello(_Frame, frozen=True, kw_only=True):
     """Who a node is; the first frame of its connection, and sent again when something in it changes.
 
     ``system`` is empty while it seeks one; ``incarnation`` is 0 until it is a site. ``grants`` has a life and an
-    incarnation for some nodes; ``sites`` are those of its view, if it grants them.
+    incarnation for some nodes; ``sites`` are those of its view, if it grants them. It is ``done`` if its
+    application has ended.
     """
 
     versions: tuple[int, int]
@@ -45,6 +46,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     incarnation: Annotated[int, msgspec.Meta(ge=0, le=SITE_MAX)]
     grants: dict[Number, tuple[str, Number]]
     sites: tuple[tuple[Number, Number], ...]
+    done: bool = False
 
 
 class Datagrams(_Frame, frozen=True):

@@ -14,6 +14,8 @@ from collections.abc import Callable, Coroutine
 from pathlib import Path
 from typing import Any, Final
 
+from msgspec.structs import replace
+
 from vsync.effects import OpenBulk
 from vsync.errors import RemoteProtocolError
 from vsync.messages import JoinRequest
@@ -24,7 +26,7 @@ from vsync.node.events import Refused
 from vsync.node.frames import Bulk, Frame, Hello, Status
 from vsync.node.log import Log
 from vsync.node.network import Connection, Network
-from vsync.node.peers import Peers
+from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.recorder import Recorder
 from vsync.node.settings import Settings
 from vsync.types import SITE_MAX
@@ -49,7 +51,8 @@ class Lives:
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._waited_seconds = 0
-        self._waits_for = ""
+        self._waits_for = self._stays_for = ""
+        self._is_done = False
 
     def open(self) -> None:
         """Begin to look for the other nodes."""
@@ -87,6 +90,13 @@ class Lives:
             await self._changed.wait()
         raise Refused("expected a node that is open: make this call inside `async with Node(...) as node`")
 
+    async def stay_while_needed(self) -> None:
+        """Say that this node is done, and wait while those that are not would be no majority on their own."""
+        self._is_done = True
+        self.reconsider()
+        while self._needed_by():
+            await asyncio.sleep(REDIAL_SECONDS)
+
     def waits_for(self) -> str:
         """Why the node cannot work, in words; empty if it can."""
         if self.driver and self.driver.site.groups.informed:
@@ -110,6 +120,9 @@ class Lives:
         before, self._waits_for = self._waits_for, self.waits_for()
         if self._waits_for and self._waits_for != before:
             self.log.warning("not ready", waits_for=self._waits_for)
+        before, self._stays_for = self._stays_for, self._needed_by() if self._is_done else ""
+        if self._stays_for and self._stays_for != before:
+            self.log.warning("done, but stays for the majority", of=self._stays_for)
 
     # -- For the peers and the driver -----------------------------------------------------------
 
@@ -125,7 +138,7 @@ class Lives:
             self._begin_site()
         if self.driver:
             self._admit(self.driver)
-        self.peers.tell(self.discovery.hello())
+        self.peers.tell(replace(self.discovery.hello(), done=self._is_done))
         self._changed.set()
 
     def nobody_listens(self, number: int) -> None:
@@ -167,6 +180,14 @@ class Lives:
     def _new_life(self, *, new: bool) -> DiscoveryMachine:
         settings = self.settings
         return DiscoveryMachine(settings.digest, len(settings.cluster), settings.number, self.network.name(), new=new)
+
+    def _needed_by(self) -> str:
+        """The nodes of the view that are not done, if they are no majority of it."""
+        driver, heard = self.driver, self.peers.heard
+        if not driver or driver.ended or not driver.has_majority or not (view := driver.site.views.view):
+            return ""
+        busy = [self.peers.others[s.site] for s in view.sites if s.site in heard and not heard[s.site].done]
+        return "" if 2 * len(busy) > len(view.sites) else ", ".join(busy)
 
     def _begin_anew(self, reason: str) -> None:
         self.log.warning("begins anew", reason=reason)

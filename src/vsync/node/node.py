@@ -14,10 +14,10 @@ from typing import Any, Final, Self
 
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.errors import InputError
-from vsync.node.events import Excluded, Message, Refused, State, StateLost, Unreadable
+from vsync.node.events import Excluded, Message, Refused, State, Unreadable
 from vsync.node.group import Group
 from vsync.node.lives import Lives
-from vsync.node.membership import HAS_STATE, Membership
+from vsync.node.membership import IS_LEAVING, Membership
 from vsync.node.network import Network
 from vsync.node.process import Process
 from vsync.node.settings import Settings, settings_of
@@ -25,6 +25,8 @@ from vsync.node.status import Meter, Scrape
 from vsync.node.stream import Stream
 from vsync.types import Address
 
+AGAIN_SECONDS: Final = 0.2
+"""How long a joiner waits that was turned away by a member which is about to leave."""
 LEAVE_SECONDS: Final = 5
 """How long the end of a block waits for the others. The process goes on leaving after that."""
 LINGER_SECONDS: Final = 1
@@ -49,6 +51,7 @@ class Node:
         self._lives = Lives(self.settings, network or Network(self.settings.keys), self.status)
         self._meter = Meter(self._lives)
         self._process: Process | None = None
+        self._lost = ""  # why multicasts may be lost, if the application has not been told
         self._listening = contextlib.ExitStack()
 
     async def __aenter__(self) -> Self:
@@ -64,8 +67,10 @@ class Node:
         lives.start(self._count_seconds())
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, error: type[BaseException] | None, *_: object) -> None:
         try:
+            if error is None:
+                await self._finish()
             with contextlib.suppress(TimeoutError, Excluded):
                 async with asyncio.timeout(LINGER_SECONDS):
                     if driver := self._lives.driver:
@@ -92,20 +97,19 @@ class Node:
         for these ``credentials``.
         Errors: ``Refused``, ``StateLost``, ``Excluded``; whatever ``state.load`` raises.
         """
-        process, membership = await self._ask_to_join(name, state, messages, credentials, create)
-        try:
-            await process.until(lambda: membership.view or membership.refusal)
-            if membership.address is None or membership.refusal:
-                raise Refused(f"cannot join {name!r}: {membership.refusal}")
-            if state is not None and membership.given is not None:
-                if membership.given[:1] != (HAS_STATE,):
-                    raise StateLost(f"expected the state of {name!r}, but all who had it are gone, or none keeps one")
-                state.load(membership.given[1])
-                membership.given = None
-            yield Group(process, membership, membership.address)
-            membership.give_what_is_due()
-        finally:
-            await self._abandon(process, membership)
+        while True:
+            process, membership = await self._ask_to_join(name, state, messages, credentials, create)
+            try:
+                await process.until(membership.is_answered)
+                if membership.address is None or membership.refusal:
+                    raise Refused(f"cannot join {name!r}: {membership.refusal}")
+                if membership.given != (IS_LEAVING,):
+                    membership.load(may_found=create)
+                    yield Group(process, membership, membership.address)
+                    return
+            finally:
+                await self._abandon(process, membership)
+            await asyncio.sleep(AGAIN_SECONDS)
 
     async def lookup(self, name: str) -> tuple[Address, ...]:
         """The members of a group as the site knows them now, oldest first; none if there is no such group."""
@@ -145,11 +149,11 @@ class Node:
 
     async def flush(self) -> None:
         """Wait until all that was multicast has reached its destinations.  Errors: ``Excluded`` if it may not."""
-        await (await self._same()).flush()
+        await (await self._sending()).flush()
 
     async def receive(self, messages: Any = Any) -> Message | Unreadable:
         """The next message that was sent to this process itself, not to one of its groups."""
-        inbox = (await self._same()).inbox
+        inbox = (await self._running()).inbox
         inbox.expect(messages)
         return await anext(inbox)
 
@@ -158,6 +162,15 @@ class Node:
     async def ready(self) -> None:
         """Wait until the node is in a view of its cluster."""
         await self._running()
+
+    async def begin_anew(self) -> None:
+        """Wait until the node is ready, and forget that earlier multicasts may be lost: the application knows."""
+        await self._running()
+        self._lost = ""
+
+    async def stay_while_needed(self) -> None:
+        """Tell the other nodes that this one is done, and wait while those that are not need it for their majority."""
+        await self._lives.stay_while_needed()
 
     def address_of(self, who: Address) -> str:
         """The address of the node at which a process or a site is."""
@@ -173,13 +186,27 @@ class Node:
         """The process; a new one if it has failed."""
         driver = await self._lives.ready()
         if self._process is None or self._process.ended:
-            self._meter.collect(self._process)
+            self._lives.counts = self._meter.counts(before := self._process)
+            if before and before.flushed < before.multicasts:
+                self._lost = before.ended
             self._process = Process(driver, self.settings)
         return self._process
 
-    async def _same(self) -> Process:
-        """The process, even if it has failed: what it has sent may be lost, and its calls have to say so."""
-        return self._process or await self._running()
+    async def _sending(self) -> Process:
+        """The process, for a call that comes after earlier multicasts.  Errors: ``Excluded``, once, if any is lost."""
+        process = await self._running()
+        lost, self._lost = self._lost, ""
+        if lost:
+            raise Excluded(f"earlier multicasts may be lost, for {lost}")
+        return process
+
+    async def _finish(self) -> None:
+        """Wait until the multicasts have arrived, as long as they can."""
+        if (process := self._process) and process.flushed < process.multicasts:
+            with contextlib.suppress(Excluded):
+                await process.flush(patient=False)
+            if process.flushed < process.multicasts:
+                self._lives.log.warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
     async def _ask_to_join(
         self, name: str, state: State | None, messages: Any, credentials: str, create: bool
@@ -206,9 +233,7 @@ class Node:
                     await process.until(lambda: membership.is_over or not process.driver.has_majority)
 
     async def _multicast(self, to: To, body: object, kind: str) -> None:
-        process = await self._same()
-        if process.ended:
-            raise Excluded(process.ended)
+        process = await self._sending()
         listed = [to] if isinstance(to, str | Address) else to
         addresses = [_named(process, each) if isinstance(each, str) else each for each in listed]
         await process.multicast(tuple(dict.fromkeys(addresses)), body, kind)

@@ -14,24 +14,22 @@ from collections.abc import Callable
 from itertools import count
 from typing import Any, Final
 
-import msgspec
-
 from vsync import effects
 from vsync.effects import SiteEffect
 from vsync.errors import LocalProtocolError
 from vsync.messages import ProcessMessage
+from vsync.node.bodies import encoded
 from vsync.node.driver import Driver
 from vsync.node.events import Configured, Excluded, Message, Refused, Unreadable, View
-from vsync.node.membership import Membership
+from vsync.node.membership import IS_LEAVING, Membership
 from vsync.node.settings import Settings
-from vsync.node.stream import TURN_SECONDS, Stream
+from vsync.node.stream import EVENT_BYTES, TURN_SECONDS, Stream
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address
+from vsync.wire.sizes import weight
 
 ROOM_IN_CALLS: Final = 4
 """How many times as much may be unread while the reader itself waits in a call."""
-
-_ENCODE: Final = msgspec.msgpack.Encoder().encode
 
 
 class Process:
@@ -50,6 +48,7 @@ class Process:
         self.monitors: dict[int, Stream[effects.SiteEvent | effects.ProcessEvent]] = {}
         self.tickets = count(1)
         self.multicasts = self.deliveries = 0
+        self.flushed = 0  # how many of the multicasts are known to have arrived
         self._streams: dict[Address, Stream[Any]] = {self.address: self.inbox}  # by destination
         self._calling: list[object] = []  # the tasks that wait in a call
         self._flushing: set[int] = set()
@@ -86,7 +85,7 @@ class Process:
         if self.ended or self._time() > self._turn_ends or self.site.groups.requests.is_full(self.address):
             await self._make_room()
         try:
-            following = self.site.multicast(self.address, to, SymbolTable.of_bytes(_ENCODE(body)), kind, more=True)
+            following = self.site.multicast(self.address, to, SymbolTable.of_bytes(encoded(body)), kind, more=True)
         except (LocalProtocolError, TypeError, ValueError, OverflowError, RecursionError) as error:
             raise Refused(f"this message cannot be sent: {error}") from None
         self.multicasts += 1
@@ -95,12 +94,14 @@ class Process:
             if len(following) > 1:
                 self._turn_ends = 0  # a multicast has begun: let it go out
 
-    async def flush(self) -> None:
-        """Wait until all destinations have got the multicasts so far."""
-        ticket = next(self.tickets)
+    async def flush(self, *, patient: bool = True) -> None:
+        """Wait until all destinations have got the multicasts so far; unless ``patient``, or the majority is lost."""
+        ticket, multicasts = next(self.tickets), self.multicasts
         self._flushing.add(ticket)
         self.call(self.site.flush, ticket)
-        await self.until(lambda: ticket not in self._flushing)
+        await self.until(lambda: ticket not in self._flushing or (not patient and not self.driver.has_majority))
+        if ticket not in self._flushing:
+            self.flushed = max(self.flushed, multicasts)
 
     def join(self, membership: Membership, credentials: str, *, create: bool) -> None:
         """Ask to join a group; the membership gets a view or a refusal."""
@@ -114,7 +115,7 @@ class Process:
 
     async def leave(self, membership: Membership) -> None:
         """Leave a group, when the join is over."""
-        await self.until(lambda: membership.view or membership.is_over)
+        await self.until(membership.is_answered)
         if not membership.is_leaving and not membership.is_over:
             membership.is_leaving = True
             self.call(self.site.leave_group, membership.address)
@@ -134,11 +135,14 @@ class Process:
         """Crash this process; its site goes on."""
         if not self.ended:
             self.driver.host.log.warning("the process is excluded", process=self.address, reason=reason)
+            self.driver.host.counts["exclusions"] += 1
             self.driver.do(self.site.process_crashed(self.address))
             self.end(reason)
 
     def second_over(self) -> None:
         """Crash the process if others have waited for too long that it reads."""
+        if not self.ended and self.address in self.site.transfers.waiting():
+            self._while_it_waits()
         for stream in self._read():
             holds_up = self._is_full(stream) or (isinstance(stream, Membership) and stream.owed)
             stream.unread_seconds = stream.unread_seconds + 1 if holds_up else 0
@@ -162,7 +166,7 @@ class Process:
 
     def note_configurations(self) -> None:
         """Note each group as it is when the site adds the process: that is told of it later, with all changes since."""
-        joining = [each for each in self.memberships.values() if not each.view and not each.is_over]
+        joining = [each for each in self.memberships.values() if not each.is_answered()]
         self.is_joining = bool(joining)
         for membership in joining:
             group = self.site.groups.lookup(membership.name)
@@ -199,10 +203,10 @@ class Process:
                 self._in(group).put(Configured(key, value))
             case effects.TakeState(group=group):
                 self._in(group).asked_for_state(effect)
-            case effects.GiveState(group=group, blocks=blocks):
-                self._in(group).given = blocks
-            case effects.StateLost(group=group):
-                self._in(group).given = ()
+            case effects.GiveState(group=group, blocks=blocks, origin=origin):
+                self._in(group).given, self._in(group).origin = blocks, origin
+            case effects.StateLost(group=group, origin=origin):
+                self._in(group).origin = origin
             case effects.Leave(group=group):
                 self._streams.pop(group).end()
             case effects.Refuse(name=name, reason=reason):
@@ -216,6 +220,16 @@ class Process:
                 self.end(f"the group {self._in(group).name!r} was killed")
             case effects.LackDestinations(to=to):
                 self.driver.host.log.warning("a message goes to nobody", to=to)
+
+    def _while_it_waits(self) -> None:
+        """A process that waits for a state cannot leave, so it turns joiners away; and only so much may wait for it."""
+        for membership in self.memberships.values():
+            for asked in list(membership.owed) if membership.is_abandoned else ():
+                membership.give(asked, IS_LEAVING)
+        told = [getattr(each, "effect", None) for each in self.site.transfers.inboxes[self.address].waiting]
+        size = sum(EVENT_BYTES + weight(each.message.payload) for each in told if isinstance(each, effects.Deliver))
+        if size > ROOM_IN_CALLS * self.settings.unread_bytes_max:
+            self.fail(f"{size} bytes of messages came while it waited for a state: raise unread_bytes_max")
 
     def _in(self, group: Address) -> Membership:
         return next(each for each in self.memberships.values() if each.address == group)

@@ -47,9 +47,11 @@ async def served(main: Main[T], node: Node) -> T:
     """Open the node, and run ``main`` on it until that ends otherwise than by an exclusion."""
     async with node:
         while True:
-            await node.ready()
+            await node.begin_anew()
             try:
-                return await main(node)
+                result = await main(node)
+                await node.stay_while_needed()
+                return result
             except* Excluded as excluded:
                 Log(node.address).warning("the application starts again", reason=excluded.exceptions[0])
             await asyncio.sleep(0)

@@ -33,23 +33,21 @@ class Meter:
         self._before: Counter[str] = Counter()
         self._before_at: float | None = None
 
-    def collect(self, process: Process | None) -> None:
-        """Add what a process has counted to the counts of the node."""
-        if process:
-            self.lives.counts.update(multicasts=process.multicasts, deliveries=process.deliveries)
-            process.multicasts = process.deliveries = 0
+    def counts(self, process: Process | None) -> Counter[str]:
+        """What the node has counted, with what its present process has."""
+        own = Counter(multicasts=process.multicasts, deliveries=process.deliveries) if process else Counter()
+        return self.lives.counts + own
 
     def second_over(self, process: Process | None) -> None:
         """Work out the rates."""
-        self.collect(process)
-        counts, now = self.lives.counts, asyncio.get_running_loop().time()
+        counts, now = self.counts(process), asyncio.get_running_loop().time()
         seconds = 1 if self._before_at is None else now - self._before_at
         self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTED}
-        self._before, self._before_at = counts.copy(), now
+        self._before, self._before_at = counts, now
 
     def status(self, process: Process | None) -> dict[str, Any]:
         """The status; the manual explains its fields."""
-        self.collect(process)
+        counts = self.counts(process)
         lives, nodes = self.lives, self.lives.settings.nodes
         site = lives.driver.site if lives.driver else None
         view = site.views.view if site else None
@@ -71,7 +69,7 @@ class Meter:
                 "unread": sum(stream.behind for stream in streams),
             },
             "slows_senders": bool(process and process.is_behind()),
-            "counts": {name: lives.counts[name] for name in COUNTED},
+            "counts": {name: counts[name] for name in COUNTED},
             "rates": dict(self._rates),
         }
 

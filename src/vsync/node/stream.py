@@ -13,6 +13,7 @@ from typing import Any, Final, Generic, Self, TypeVar
 import msgspec
 
 from vsync.messages import ProcessMessage
+from vsync.node.bodies import decoder_of
 from vsync.node.events import Excluded, Message, Unreadable
 
 EVENT_BYTES: Final = 256
@@ -29,10 +30,10 @@ class Stream(Generic[E]):
     def __init__(self, messages: Any = Any) -> None:
         self.unread_bytes = 0
         self.unread_seconds = 0  # set to 0 by each event that is read, for an owner who counts it up
-        self.reader = asyncio.current_task()  # the task that reads, or is expected to
+        self._reader = self._opener = asyncio.current_task()
         self.is_over = False
         self._failure = ""
-        self._decode = msgspec.msgpack.Decoder(messages).decode
+        self._decode = decoder_of(messages)
         self._items: deque[Any] = deque()
         self._come = asyncio.Event()
         self._time = asyncio.get_running_loop().time
@@ -43,9 +44,14 @@ class Stream(Generic[E]):
         """How many events have not been read."""
         return len(self._items)
 
+    @property
+    def reader(self) -> object:
+        """The task that reads; if that has ended, the one that has opened the stream."""
+        return self._opener if self._reader is None or self._reader.done() else self._reader
+
     def expect(self, messages: Any) -> None:
         """Decode messages as this type from now on."""
-        self._decode = msgspec.msgpack.Decoder(messages).decode
+        self._decode = decoder_of(messages)
 
     def put(self, item: Any, size: int = 0) -> None:
         """Add something; a message comes with the weight of its payload."""
@@ -87,7 +93,7 @@ class Stream(Generic[E]):
 
     async def _wait(self) -> None:
         """Let others run, at least until there is an event."""
-        self.reader = asyncio.current_task()
+        self._reader = asyncio.current_task()
         if self._items:
             await asyncio.sleep(0)
         while not self._items:
