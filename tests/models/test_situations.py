@@ -10,6 +10,7 @@ import pytest
 import vsync
 from models.live import Live, Log, Member, story, until
 from vsync.effects import SiteFailed, SiteRecovered
+from vsync.node.network import Connection
 
 VIRTUAL = ("virtual",)
 
@@ -339,3 +340,21 @@ async def test_a_sender_is_killed_amid_its_fragments(live: Live) -> None:
     assert a.log == c.log == [f"{number:10000}" for number in range(len(a.log))]
     with pytest.raises(vsync.Excluded):
         await sending
+
+
+@story(worlds=("virtual",))
+async def test_a_process_that_dies_listens_for_a_moment_longer(live: Live) -> None:
+    """The others reach its port once more, and see all the same at once that it is gone."""
+    a, b, _ = await live.members()
+    plug = live.wires.plugs[live.addresses[2]]
+    live.crash(3)
+
+    def hung_up() -> Connection:
+        connection = Connection(print)
+        connection.close()
+        return connection
+
+    plug.accept = hung_up
+    await asyncio.sleep(0.02)
+    plug.accept = None
+    await until(lambda: a.size == b.size == 2, seconds=0.15)

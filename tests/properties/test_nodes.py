@@ -19,8 +19,9 @@ from test_pages import blocks, text_of
 import vsync
 from models.live import Live, Member, story, until
 from vsync.cli import main
-from vsync.dev.live import faults, member, speed
-from vsync.errors import InputError, RemoteProtocolError
+from vsync.dev.live import faults, member, peers, speed
+from vsync.dev.live.hosts import Hosts
+from vsync.errors import EngineError, InputError, RemoteProtocolError
 from vsync.locate import examples_directory
 from vsync.node import frames, recorder
 from vsync.node.keys import write_key
@@ -238,11 +239,12 @@ def test_the_application_of_the_readme_is_that_of_the_demonstration(capsys: pyte
 
 def test_real_processes_are_killed_and_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """All come back, and nothing is violated. How soon depends on the machine, and is not tested."""
-    monkeypatch.setattr(faults, "GAP_SECONDS_MAX", faults.RECOVERY_SECONDS)
+    monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
     report = faults.struck(6, 5, tmp_path)
     assert not report.wrong
     assert report.events > 100
     assert len(report.gaps) >= 3
+    assert len(report.slow) == 6
 
 
 def test_it_shows_if_a_process_comes_back_with_a_wrong_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -253,9 +255,37 @@ def test_it_shows_if_a_process_comes_back_with_a_wrong_state(tmp_path: Path, mon
     assert "another state" in faults.struck(6, 5, tmp_path).wrong[0]
 
 
-def test_speed_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_real_processes_are_cut_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The others go on while the cut lasts, and the node comes back as a new site."""
+    monkeypatch.setattr(faults, "KINDS", ())
+    monkeypatch.setattr(faults, "NETWORK_KINDS", ("cut off",))
+    with contextlib.ExitStack() as opened:
+        try:
+            hosts = opened.enter_context(Hosts(3))
+        except EngineError as error:
+            pytest.skip(str(error))
+        assert not faults.struck(1, 0, tmp_path, hosts=hosts).wrong
+    assert list(tmp_path.glob("node?.2.jsonl"))
+
+
+def test_what_a_measurement_lacks_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """These are the tools for namespaces, other systems, and what runs them."""
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(EngineError, match="util-linux"), Hosts(3):
+        pass
+    with pytest.raises(InputError, match=r"install\.sh"):
+        peers.installed(tmp_path)
+    (tmp_path / "Member.class").touch()
+    with pytest.raises(EngineError, match=r"JGroups.*java"):
+        peers.installed(tmp_path)[0].gap()
+
+
+@pytest.mark.parametrize("system", [speed.VSYNC, peers.FLOOR], ids=lambda system: system.name)
+def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch) -> None:
     """There are figures."""
     monkeypatch.setattr(speed, "LONE_MESSAGES", 20)
-    median, high = speed.latency("uniform", 64)
+    monkeypatch.setattr(speed, "STEADY_MESSAGES", 60)
+    median, high = system.latency("abcast", 64)
     assert 0 < median <= high
-    assert speed.throughput("abcast", 1, 64, 1) > 0
+    assert system.throughput("abcast", 1, 64, 1) > 0
+    assert not system.outlives_a_member or system.gap() > 0

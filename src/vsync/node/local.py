@@ -18,6 +18,7 @@ from typing import Final, Self
 from vsync.errors import EngineError
 from vsync.node.settings import PREFIX
 
+PYTHON: Final = (sys.executable, "-u", "-P")
 PORTS: Final = range(10_000, 32_000)
 """Systems take the ports of outgoing connections from above these: so none is taken while its node restarts."""
 
@@ -44,8 +45,8 @@ class LocalCluster:
         self.addresses = dict(enumerate(free_addresses(nodes), start=1))
         self.processes: dict[int, asyncio.subprocess.Process] = {}
         self.errors: dict[int, bytes] = {}  # the end of what each has written to standard error
-        self._command = [sys.executable, "-u", "-P", *arguments]
-        self._settings = {"cluster": ",".join(self.addresses.values())} | settings
+        self.commands = {number: [*PYTHON, *arguments] for number in self.addresses}
+        self._settings = settings
         self._lines: asyncio.Queue[tuple[int, str | None]] = asyncio.Queue()
         self._readers: dict[int, asyncio.Future[object]] = {}
 
@@ -53,29 +54,34 @@ class LocalCluster:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.kill(*self.processes)
+        await self.kill(*self._readers)
 
     async def start(self, *numbers: int) -> None:
         """Start these nodes; without numbers, all."""
         for number in numbers or self.addresses:
-            settings = self._settings | {"address": self.addresses[number]}
+            settings = {"cluster": ",".join(self.addresses.values()), "address": self.addresses[number]}
+            settings |= self._settings
             environment = {name: value for name, value in os.environ.items() if not name.startswith(PREFIX)}
             environment |= {
                 PREFIX + key.upper(): text.replace("{number}", str(number)) for key, text in settings.items()
             }
             pipe = asyncio.subprocess.PIPE
             self.processes[number] = process = await asyncio.create_subprocess_exec(
-                *self._command, env=environment, stdin=pipe, stdout=pipe, stderr=pipe
+                *self.commands[number], env=environment, stdin=pipe, stdout=pipe, stderr=pipe
             )
             self._readers[number] = asyncio.ensure_future(self._read(number, process))
 
     async def kill(self, *numbers: int) -> None:
         """Kill these nodes at once, with SIGKILL."""
         for number in numbers:
-            with contextlib.suppress(ProcessLookupError):
-                self.processes.pop(number).kill()
+            self.send_kill(number)
         for number in numbers:
             await self._readers.pop(number)
+
+    def send_kill(self, number: int) -> None:
+        """Send SIGKILL to a node, and do not wait for its end."""
+        with contextlib.suppress(ProcessLookupError, KeyError):
+            self.processes.pop(number).kill()
 
     async def line(self) -> tuple[int, str]:
         """The next line that a node prints.  Errors: ``EngineError`` if one has ended with an error."""

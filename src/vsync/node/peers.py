@@ -20,6 +20,8 @@ from vsync.node.network import Connection, Network, in_words
 from vsync.node.settings import Settings
 
 REDIAL_SECONDS: Final = 0.2
+FIRST_REDIAL_SECONDS: Final = 0.002
+"""A process that dies may still listen for a moment after it has hung up. So the first pauses are short."""
 SILENT_SECONDS_MAX: Final = 4
 
 
@@ -79,11 +81,13 @@ class Peers:
 
     async def keep_dialling(self, number: int) -> None:
         """Keep a connection to this node, until this is cancelled."""
+        pause = REDIAL_SECONDS
         while True:
-            has_worked = await self._dial(number)
-            await asyncio.sleep(0 if has_worked else REDIAL_SECONDS)
+            has_worked = await self._dial(number, may_be_dying=pause < REDIAL_SECONDS)
+            pause = FIRST_REDIAL_SECONDS if has_worked else min(2 * pause, REDIAL_SECONDS)
+            await asyncio.sleep(pause)
 
-    async def _dial(self, number: int) -> bool:
+    async def _dial(self, number: int, *, may_be_dying: bool) -> bool:
         """Connect, and wait for the end of the connection; return whether the node has answered as it should."""
         has_worked = False
 
@@ -102,10 +106,11 @@ class Peers:
             self._dialled[number] = connection
             connection.send(self.hello)
             reason = await connection.ended()
-            if reason or not has_worked:
+            if reason or not (has_worked or may_be_dying):
                 self._trouble(number, reason or "it hangs up: it has another key, or knows a node with this address")
         except OSError as error:
-            self._trouble(number, in_words(error))
+            if not (may_be_dying and isinstance(error, ConnectionResetError)):
+                self._trouble(number, in_words(error))
             if isinstance(error, ConnectionRefusedError) and number not in self.heard:
                 self.listener.nobody_listens(number)
         finally:

@@ -9,6 +9,7 @@
 - `machines`: multicasts that three sites in one process carry a second, with no network between them. With
   `--beside PYTHON`, another release takes turns with this one: that of the environment of that Python.
 - `live`: three real nodes, as processes of this machine: messages a second, and the time of a lone message.
+  With `--peers FOLDER`, other systems take turns with them.
 
 Speeds are measured by processor time, those of TLC also by elapsed time, those of real nodes only so. A low speed is
 not a violation. If a part cannot be measured, the others still are.
@@ -21,9 +22,7 @@ Spec: TraceService. Paper: none.
 
 import argparse
 import shutil
-import tempfile
 from collections.abc import Callable
-from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -36,9 +35,9 @@ from vsync.cli.terminal import Meter, Terminal
 from vsync.dev.bench import machines
 from vsync.dev.bench.alone import Alone
 from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
-from vsync.dev.live import speed
+from vsync.dev.live import peers
+from vsync.dev.live.compared import compared
 from vsync.errors import EngineError
-from vsync.node.keys import write_key
 
 DESCRIPTION = (
     "Measure the speed of the streaming judge, of TLC on many traces at once and one by one, of the simulator with and "
@@ -71,6 +70,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "--beside", type=_python, metavar="PYTHON", help="measure the machines of that environment, too, in turns"
     )
+    command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
     command.add_argument(
         "--examples", type=positive, default=100, metavar="N", help="number of examples of the state machine (100)"
     )
@@ -183,19 +183,16 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
 
 def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
     rows: list[Row] = []
-    found: list[dict[str, Any]] = []
-    with tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
-        write_key(key := Path(scratch, "key"))
-        ways = [*((kind, "") for kind in machines.KINDS), ("abcast", str(key))]
-        for (kind, keys), size in product(ways, machines.SIZES):
-            meter.note(what := f"real nodes{' with TLS' if keys else ''}, {kind}, {size:,} bytes")
-            one, three = (speed.throughput(kind, each, size, arguments.seconds, keys=keys) for each in machines.SENDERS)
-            median, high = speed.latency(kind, size, keys=keys)
-            rows.append((f"{what}, one sends", _speed(one), f"alone: {1000 * median:.2f} ms, p99 {1000 * high:.2f} ms"))
-            rows.append((f"{what}, all send", _speed(three), ""))
-            figures = {"one_sends": one, "all_send": three, "p50_seconds": median, "p99_seconds": high}
-            found.append({"kind": kind, "size": size, "tls": bool(keys)} | figures)
-    return rows, found
+    found = list(compared(peers.installed(arguments.peers) if arguments.peers else (), arguments.seconds, meter.note))
+    for each in found:
+        what = f"{each.system}, {each.kind}, {each.size:,} bytes"
+        alone = f"alone: {1000 * each.p50_seconds:.2f} ms, p99 {1000 * each.p99_seconds:.2f} ms"
+        gap = f"gap at a kill: {1000 * each.gap_seconds:,.0f} ms" if each.gap_seconds else ""
+        rows += [
+            (f"{what}, one sends", _speed(each.one_sends), alone),
+            (f"{what}, all send", _speed(each.all_send), gap),
+        ]
+    return rows, [attrs.asdict(each) for each in found]
 
 
 def _rate(rate: Rate) -> dict[str, Any]:

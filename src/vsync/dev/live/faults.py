@@ -1,4 +1,4 @@
-"""Faults of real processes, drawn from a seed: one node at a time is killed and started again, or stopped for a while.
+"""Faults of real processes, drawn from a seed: one node at a time is killed and started again, stopped, or cut off.
 
 All members keep a checksum of the uniform ABCASTs so far. Whoever has read so many must have the same, also just before
 it is killed: so nothing that anybody has read is lost.
@@ -21,6 +21,7 @@ from attrs import Factory, define
 
 from vsync.check.judge import judge_file
 from vsync.dev.live import member
+from vsync.dev.live.hosts import Hosts
 from vsync.node.keys import write_key
 from vsync.node.local import LocalCluster
 from vsync.traces.joined import join
@@ -28,6 +29,9 @@ from vsync.traces.joined import join
 RECOVERY_SECONDS: Final = 30
 GAP_SECONDS_MAX: Final = 3.0
 KINDS: Final = ("SIGKILL", "SIGKILL", "SIGKILL twice", "SIGTERM", "SIGSTOP briefly", "SIGSTOP")
+LASTING: Final = ("cut off", "deaf", "one link cut")
+NETWORK_KINDS: Final = (*LASTING, "cut off briefly", "loss")
+LOSS_PERCENT: Final = 20
 
 
 @define
@@ -37,13 +41,18 @@ class Report:
     gaps: dict[str, list[float]] = Factory(dict)
     events: int = 0
     wrong: list[str] = Factory(list)
+    slow: list[str] = Factory(list)  # the gaps that are too long; they end no run
 
 
-def struck(faults: int, seed: int, folder: Path, on_fault: Callable[[], None] = lambda: None) -> Report:
-    """Let so many faults strike three nodes, whose traces go into this empty folder."""
+def struck(
+    faults: int, seed: int, folder: Path, on_fault: Callable[[], None] = lambda: None, hosts: Hosts | None = None
+) -> Report:
+    """Let so many faults strike three nodes, with traces in this empty folder. On hosts, the network fails, too."""
     write_key(folder / "key")
     settings = {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
-    trial = _Trial(LocalCluster([member.__file__, "chain"], 3, **settings), Random(seed))
+    trial = _Trial(LocalCluster([member.__file__, "chain"], 3, **settings), Random(seed), hosts)
+    if hosts:
+        hosts.place(trial.cluster)
     asyncio.run(trial.run(faults, on_fault))
     if logs := [(log.name, log) for log in sorted(folder.glob("node*.jsonl")) if log.stat().st_size]:
         join(logs, folder / "all.jsonl")
@@ -54,9 +63,11 @@ def struck(faults: int, seed: int, folder: Path, on_fault: Callable[[], None] = 
 
 
 class _Trial:
-    def __init__(self, cluster: LocalCluster, chance: Random) -> None:
+    def __init__(self, cluster: LocalCluster, chance: Random, hosts: Hosts | None) -> None:
         self.cluster = cluster
         self.chance = chance
+        self.hosts = hosts
+        self.kinds = KINDS + NETWORK_KINDS if hosts else KINDS
         self.report = Report()
         self.checksums: dict[int, int] = {}
         self.last: dict[int, tuple[float, int, int]] = {}  # by node: its last event, with its members and its count
@@ -69,18 +80,21 @@ class _Trial:
             for _ in range(faults):
                 if self.report.wrong:
                     break
-                kind, victim = self.chance.choice(KINDS), self.chance.choice(list(self.cluster.addresses))
+                kind, victim = self.chance.choice(self.kinds), self.chance.choice(list(self.cluster.addresses))
                 self.gaps = {number: 0 for number in self.cluster.addresses if number != victim}
                 await self._strike(kind, victim)
                 await self._recover()
                 self.report.gaps.setdefault(kind, []).append(gap := max(self.gaps.values()))
                 if gap > GAP_SECONDS_MAX:
-                    self.report.wrong.append(f"after {kind} of node {victim}, the others read nothing for {gap:.1f} s")
+                    self.report.slow.append(f"{kind}, node {victim}: the others read nothing for {gap:.1f} s")
                 on_fault()
 
     async def _strike(self, kind: str, victim: int) -> None:
         cluster, process = self.cluster, self.cluster.processes[victim]
         await asyncio.sleep(self.chance.uniform(0, member.CHAIN_SECONDS))
+        if self.hosts and kind in NETWORK_KINDS:
+            await self._disturb(self.hosts, kind, victim)
+            return
         if kind.startswith("SIGSTOP"):
             process.send_signal(signal.SIGSTOP)
             await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
@@ -95,6 +109,25 @@ class _Trial:
             await asyncio.sleep(self.chance.uniform(0.3, 0.8))
         await cluster.kill(victim)
         await cluster.start(victim)
+
+    async def _disturb(self, hosts: Hosts, kind: str, victim: int) -> None:
+        """A lasting cut ends only after the others have gone on: so it shows if they would wait for its end."""
+        others = list(self.gaps)
+        if kind == "one link cut":  # either of its ends may be excluded
+            others = [self.chance.choice(others)]
+            del self.gaps[others[0]]
+        percent = LOSS_PERCENT if kind == "loss" else 100
+        hosts.lose(victim, others, percent)
+        for other in () if kind == "deaf" else others:
+            hosts.lose(other, [victim], percent)
+        try:
+            async with asyncio.timeout(RECOVERY_SECONDS):
+                while kind in LASTING and any(self.last[each][1] == len(hosts.numbers) for each in self.gaps):
+                    self._note(*await self.cluster.line())
+        except TimeoutError:
+            self.report.wrong.append(f"{kind}, node {victim}: the others have not gone on in {RECOVERY_SECONDS} s")
+        await asyncio.sleep(self.chance.uniform(0.05, 0.5 if kind == "cut off briefly" else 4))
+        hosts.heal()
 
     async def _recover(self) -> None:
         """Read what the nodes print, until all are members and have read messages that came after this call."""

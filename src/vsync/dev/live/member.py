@@ -23,6 +23,7 @@ from vsync.node import Group, Message, Node, View, run
 WARM_UP_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 0.002
 """Between two messages that go alone."""
+STEADY_SECONDS: Final = 0.01
 CHAIN_SECONDS: Final = 0.03
 """Between two messages of a member, under faults."""
 
@@ -66,6 +67,22 @@ async def lone(kind: str, size: str, count: str, node: Node) -> None:
         await asyncio.Event().wait()
 
 
+async def steady(node: Node) -> None:
+    """Multicast at a steady pace, and print for each message that is read whether this member leads, as 1 or 0."""
+
+    async def send() -> None:
+        while True:
+            await group.abcast(bytes(64))
+            await asyncio.sleep(STEADY_SECONDS)
+
+    async with node.join("g") as group, asyncio.TaskGroup() as tasks:
+        await _complete(group, node)
+        tasks.create_task(send())
+        async for event in group:
+            if isinstance(event, Message):
+                print(int(node.number == 1))
+
+
 class Chain:
     """A state: how many messages there were, and a checksum of all of them in their order."""
 
@@ -105,12 +122,22 @@ def _multicast(group: Group, kind: str) -> Callable[[object], Awaitable[None]]:
     return partial(group.abcast, uniform=True) if kind == "uniform" else getattr(group, kind)
 
 
-def _end_with_the_parent() -> None:
-    os.read(0, 1)
-    os._exit(0)
+def end_with_the_parent() -> None:
+    """End this process when its standard input ends."""
+
+    def wait() -> None:
+        os.read(0, 1)
+        os._exit(0)
+
+    threading.Thread(target=wait, daemon=True).start()
 
 
 if __name__ == "__main__":
-    threading.Thread(target=_end_with_the_parent, daemon=True).start()
-    programs: dict[str, Callable[..., Awaitable[None]]] = {"flood": flood, "lone": lone, "chain": chain}
+    end_with_the_parent()
+    programs: dict[str, Callable[..., Awaitable[None]]] = {
+        "flood": flood,
+        "lone": lone,
+        "steady": steady,
+        "chain": chain,
+    }
     run(partial(programs[sys.argv[1]], *sys.argv[2:]))

@@ -1,4 +1,4 @@
-"""The speed of three real nodes on this machine, by the clock on the wall.
+"""The speed of three real members on this machine, by the clock on the wall.
 
 Spec: none. Paper: Birman and Joseph 1987, section 7, Figure 2.
 """
@@ -6,34 +6,82 @@ Spec: none. Paper: Birman and Joseph 1987, section 7, Figure 2.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
+import time
+from collections.abc import AsyncIterator
 from typing import Any, Final
 
+from attrs import frozen
+
 from vsync.dev.live import member
+from vsync.dev.live.hosts import Hosts
 from vsync.errors import EngineError
-from vsync.node.local import LocalCluster
+from vsync.node.local import PYTHON, LocalCluster
 
 LONE_MESSAGES: Final = 500
+STEADY_MESSAGES: Final = 600
+"""So many deliveries, of all members together, come before a kill, and so many after it."""
 SECONDS_MAX: Final = 60
 """How long a measurement may take beyond its own time."""
 
 
-def throughput(kind: str, senders: int, size: int, seconds: float, **settings: str) -> float:
-    """How many messages the slowest member reads a second, while so many multicast as fast as they can."""
-    return float(min(asyncio.run(_printed(("flood", kind, senders, size, seconds), seconds, settings))))
+@frozen
+class System:
+    """A system whose ``command`` has the programs of `member.py`. Its members are at ``hosts``, or else at loopback."""
 
+    name: str
+    command: tuple[str, ...]
+    keys: str = ""
+    hosts: Hosts | None = None
+    needs_hosts: bool = False
+    outlives_a_member: bool = True
 
-def latency(kind: str, size: int, **settings: str) -> tuple[float, float]:
-    """The seconds from the call until the last member has read a lone message: the median, and the 99th percentile."""
-    took = sorted(map(max, *asyncio.run(_printed(("lone", kind, size, LONE_MESSAGES), 0, settings))))
-    return took[len(took) // 2], took[len(took) * 99 // 100]
+    def throughput(self, kind: str, senders: int, size: int, seconds: int) -> float:
+        """How many messages the slowest member reads a second, while so many multicast as fast as they can."""
+        return float(min(asyncio.run(self._printed(seconds, "flood", kind, senders, size, seconds))))
 
+    def latency(self, kind: str, size: int) -> tuple[float, float]:
+        """The seconds until the last member has read a lone message: the median, and the 99th percentile."""
+        took = sorted(map(max, *asyncio.run(self._printed(0, "lone", kind, size, LONE_MESSAGES))))
+        return took[len(took) // 2], took[len(took) * 99 // 100]
 
-async def _printed(arguments: tuple[object, ...], seconds: float, settings: dict[str, str]) -> list[Any]:
-    cluster = LocalCluster([member.__file__, *map(str, arguments)], 3, **settings)
-    try:
-        async with cluster, asyncio.timeout(seconds + SECONDS_MAX):
-            await cluster.start()
+    def gap(self) -> float:
+        """The longest time for which a survivor reads nothing when the leading member is killed, in seconds."""
+        return asyncio.run(self._gap())
+
+    async def _gap(self) -> float:
+        async with self._running(0, "steady") as cluster:
+            leads = dict([await cluster.line() for _ in range(STEADY_MESSAGES)])
+            leader = max(leads, key=leads.__getitem__)
+            last = dict.fromkeys(cluster.addresses.keys() - {leader}, time.monotonic())
+            cluster.send_kill(leader)
+            gaps = []
+            for _ in range(STEADY_MESSAGES):
+                if (number := (await cluster.line())[0]) in last:
+                    gaps.append(time.monotonic() - last[number])
+                    last[number] += gaps[-1]
+            return max(*gaps, time.monotonic() - min(last.values()))
+
+    async def _printed(self, seconds: float, *arguments: object) -> list[Any]:
+        async with self._running(seconds, *arguments) as cluster:
             return [json.loads((await cluster.line())[1]) for _ in cluster.addresses]
-    except TimeoutError:
-        raise EngineError(f"expected figures of the nodes, but none came in {seconds + SECONDS_MAX} s") from None
+
+    @contextlib.asynccontextmanager
+    async def _running(self, seconds: float, *arguments: object) -> AsyncIterator[LocalCluster]:
+        assert self.hosts or not self.needs_hosts
+        cluster = LocalCluster((), 3, keys=self.keys, insecure=str(not self.keys).lower())
+        cluster.commands = {number: [*self.command, *map(str, arguments)] for number in cluster.addresses}
+        if self.hosts:
+            self.hosts.place(cluster)
+        try:
+            async with cluster, asyncio.timeout(seconds + SECONDS_MAX):
+                await cluster.start()
+                yield cluster
+        except TimeoutError:
+            raise EngineError(f"expected figures of {self.name}, but none came in {seconds + SECONDS_MAX} s") from None
+        except OSError as error:
+            raise EngineError(f"expected to start {self.name}, but: {error}: install what it needs") from None
+
+
+VSYNC: Final = System("vsync", (*PYTHON, member.__file__))

@@ -1,0 +1,52 @@
+"""Real nodes beside other systems. They take turns for each figure, for the speed of a machine drifts.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import tempfile
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+from attrs import evolve, frozen
+
+from vsync.dev.bench.machines import KINDS, SIZES
+from vsync.dev.live.hosts import Hosts
+from vsync.dev.live.peers import FLOOR
+from vsync.dev.live.speed import VSYNC, System
+from vsync.node.keys import write_key
+
+
+@frozen
+class Figures:
+    """Messages a second; the time of a lone one; for small ABCASTs, the gap when the leading member is killed."""
+
+    system: str
+    kind: str
+    size: int
+    one_sends: float
+    all_send: float
+    p50_seconds: float
+    p99_seconds: float
+    gap_seconds: float | None
+
+
+def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]) -> Iterator[Figures]:
+    """Measure vsync, the floor and these systems. If one of them needs hosts, all get them."""
+    network = Hosts(3) if any(each.needs_hosts for each in others) else contextlib.nullcontext()
+    with network as hosts, tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
+        write_key(key := Path(scratch, "key"))
+        ordering = (evolve(VSYNC, name="vsync with TLS", keys=str(key)), FLOOR, *others)
+        ways = [*((VSYNC, kind) for kind in KINDS), *((system, "abcast") for system in ordering)]
+        ways = [(evolve(system, hosts=hosts), kind) for system, kind in ways]
+        for size in SIZES:
+            note(f"real members, {size:,} bytes, under load")
+            rates = [[system.throughput(kind, senders, size, seconds) for system, kind in ways] for senders in (1, 3)]
+            note(f"real members, {size:,} bytes, lone messages")
+            for (system, kind), one, three in zip(ways, *rates, strict=True):
+                is_killed = system.outlives_a_member and kind == "abcast" and size == SIZES[0]
+                gap = system.gap() if is_killed else None
+                median, high = system.latency(kind, size)
+                yield Figures(system.name, kind, size, one, three, median, high, gap)

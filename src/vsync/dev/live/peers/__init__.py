@@ -1,0 +1,29 @@
+"""Other systems, to be measured beside real nodes. Each has the programs of `member.py`, with the same arguments.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from vsync.dev.live.speed import System
+from vsync.errors import InputError
+from vsync.node.local import PYTHON
+
+HERE: Final = Path(__file__).parent
+FLOOR: Final = System("the floor", (*PYTHON, str(HERE / "floor.py")), outlives_a_member=False)
+
+
+def installed(folder: Path) -> list[System]:
+    """The systems that `install.sh` has put into this folder.  Errors: ``InputError`` if there is none."""
+    at = folder.resolve()
+    systems = {
+        "cpg": System("Corosync", ("sh", str(HERE / "corosync.sh"), str(at / "cpg")), needs_hosts=True),
+        "Member.class": System("JGroups", ("java", "-cp", f"{at}:{at / 'jgroups.jar'}", "Member"), needs_hosts=True),
+        "pysyncobj": System("PySyncObj", ("env", f"PYTHONPATH={at}", *PYTHON, str(HERE / "syncobj.py"))),
+    }
+    if found := [system for file, system in systems.items() if (at / file).exists()]:
+        return found
+    raise InputError(f"{folder}: expected other systems there, but found none: run `sh {HERE / 'install.sh'} {folder}`")

@@ -1,0 +1,119 @@
+"""The floor: a two-phase order of packed messages, and nothing else. No views, causes, failures or application.
+
+Spec: Abcast, without failures. Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import sys
+import time
+from typing import Any, Final
+
+from msgspec.msgpack import decode, encode
+
+from vsync.dev.live.member import PAUSE_SECONDS, WARM_UP_SECONDS, end_with_the_parent
+from vsync.node.settings import split
+
+PACKED, UNDER_WAY = 256, 4
+LENGTH_BYTES: Final = 4
+
+
+class Floor:
+    """A member. A packet is the name of a method, and its arguments."""
+
+    def __init__(self, nodes: list[str], me: int) -> None:
+        self.nodes, self.me = nodes, me
+        self.writers: dict[int, asyncio.StreamWriter] = {}
+        self.connected = asyncio.Event()
+        self.clock = self.sent = self.read = 0
+        self.held: dict[tuple[int, int], tuple[int, bool, float, list[bytes]]] = {}
+        self.bids: dict[int, list[int]] = {}
+        self.room = asyncio.Semaphore(UNDER_WAY)
+        self.took: asyncio.Queue[float] = asyncio.Queue()
+
+    def multicast(self, bodies: list[bytes]) -> None:
+        self.sent += 1
+        self.bids[self.sent] = []
+        self._tell(None, "hold", self.me, self.sent, time.perf_counter(), bodies)
+
+    def hold(self, sender: int, number: int, at: float, bodies: list[bytes]) -> None:
+        self.clock += 1
+        self.held[sender, number] = self.clock, False, at, bodies
+        self._tell(sender, "bid", number, self.clock)
+
+    def bid(self, number: int, priority: int) -> None:
+        self.bids[number].append(priority)
+        if len(self.bids[number]) == len(self.nodes):
+            self._tell(None, "fix", self.me, number, max(self.bids.pop(number)))
+
+    def fix(self, sender: int, number: int, priority: int) -> None:
+        self.clock = max(self.clock, priority)
+        self.held[sender, number] = priority, True, *self.held[sender, number][2:]
+        for name, (_, is_fixed, at, bodies) in sorted(self.held.items(), key=lambda item: (item[1][0], item[0])):
+            if not is_fixed:
+                break
+            del self.held[name]
+            for _body in bodies:
+                self.read += 1
+            self.took.put_nowait(time.perf_counter() - at)
+            if name[0] == self.me:
+                self.room.release()
+
+    async def flood(self, kind: str, senders: str, size: str, seconds: str) -> None:
+        async def send() -> None:
+            while self.me < int(senders):
+                await self.room.acquire()
+                self.multicast([bytes(int(size)) for _ in range(PACKED)])
+
+        sending = asyncio.create_task(send())
+        await asyncio.sleep(WARM_UP_SECONDS)
+        began, before = time.monotonic(), self.read
+        await asyncio.sleep(float(seconds))
+        print((self.read - before) / (time.monotonic() - began))
+        await sending
+
+    async def lone(self, kind: str, size: str, count: str) -> None:
+        took = []
+        for _ in range(int(count)):
+            if self.me == 0:
+                await asyncio.sleep(PAUSE_SECONDS)
+                self.multicast([bytes(int(size))])
+            took.append(round(await self.took.get(), 6))
+        print(took)
+
+    async def run(self, program: str, *arguments: str) -> None:
+        server = await asyncio.start_server(self._listen, *split(self.nodes[self.me]), limit=1 << 20)
+        for other, address in enumerate(self.nodes):
+            while other != self.me and other not in self.writers:
+                try:
+                    _, self.writers[other] = await asyncio.open_connection(*split(address))
+                except ConnectionRefusedError:
+                    await asyncio.sleep(0.01)
+        self.connected.set()
+        await getattr(self, program)(*arguments)
+        await server.serve_forever()
+
+    async def _listen(self, reader: asyncio.StreamReader, _: asyncio.StreamWriter) -> None:
+        await self.connected.wait()
+        while True:
+            method, *arguments = decode(
+                await reader.readexactly(int.from_bytes(await reader.readexactly(LENGTH_BYTES)))
+            )
+            getattr(self, method)(*arguments)
+
+    def _tell(self, to: int | None, method: str, *arguments: Any) -> None:
+        """Send a packet to one member; None means all."""
+        packet = encode((method, *arguments))
+        for other, writer in self.writers.items():
+            if to in (None, other):
+                writer.write(len(packet).to_bytes(LENGTH_BYTES) + packet)
+        if to in (None, self.me):
+            getattr(self, method)(*arguments)
+
+
+if __name__ == "__main__":
+    end_with_the_parent()
+    cluster = os.environ["VSYNC_CLUSTER"].split(",")
+    asyncio.run(Floor(cluster, cluster.index(os.environ["VSYNC_ADDRESS"])).run(*sys.argv[1:]))
