@@ -26,6 +26,7 @@ from vsync.messages import (
     Data,
     Delivered,
     DirectoryShown,
+    Dismissal,
     EnrolProcess,
     FailProcess,
     Flush,
@@ -154,6 +155,7 @@ FORGERIES: dict[str, tuple[Address, Any]] = {
     "a stranger reports": (STRANGER, Report(views=(FIRST,), wanted=())),
     "a stranger refuses": (STRANGER, Refusal(views=(FIRST,), ballot=3)),
     "a stranger commits": (STRANGER, Commitment(views=(FIRST, WITHOUT_OLDEST))),
+    "a stranger dismisses": (STRANGER, Dismissal(views=(FIRST, WITHOUT_OLDEST), past=False)),
     "another's ballot": (YOUNGEST, Interrogation(views=(FIRST,), ballot=4)),
     "a proposal under another's ballot": (
         YOUNGEST, Propounded(views=(FIRST,), proposal=Proposal(ballot=4, view=WITHOUT_OLDEST, free=True))

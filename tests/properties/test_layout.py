@@ -23,8 +23,8 @@ ROOMS = PLAN.split()
 
 
 def room_of(module: str) -> str:
-    """Returns the room of a module: the first part of its name below vsync."""
-    return module.split(".")[1] if "." in module else ""
+    """Returns the room of a module: the first part of its name below vsync. What vsync itself offers is of nodes."""
+    return module.split(".")[1] if "." in module else "node"
 
 
 def modules_imported(tree: ast.AST):
