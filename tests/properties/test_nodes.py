@@ -276,8 +276,9 @@ def test_what_a_measurement_lacks_is_named(tmp_path: Path, monkeypatch: pytest.M
     with pytest.raises(InputError, match=r"install\.sh"):
         peers.installed(tmp_path)
     (tmp_path / "Member.class").touch()
+    (found,) = peers.installed(tmp_path)
     with pytest.raises(EngineError, match=r"JGroups.*java"):
-        peers.installed(tmp_path)[0].gap()
+        speed.System(found.name, found.command).gap()
 
 
 @pytest.mark.parametrize("system", [speed.VSYNC, peers.FLOOR], ids=lambda system: system.name)
