@@ -5,9 +5,11 @@ from __future__ import annotations
 from concurrent.futures import Future
 from pathlib import Path
 
+import attrs
 import pytest
 
 from vsync.engines import distributed
+from vsync.engines.distributed import _Cluster
 from vsync.engines.models import load_models, run_models, select
 from vsync.engines.tlc import run_tlc
 from vsync.engines.tlc_output import Done
@@ -113,3 +115,16 @@ def test_a_worker_that_comes_after_the_verdict_has_not_failed() -> None:
         cluster._look_after()
     cluster.decided = True
     cluster._look_after()
+
+
+def test_a_check_is_repeated_if_tlc_meets_its_null_pointer(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The verdict is that of the second run."""
+    check, failures = _Cluster.check, ['Cannot read the array length because "this.states" is null']
+
+    def failing_once(self, **named):
+        done = check(self, **named)
+        return attrs.evolve(done, stdout=failures.pop()) if failures else done
+
+    monkeypatch.setattr(_Cluster, "check", failing_once)
+    (result,) = run_models(load_models(models)[:1], cores=2, distributed=True)
+    assert result.as_expected

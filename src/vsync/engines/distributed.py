@@ -9,6 +9,7 @@ In TLC 2.15, this mode
 - silently ignores temporal properties, so models with a property are checked in the ordinary mode;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
   and name it;
+- rarely fails with a null pointer in its own code, at random, so the check is then made once more;
 - always ends with exit code 0, so its output decides: success needs the message that says so.
 
 Spec: any. Paper: none; the mode is described in the help of the TLA+ Toolbox, "Running TLC in Distributed Mode".
@@ -38,6 +39,7 @@ ADDRESS: Final = "127.0.0.1"
 WORKERS_MIN: Final = 2
 
 _READY, _BEHAVIOUR, _SUCCESS = "@!@!@STARTMSG 7000:", "@!@!@STARTMSG 2121:", "@!@!@STARTMSG 2193:"
+_NULL_POINTER: Final = 'because "this.states" is null'
 _REPORT_MS: Final = 500
 """How often the server checks whether it is done."""
 
@@ -76,9 +78,12 @@ def run_distributed(
         brief=brief,
     )
     began = time.monotonic()
-    with ended_by_signals(), scratch_for(run) as scratch:
-        done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
-        listed = read_config(scratch / "model.cfg")
+    for _ in range(2):
+        with ended_by_signals(), scratch_for(run) as scratch:
+            done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
+            listed = read_config(scratch / "model.cfg")
+        if _NULL_POINTER not in done.stdout + done.stderr:
+            break
     if _BEHAVIOUR not in done.stdout:
         return judge(done, listed, workers, time.monotonic() - began)
     named = run_tlc(
