@@ -9,7 +9,7 @@ In TLC 2.15, this mode
 - silently ignores temporal properties, so models with a property are checked in the ordinary mode;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
   and name it;
-- rarely fails with a null pointer in its own code, at random, so the check is then made once more;
+- sometimes fails with a null pointer in its own code, at random, so the check is then made up to six times;
 - always ends with exit code 0, so its output decides: success needs the message that says so.
 
 Spec: any. Paper: none; the mode is described in the help of the TLA+ Toolbox, "Running TLC in Distributed Mode".
@@ -78,7 +78,7 @@ def run_distributed(
         brief=brief,
     )
     began = time.monotonic()
-    for _ in range(2):
+    for _ in range(6):
         with ended_by_signals(), scratch_for(run) as scratch:
             done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
             listed = read_config(scratch / "model.cfg")
