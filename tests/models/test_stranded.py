@@ -74,14 +74,20 @@ def test_a_joiner_whose_contacts_were_all_replaced_ceases(admitted: bool) -> Non
     ceases_and_returns(sites)
 
 
-def test_a_joiner_waits_while_one_of_its_contacts_is_in_the_view() -> None:
-    """Two contacts are of the past, and the third is cut off for a while."""
+def joiner_with_one_contact_left() -> DrivenSites:
+    """Two contacts are of the past, and the third is cut off."""
     sites = DrivenSites(3, pace=Pace())
     contacts = tuple(sites.linked)
     restart(sites, (1, 2))
     isolate(sites, contacts)
     sites.begin(FOURTH, contacts)
     sites.run(1000)
+    return sites
+
+
+def test_a_joiner_waits_while_one_of_its_contacts_is_in_the_view() -> None:
+    """It joins when the cut ends."""
+    sites = joiner_with_one_contact_left()
     sites.cut.clear()
     sites.run(10_000)
     assert FOURTH in sites.linked
@@ -90,13 +96,8 @@ def test_a_joiner_waits_while_one_of_its_contacts_is_in_the_view() -> None:
 
 def test_a_joiner_learns_that_its_last_contact_is_gone_for_good() -> None:
     """Those who have dismissed it before do so again in their next view."""
-    sites = DrivenSites(3, pace=Pace())
-    contacts = tuple(sites.linked)
-    restart(sites, (1, 2))
-    isolate(sites, contacts)
-    sites.begin(FOURTH, contacts)
-    sites.run(1000)
-    del sites.linked[contacts[2]]
+    sites = joiner_with_one_contact_left()
+    del sites.linked[Address.of_site(3)]
     sites.run(10_000)
     assert FOURTH not in sites.linked
 

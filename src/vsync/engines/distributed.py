@@ -9,7 +9,7 @@ In TLC 2.15, this mode
 - silently ignores temporal properties, so models with a property are checked in the ordinary mode;
 - shows a counterexample without the name of the violated invariant, so the ordinary mode must find the same violation
   and name it;
-- sometimes fails with a null pointer in its own code, at random, so the check is then made up to six times;
+- fails with a null pointer if a worker registers just as the work ends, so such a check is made again;
 - always ends with exit code 0, so its output decides: success needs the message that says so.
 
 Spec: any. Paper: none; the mode is described in the help of the TLA+ Toolbox, "Running TLC in Distributed Mode".
@@ -40,6 +40,8 @@ WORKERS_MIN: Final = 2
 
 _READY, _BEHAVIOUR, _SUCCESS = "@!@!@STARTMSG 7000:", "@!@!@STARTMSG 2121:", "@!@!@STARTMSG 2193:"
 _NULL_POINTER: Final = 'because "this.states" is null'
+_ATTEMPTS: Final = 6
+"""About one check in ten of a tiny model meets the null pointer on a busy machine."""
 _REPORT_MS: Final = 500
 """How often the server checks whether it is done."""
 
@@ -78,7 +80,7 @@ def run_distributed(
         brief=brief,
     )
     began = time.monotonic()
-    for _ in range(6):
+    for _ in range(_ATTEMPTS):
         with ended_by_signals(), scratch_for(run) as scratch:
             done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
             listed = read_config(scratch / "model.cfg")
