@@ -137,7 +137,7 @@ class Address(int):
     def parse(cls, text: str) -> Self:
         """Read ``2.1`` (a site), ``2.1.3`` (a process) or ``g2.1.3`` (a group)."""
         if not isinstance(text, str):
-            raise InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
+            raise _no_address(text)
         return cls._parsed(text)
 
     @classmethod
@@ -145,7 +145,7 @@ class Address(int):
     def _parsed(cls, text: str) -> Self:
         match = _TEXT.fullmatch(text)
         if match is None or (match[1] and match[4] is None):
-            raise InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
+            raise _no_address(text)
         kind = Kind.GROUP if match[1] else Kind.SITE if match[4] is None else Kind.PROCESS
         try:
             return cls(int(match[2]), int(match[3]), int(match[4] or 0), kind)
@@ -163,6 +163,10 @@ class Address(int):
         return self._text
 
     __repr__ = __str__
+
+
+def _no_address(text: object) -> InputError:
+    return InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
 
 
 class View(Travels, frozen=True, kw_only=True):
@@ -240,7 +244,8 @@ class MessageId(
 ):
     """The identifier of a message: its sender, and its number among the sender's multicasts.
 
-    Identifiers are in the order of their fields, and so are the integers that they stand for.
+    Identifiers are in the order of their fields, and so are the integers that they stand for. An identifier is no
+    ``int`` itself, for that takes much longer to make: write ``int(id)`` to compute with one, or to store it.
     """
 
     sender: Address
