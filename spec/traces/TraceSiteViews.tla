@@ -22,6 +22,20 @@ NoFounders == <<>>
 (* Each trace also tells which site is an earlier incarnation of which.     *)
 EarlierHere(t) == {u \in Site : <<u, t>> \in Traces[trace].earlier}
 
+(* And which sites have left a witness, or were written off.                *)
+RemembersHere(s) == s \in Traces[trace].witnesses
+WrittenOffHere   == Traces[trace].writtenOff
+
+(* The answers of a witness pass what its site had sent, and may be lost.   *)
+ArrivingHere(sent, q, s) ==
+    IF q \in Witnesses THEN DOMAIN sent[q][s] ELSE {1} \cap DOMAIN sent[q][s]
+
+(* A witness has answered the recorded question, of those under way.        *)
+AnswersAsRecorded(e) ==
+    \E i \in DOMAIN net[e.q][e.s] : \E packet \in {net[e.q][e.s][i]} :
+        /\ e.asked = <<Len(packet.views), packet.ballot, packet.proposal>>
+        /\ net'[e.q][e.s] = Removed(net[e.q][e.s], i)
+
 (* What tells the states apart: a step leaves no choice.                    *)
 Position == <<trace, line>>
 
@@ -61,6 +75,9 @@ Step(e) ==
       [] e.action = "SiteViews!Install"         -> Install(e.s, e.q)
       [] e.action = "SiteViews!Inform"          -> Inform(e.s, e.q)
       [] e.action = "SiteViews!Dismiss"         -> Dismiss(e.s, e.q)
+      [] e.action = "SiteViews!Summon"          -> Summon(e.s, e.q)
+      [] e.action = "SiteViews!Testify"         -> Testify(e.s, e.q) /\ AnswersAsRecorded(e)
+      [] e.action = "SiteViews!Overrule"        -> Overrule(e.s)
       [] e.action = "SiteViews!Discard"         -> Discard(e.s, e.q)
       [] e.action = "SiteViews!Forget"          -> Forget(e.s)
       [] e.action = "SiteViews!Cease"           -> Cease(e.s, e.q)

@@ -16,7 +16,7 @@ from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar
 
 from attrs import frozen
 
-from vsync.types import Address
+from vsync.types import Address, Kind
 
 #: Every action of the implementation, from ``"Module!Action"`` to the qualified name of its method.
 ACTIONS: dict[str, str] = {}
@@ -109,3 +109,15 @@ def as_json(value: Any) -> Any:
     if hasattr(value, "as_json"):
         return value.as_json()
     return str(value)
+
+
+def action_line(taken: ActionTaken) -> dict[str, Any]:
+    """The line of a trace for an action."""
+    who = "site" if taken.who.kind is Kind.SITE else "process"
+    return {
+        "action": taken.name,
+        who: str(taken.who),
+        **({"group": str(taken.group)} if taken.group else {}),
+        "arguments": taken.arguments,
+        "variables": taken.variables,
+    }

@@ -80,7 +80,7 @@ class Killing:
 
 
 Request = Joining | Creating | Multicasting | Flushing | Changing | Killing
-R = TypeVar("R", bound=Request | Travels)
+R = TypeVar("R", bound=Request | msgspec.Struct)
 
 
 def sealed(credentials: str, group: Address) -> str:

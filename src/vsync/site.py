@@ -50,7 +50,7 @@ from vsync.effects import (
     Trust,
     Welcomed,
 )
-from vsync.errors import InputError
+from vsync.errors import InputError, LocalProtocolError
 from vsync.messages import (
     WITH_MESSAGES,
     Configure,
@@ -97,7 +97,7 @@ from vsync.requests import (
     is_plain,
 )
 from vsync.symbol_table import SymbolTable, as_message
-from vsync.types import Address, Group, SiteView, Unknown, View
+from vsync.types import Address, Group, Kind, SiteView, Unknown, View
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size, weight
 
 _Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect
@@ -267,6 +267,14 @@ class Site:
         dismissal = self.views.heard(source)
         return self._run(dismissal) if dismissal else []
 
+    def count_on(self, witnesses: Iterable[Address], written_off: Iterable[Address] = ()) -> list[SiteEffect]:
+        """Go on without a majority, with the votes of these witnesses, or without these sites."""
+        return self._run(self.views.count_on(witnesses, written_off))
+
+    def testified(self, witness: Address, answer: ViewsMessage) -> list[SiteEffect]:
+        """Take the answer to ``views.summon``. Unlike a packet, it does not show that its sender runs."""
+        return self._run(self.views.message_received(witness, answer))
+
     def timer_fired(self, timer: str, now_ms: int = 0) -> list[SiteEffect]:
         """React to a timer of this site; a stale one is ignored."""
         self._tell_time(now_ms)
@@ -345,6 +353,8 @@ class Site:
         All members get a view with the new member, as for a join; or the member gets ``Refuse`` with the reason.
         Paper: Birman and Joseph 1987, section 3.2 (pg_addmember).
         """
+        if isinstance(other, Address) and other.kind is not Kind.PROCESS:
+            raise LocalProtocolError(f"expected the address of a process as the new member; {other} came")
         change = EnrolProcess(group=group, process=other, by=process)
         return self._request(Changing(process=process, change=change))
 

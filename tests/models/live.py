@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import tempfile
 from pathlib import Path
 from random import Random
 
@@ -11,11 +12,15 @@ import pytest
 
 import vsync
 from vsync.check.judge import judge_file
+from vsync.node.daemon import Daemon
 from vsync.node.local import free_addresses
+from vsync.node.network import Network
 from vsync.node.settings import settings_of
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Plug, Wires
+
+EMBEDDED = ("virtual", "real")
 
 
 class Log(list):
@@ -57,22 +62,84 @@ async def until(is_so, seconds: float = 30) -> None:
             await asyncio.sleep(0.01)
 
 
+class Firewall(Network):
+    """Real sockets. What a node sends across a cut is held until that ends, as TCP would hold it."""
+
+    def __init__(self, address: str, cuts: set) -> None:
+        super().__init__()
+        self.address, self.cuts = address, cuts
+
+    async def dial(self, address: str, connection) -> None:
+        def hold(name: str, way: tuple) -> None:
+            held, pass_on = [], getattr(connection, name)
+
+            def release() -> None:
+                if way in self.cuts and not connection.closed.done():
+                    asyncio.get_running_loop().call_later(0.02, release)
+                while held and way not in self.cuts:
+                    pass_on(held.pop(0))
+
+            def take(what) -> None:
+                held.append(bytes(what) if isinstance(what, memoryview) else what)
+                if len(held) == 1:
+                    release()
+
+            setattr(connection, name, take)
+
+        out, back = (self.address, address), (address, self.address)
+        await until(lambda: self.cuts.isdisjoint((out, back)), seconds=3)
+        hold("send", out)
+        hold("data_received", back)
+        await super().dial(address, connection)
+
+
 class Live:
-    """Nodes by their numbers; with ``wires``, on a simulated network."""
+    """Nodes by their numbers; with ``wires``, on a simulated network; with a folder for ``sockets``, at daemons."""
 
     def __init__(self, folder: Path, wires: Wires | None, size: int, settings: dict) -> None:
         self.folder, self.wires, self.settings = folder, wires, settings
         self.addresses = free_addresses(size)
         self.nodes: dict[int, vsync.Node] = {}
+        self.daemons: dict[int, Daemon] = {}
+        self.sockets, self.remember = "", False
+        self.has_firewalls = False
+        self.cuts = wires.cut if wires else set()
+
+    def settings_of(self, number: int, own: dict):
+        given = {
+            "address": self.addresses[number - 1],
+            "cluster": self.addresses,
+            "trace": self.folder / f"{number}.jsonl",
+        }
+        given |= {
+            "socket": self.sockets and f"{self.sockets}/{number}",
+            "directory": self.folder / str(number) if self.remember else "",
+        }
+        return settings_of(given | self.settings | own, {})
+
+    def plug(self, address: str) -> Network | None:
+        if self.wires:
+            return Plug(self.wires, address)
+        return Firewall(address, self.cuts) if self.has_firewalls else None
 
     def node(self, number: int, **own) -> vsync.Node:
-        address = self.addresses[number - 1]
-        given = {"address": address, "cluster": self.addresses, "trace": self.folder / f"{number}.jsonl"}
-        return vsync.Node(settings_of(given | self.settings | own, {}), self.wires and Plug(self.wires, address))
+        settings = self.settings_of(number, own)
+        return vsync.Node(settings, self.plug("a process" if self.sockets else settings.address))
+
+    async def start_daemon(self, number: int, **own) -> None:
+        settings = self.settings_of(number, own)
+        self.daemons[number] = await Daemon(
+            settings, self.plug(settings.address), self.plug(settings.socket)
+        ).__aenter__()
+
+    def lives(self, number: int):
+        return (self.daemons[number].site if self.sockets else self.nodes[number]._access).lives
 
     async def start(self, *numbers: int, **own) -> list[vsync.Node]:
         numbers = numbers or range(1, len(self.addresses) + 1)
         for number in numbers:
+            if self.sockets:
+                await self.start_daemon(number, **own)
             self.nodes[number] = await self.node(number, **own).__aenter__()
         return [self.nodes[number] for number in numbers]
 
@@ -86,32 +153,42 @@ class Live:
 
     def crash(self, *numbers: int) -> None:
         for number in numbers:
-            self.nodes.pop(number).abort()
+            for running in (self.daemons, self.nodes):
+                if number in running:
+                    running.pop(number).abort()
 
     def cut(self, *numbers: int) -> None:
         some = {self.addresses[number - 1] for number in numbers}
-        self.wires.cut |= {(p, q) for p in self.addresses for q in self.addresses if (p in some) != (q in some)}
+        self.cuts |= {(p, q) for p in self.addresses for q in self.addresses if (p in some) != (q in some)}
 
 
-def story(size: int = 3, *, worlds=("virtual", "real"), **settings):
+def story(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=False, errors=(), **settings):
     """Make a test of a coroutine that takes a ``Live``. Its traces are judged, and no callback of the loop may fail."""
 
     def make(told):
         @pytest.mark.parametrize("world", worlds)
         def test(world: str, tmp_path: Path, caplog) -> None:
-            live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if world == "virtual" else None, size, settings)
+            live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if "virtual" in world else None, size, settings)
 
             async def run() -> None:
                 try:
                     async with asyncio.timeout(300 if live.wires else 90):
                         await told(live)
                 finally:
-                    live.crash(*live.nodes)
+                    live.crash(*live.nodes, *live.daemons)
                     await asyncio.sleep(0.01)
 
-            with asyncio.Runner(loop_factory=VirtualLoop if live.wires else None) as runner:
+            with (
+                asyncio.Runner(loop_factory=VirtualLoop if live.wires else None) as runner,
+                tempfile.TemporaryDirectory() as short,
+            ):
+                live.sockets, live.remember = short if "daemons" in world else "", remember
+                live.has_firewalls = "firewalls" in world
                 runner.run(run())
-            assert not [record.getMessage() for record in caplog.records if record.levelname == "ERROR"]
+            logged = [record for record in caplog.records if record.levelname == "ERROR"]
+            assert [getattr(each, "event", "") for each in logged] == list(errors), [
+                each.getMessage() for each in logged
+            ]
             for trace in joined_by_run(sorted(tmp_path.glob("*.jsonl"))):
                 assert not judge_file(trace).violations
 

@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 import vsync
-from models.live import Live, Log, Member, story, until
+from models.live import EMBEDDED, Live, Log, Member, story, until
 from vsync.check.judge import GuaranteeViolated
 from vsync.dev.mutants.catalogue import CODE
 from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
@@ -18,6 +18,7 @@ from vsync.testing import crashes, simulate
 from vsync.types import Address
 
 VIRTUAL = ("virtual",)
+BOTH_WAYS = ("virtual", "virtual daemons")
 
 
 class Sold(msgspec.Struct):
@@ -55,7 +56,7 @@ async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
             (one.join(5).__aenter__, "Expected `str`"),
             (one.join("h", state={}).__aenter__, "save"),
             (lambda: group.abcast(object()), "cannot be sent"),
-            (lambda: group.abcast(bytes(2 << 20)), "at most 1048576 bytes"),
+            (lambda: group.abcast(bytes(2 << 20)), "at most 1048512 bytes"),
             (lambda: group.configure("key", 5), "Expected `str`"),
             (lambda: one.cbcast("nowhere", 1), "no group 'nowhere'"),
             (lambda: one.cbcast([5], 1), "Expected `Address`"),
@@ -111,12 +112,12 @@ async def test_a_large_state_comes_although_its_connection_breaks(live: Live) ->
     a = Member(one, log=Log(["x" * 5_000_000]))
     await until(lambda: a.size)
     await two.ready()
-    site, blocks = two._lives.driver.site, itertools.count()
+    site, blocks = live.lives(2).driver.site, itertools.count()
     received = site.bulk_received
 
     def breaking(block):
         if next(blocks) == 2:
-            two._lives.peers.close()
+            live.lives(2).peers.close()
         return received(block)
 
     site.bulk_received = breaking
@@ -126,7 +127,7 @@ async def test_a_large_state_comes_although_its_connection_breaks(live: Live) ->
     assert next(blocks) > 3
 
 
-@story(worlds=VIRTUAL, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
 async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(live: Live) -> None:
     """What waits for it is bounded, and its node stays in the cluster."""
     a, _, slow = await live.members()
@@ -139,7 +140,7 @@ async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(liv
     flooding = asyncio.create_task(flood())
     await asyncio.sleep(20)
     assert a.size == 3
-    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 200
+    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 350  # 1 MiB unread, 2 MiB not stable, and two parcels
     slow.react = lambda group, event: asyncio.sleep(15)
     await until(lambda: live.nodes[3].status()["slows_senders"])
     await flooding
@@ -149,7 +150,7 @@ async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(liv
     assert live.nodes[3].status()["view"] == 1
 
 
-@story(worlds=VIRTUAL, unread_seconds_max=5)
+@story(worlds=BOTH_WAYS, unread_seconds_max=5)
 async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: Live) -> None:
     """It is excluded, and the next one gives the state."""
     a, b = await live.members(2)
@@ -161,7 +162,7 @@ async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: 
     assert c.log == [1]
 
 
-@story(worlds=VIRTUAL)
+@story(worlds=BOTH_WAYS)
 async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live) -> None:
     """A process cannot leave while it waits. Both get their states from the third node."""
     one, two, three = await live.start()
@@ -180,7 +181,7 @@ async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live
     assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
 
 
-@story(5, worlds=VIRTUAL)
+@story(5, worlds=BOTH_WAYS)
 async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
     """That is the one of the oldest; who may not found the group gets an error."""
     first, *others, last = await live.start()
@@ -196,7 +197,7 @@ async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
         await careful
 
 
-@story(worlds=VIRTUAL)
+@story(worlds=BOTH_WAYS)
 async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
     """It may not have applied the event that it has read last."""
     one, two, three = await live.start()
@@ -212,7 +213,7 @@ async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
     assert c.log == b.log == [1]
 
 
-@story(worlds=VIRTUAL)
+@story(worlds=BOTH_WAYS)
 async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None:
     """That is so although another task has begun to use the node anew."""
     a, _ = await live.members(2)
@@ -230,7 +231,7 @@ async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None
     await until(lambda: a.log == ["second"])
 
 
-@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
     """The joiner is excluded when too much has come meanwhile."""
     a, b = await live.members(2)
@@ -241,10 +242,10 @@ async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
             await a.group.abcast("x" * 10_000)
         await until(lambda: joiner.task.done() and b.task.done(), seconds=3)
     assert "while it waited for a state" in str(b.task.exception())
-    assert live.nodes[2].status()["counts"]["exclusions"] == 1
+    assert live.lives(2).counts["exclusions"] == 1
 
 
-@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None:
     """The reader is slow, and the last messages have to wait for longer than a second."""
     slow, _ = await live.members(2)
@@ -257,7 +258,7 @@ async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None
     await until(lambda: len(slow.log) == 200)
 
 
-@story()
+@story(worlds=EMBEDDED)
 async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
     """The last but one stays, for the last needs it for its majority."""
 
@@ -271,7 +272,7 @@ async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
     assert await asyncio.gather(*(served(script, live.node(number)) for number in (1, 2, 3))) == [1, 2, 3]
 
 
-@story(worlds=VIRTUAL, trace="", unread_bytes_max=100_000)
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
     """``asyncio.wait_for`` does. The reader gets room all the same when it multicasts, and may send addresses."""
     one, *_ = await live.start()
@@ -281,6 +282,39 @@ async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
             await group.abcast((group.me, "x" * 10_000))
             await asyncio.sleep(0.02)
         assert str((await anext(group)).body[0]) == str(group.me)
+
+
+@story()
+async def test_a_member_adds_a_process_and_a_client_kills_the_group(live: Live) -> None:
+    """The one needs no credentials, the other does."""
+    one, two, three = await live.start()
+    async with one.join("g", credentials="secret") as group:
+        await group.configure("mode", "on")
+        await group.add(await two.ready())
+        with pytest.raises(vsync.Refused, match="member already"):
+            await group.add(await two.ready())
+        await group.abcast(Sold(1))
+        async with two.added(Sold) as same:
+            assert (same.name, same.view.rank, same.configuration) == ("g", 1, {"mode": "on"})
+            assert [await anext(same) for _ in range(2)][1].body == Sold(1)
+            with pytest.raises(vsync.Refused, match="wrong credentials"):
+                await three.kill("g")
+            await three.kill("g", credentials="secret")
+            with pytest.raises(vsync.Excluded):
+                await anext(same)
+
+
+@story(machines="a,a,b")
+async def test_bodies_in_one_parcel_are_read_one_by_one(live: Live) -> None:
+    """A wrong one spoils no other. All nodes know on which machine the sender is."""
+    one, two, three = await live.start()
+    async with two.join("g", messages=int) as group:
+        for body in (1, "two", *range(3, 40)):
+            await group.cbcast(body)
+        _, first, wrong, *rest = [await anext(group) for _ in range(40)]
+        assert type(wrong) is vsync.Unreadable
+        assert [each.body for each in (first, *rest)] == [1, *range(3, 40)]
+        assert [one.machine_of(each) for each in (group.me, await three.ready())] == ["a", "b"]
 
 
 @story(1)

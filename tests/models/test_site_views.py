@@ -108,9 +108,13 @@ class SiteViewsSearch(Search):
         if after is not None:
             self.follow(view, after)
 
+    def counted(self, view: SiteView) -> set[Address]:
+        """The sites that count for the majority which this view keeps."""
+        return set(view.sites)
+
     def follow(self, v: SiteView, w: SiteView) -> None:
         """Note that w was decided as the view after v."""
-        kept = len(set(v.sites) & set(w.sites))
+        kept = len(set(v.sites) & self.counted(w))
         self.demand("MajorityInv", 2 * kept > len(v.sites), f"{w} keeps no majority of {v}")
         for old, new in ((v.sites, w.sites), (v.members, w.members)):
             stay = [x for x in old if x in new]

@@ -13,6 +13,7 @@ from vsync.effects import SiteFailed, SiteRecovered
 from vsync.node.network import Connection
 
 VIRTUAL = ("virtual",)
+CUT = ("virtual", "real firewalls")
 
 
 async def all_have(members: list[Member], messages: int) -> list:
@@ -124,7 +125,7 @@ async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
         await until(lambda: len({each.group.view.members for each in members.values()}) == 1)
 
 
-@story(5, worlds=VIRTUAL)
+@story(5, worlds=CUT)
 async def test_a_view_comes_late_to_one_member(live: Live) -> None:
     """A message of the new view does not overtake it there."""
     *others, leaver = await live.members()
@@ -135,13 +136,13 @@ async def test_a_view_comes_late_to_one_member(live: Live) -> None:
 
     others[0].react = react
     leaver.task.cancel()
-    closing = live.nodes[4]._lives.driver.site.multicasts
-    while not closing.settles:
-        await asyncio.sleep(0.0001)
-    live.wires.cut.add((live.addresses[1], live.addresses[3]))
+    closing = live.lives(4).driver.site.multicasts
+    while not any(q.site == 5 for q, _, _ in closing.closes):
+        await asyncio.sleep(0)
+    live.cuts.add((live.addresses[4], live.addresses[3]))
     await asyncio.sleep(0.8)
     assert (others[0].size, others[3].size) == (4, 5)
-    live.wires.cut.clear()
+    live.cuts.clear()
     await all_have(others, 1)
     assert all(len(each.events[-2].members) == 4 for each in others)
 
@@ -168,7 +169,7 @@ async def test_many_tasks_send_as_fast_as_they_can(live: Live) -> None:
 async def test_the_last_packet_is_lost_and_nothing_follows(live: Live) -> None:
     """All connections of the sender break. Nobody is excluded for that."""
     members = await live.members()
-    live.nodes[2]._lives.peers.close()
+    live.lives(2).peers.close()
     await members[1].group.cbcast("last")
     await all_have(members, 1)
     assert all(node.status()["view"] == 1 for node in live.nodes.values())
@@ -234,7 +235,7 @@ async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
     assert not live.wires or asyncio.get_running_loop().time() - began < 0.5
 
 
-@story(10, worlds=VIRTUAL)
+@story(10, worlds=CUT)
 async def test_ten_fall_into_four_parts_and_the_network_heals(live: Live) -> None:
     """The minorities learn of their exclusion, and return with the state. What they sent meanwhile is lost."""
     members = dict(enumerate(await live.members(), 1))
@@ -242,9 +243,9 @@ async def test_ten_fall_into_four_parts_and_the_network_heals(live: Live) -> Non
         live.cut(*part)
     await members[1].group.abcast("lost")
     await members[3].group.abcast("kept")
-    await until(lambda: members[3].size == 6, seconds=3)
-    await asyncio.sleep(10)
-    live.wires.cut.clear()
+    await until(lambda: members[3].size == 6, seconds=3 if live.wires else 30)
+    await asyncio.sleep(10 if live.wires else 1)
+    live.cuts.clear()
     for number in (1, 2, 5, 9):
         with pytest.raises(vsync.Excluded, match="gone on without this one"):
             await members[number].task
@@ -253,14 +254,14 @@ async def test_ten_fall_into_four_parts_and_the_network_heals(live: Live) -> Non
     assert await all_have([*members.values()], 1) == ["kept"]
 
 
-@story(worlds=VIRTUAL)
+@story(worlds=CUT)
 async def test_who_is_suspected_and_speaks_in_time_stays(live: Live) -> None:
     """Nobody has a majority meanwhile."""
     members = await live.members()
     live.cut(1)
     live.cut(2)
     await until(lambda: all(node.status()["suspected"] for node in live.nodes.values()))
-    live.wires.cut.clear()
+    live.cuts.clear()
     await members[2].group.abcast(1)
     await all_have(members, 1)
 
@@ -273,7 +274,7 @@ async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
         for number in live.nodes:
             live.cut(number)
         await asyncio.sleep(2 + 0.73 * round)
-        live.wires.cut.clear()
+        live.cuts.clear()
         await members[2].group.abcast(round)
         await all_have(members, round)
 

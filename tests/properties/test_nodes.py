@@ -17,13 +17,13 @@ from hypothesis import strategies as st
 from test_pages import blocks, text_of
 
 import vsync
-from models.live import Live, Member, story, until
+from models.live import EMBEDDED, Live, Member, story, until
 from vsync.cli import main
 from vsync.dev.live import faults, member, peers, speed
 from vsync.dev.live.hosts import Hosts
 from vsync.errors import EngineError, InputError, RemoteProtocolError
 from vsync.locate import examples_directory
-from vsync.node import frames, recorder
+from vsync.node import frames, tape
 from vsync.node.keys import write_key
 from vsync.node.local import free_addresses
 from vsync.node.network import Network
@@ -95,7 +95,7 @@ async def test_what_keeps_a_node_from_starting_is_said(live: Live) -> None:
     await node.ready()
 
 
-@story()
+@story(worlds=EMBEDDED)
 async def test_a_majority_founds_a_cluster_only_if_it_is_new(live: Live) -> None:
     """The third node joins later."""
     one, _ = await live.start(1, 2)
@@ -122,7 +122,7 @@ async def test_who_lacks_the_key_learns_nothing_and_keys_change_node_by_node(liv
         await until(lambda stranger=stranger: "key" in trouble(stranger, live.nodes[1]))
         with pytest.raises(InputError, match="key"):
             await status_of(live.addresses[0], Network([*map(str, keys)]))
-        assert not stranger._lives.peers.heard
+        assert not stranger._access.lives.peers.heard
         assert live.nodes[1].status()["view"] == 2
         live.crash(3)
     for keys in ([old, new], [new, old], [new]):
@@ -133,20 +133,20 @@ async def test_who_lacks_the_key_learns_nothing_and_keys_change_node_by_node(liv
     assert all(each.log == ["secret"] for each in members.values())
 
 
-@story()
+@story(worlds=EMBEDDED)
 async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(live: Live) -> None:
     """So is a node with another list."""
     one, _ = await live.start(1, 2, new=True)
     (other,) = await live.start(3, cluster=live.addresses[::2])
     await until(lambda: "another list of nodes" in trouble(other, one))
-    for versions in ((2, 3), (1, 2)):
+    for versions in ((3, 4), (2, 3)):
         live.crash(3)
         (newer,) = await live.start(3)
-        discovery = newer._lives.discovery
+        discovery = newer._access.lives.discovery
         discovery.hello = lambda hello=discovery.hello, own=versions: msgspec.structs.replace(hello(), versions=own)
-        newer._lives.reconsider()
-        if versions == (2, 3):
-            await until(lambda node=newer: trouble(node, one).endswith("1 to 1, and this node 2 to 3: upgrade it"))
+        newer._access.lives.reconsider()
+        if versions == (3, 4):
+            await until(lambda node=newer: trouble(node, one).endswith("2 to 2, and this node 3 to 4: upgrade it"))
             await until(lambda node=newer: trouble(one, node).endswith("upgrade this node"))
     await newer.ready()
 
@@ -198,7 +198,7 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str]) -> None:
 def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyPatch, caplog) -> None:
     """The log says so, once."""
 
-    def full(path: Path):
+    def full(path: Path, mode: int):
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async def echo(node: vsync.Node) -> object:
@@ -206,7 +206,7 @@ def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyP
             await group.abcast("on")
             return [await anext(group) for _ in range(2)][1].body
 
-    monkeypatch.setattr(recorder, "new_file", full)
+    monkeypatch.setattr(tape, "new_file", full)
     assert simulate(echo, nodes=1).results == {1: "on"}
     assert [r.fields["reason"] for r in caplog.records if r.levelno == logging.ERROR] == ["No space left on device"]
 

@@ -23,6 +23,7 @@ from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.link import LinkMachine, Links
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.state_transfer import Limits, MemberMachine
+from vsync.protocols.witness import WitnessMachine  # noqa: F401  (it registers an action)
 from vsync.sim.world import ENVIRONMENT_ACTIONS
 from vsync.types import Address, Kind, View
 

@@ -13,7 +13,9 @@ from typing import Final
 EVERYDAY: Final = {
     "demo": "run a cluster of three processes, kill one, and judge the run",
     "key": "make the key for a cluster",
+    "node": "run a daemon: one site for all processes of a machine",
     "status": "ask a running node how it is",
+    "go-on": "tell nodes to go on whose majority is lost for good",
     "check": "judge traces, of vsync or of any other system",
     "explain": "say why a trace breaks a guarantee",
     "show": "draw a trace as a space-time diagram",
@@ -48,4 +50,4 @@ BEFORE_DEV: Final = tuple(name for name in DEV if name not in ("faults", "fuzz",
 
 def module_of(command: str) -> str:
     """Returns the name of a command's module."""
-    return f"vsync.cli.{'dev.' if command in DEV else ''}{command}"
+    return f"vsync.cli.{'dev.' if command in DEV else ''}{command.replace('-', '_')}"

@@ -21,6 +21,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.judgement import Judgement, TlcJudgement, disagreement
+from vsync.engines.clocked import as_one_run
 from vsync.engines.protocol import OnEvaluated, ProtocolJudgement, judge_protocol_with_tlc
 from vsync.engines.service import judge_files_with_tlc
 from vsync.errors import EngineStopped, InputError
@@ -165,7 +166,7 @@ def _judge_protocol(
     def steps() -> Iterator[list[dict[str, Any]]]:
         for path in paths:
             with open_trace(path) as reader:
-                lines = list(reader.objects())
+                lines = as_one_run(list(reader.objects()))
             has_steps = any("action" in fields for _, fields in lines)
             foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])

@@ -1,7 +1,7 @@
 """Real nodes on real networks, and the interface of an application. ``README.md`` in this folder is the manual."""
 
+from vsync.node.client.group import Group
 from vsync.node.events import Configured, Excluded, Message, Refused, StateLost, Unreadable, View
-from vsync.node.group import Group
 from vsync.node.node import Node
 from vsync.node.running import run
 

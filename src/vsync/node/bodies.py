@@ -1,5 +1,7 @@
 """The bodies of an application's messages as bytes: MessagePack, in which an address stands as its text.
 
+Bodies travel in parcels. A parcel is an array of them, so all can be decoded in one call.
+
 Spec: none.
 Paper: none.
 """
@@ -7,15 +9,58 @@ Paper: none.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import lru_cache
 from typing import Any, Final
 
 import msgspec
 
-from vsync.errors import InputError
+from vsync.errors import InputError, LocalProtocolError
 from vsync.types import Address
+from vsync.wire.sizes import CALL_BYTES_MAX
+
+BODY_BYTES_MAX: Final = CALL_BYTES_MAX - 64
+EVENT_BYTES: Final = 256
+"""About how much memory an event takes besides its content."""
+ROOM_IN_CALLS: Final = 4
+"""How many times as much may be unread while the reader itself waits in a call."""
+UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
+
+_SHORT_ARRAYS: Final = range(0x90, 0xA0)
+_COUNT_BYTES: Final = {0xDC: 2, 0xDD: 4}
+_NO_BODY: Final = b"\xc1"
 
 
-def decoder_of(messages: Any) -> Callable[[bytes], Any]:
+def parcel_of(bodies: list[bytes]) -> bytes:
+    """The parcel with these encoded bodies."""
+    count = len(bodies)
+    head = _SHORT_ARRAYS[count].to_bytes() if count < len(_SHORT_ARRAYS) else b"\xdd" + count.to_bytes(4)
+    return b"".join([head, *bodies])
+
+
+def count_of(parcel: bytes) -> int:
+    """How many bodies a parcel has.  Errors: ``LocalProtocolError`` if it is none."""
+    first = parcel[0] if parcel else 0
+    count = first & 0x0F if first in _SHORT_ARRAYS else int.from_bytes(parcel[1 : 1 + _COUNT_BYTES.get(first, 0)])
+    if not 0 < count < len(parcel):
+        raise LocalProtocolError(f"expected a MessagePack array with one or more bodies; {parcel[:16]!r} came")
+    return count
+
+
+def weight_of(parcel: bytes) -> int:
+    """About how many bytes the events of a parcel take."""
+    return count_of(parcel) * EVENT_BYTES + len(parcel)
+
+
+def bodies_in(parcel: bytes) -> list[bytes]:
+    """The encoded bodies of a parcel; if it is damaged, one that nobody can read."""
+    try:
+        return list(map(bytes, decoder_of(list[msgspec.Raw])(parcel)))
+    except UNREADABLE:
+        return [_NO_BODY]
+
+
+@lru_cache(maxsize=256)
+def decoder_of(messages: Any) -> Callable[[bytes | bytearray], Any]:
     """The function that reads a body of this type."""
     return msgspec.msgpack.Decoder(messages, dec_hook=_read).decode
 

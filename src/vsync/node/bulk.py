@@ -17,7 +17,7 @@ from vsync.effects import OpenBulk
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.messages import StateBlock
 from vsync.node.driver import Driver
-from vsync.node.frames import Block, Bulk, Frame
+from vsync.node.frames import Block, Bulk, Frame, Ping
 from vsync.node.network import Connection, Network
 from vsync.node.peers import REDIAL_SECONDS, SILENT_SECONDS_MAX
 from vsync.types import Address
@@ -44,7 +44,7 @@ async def _give_once(
             silence.reschedule(asyncio.get_running_loop().time() + SILENT_SECONDS_MAX)
 
     async with asyncio.timeout(SILENT_SECONDS_MAX) as silence:
-        with contextlib.closing(Connection(heard)) as connection:
+        with contextlib.closing(Connection(heard, network.clock)) as connection:
             await network.dial(address, connection)
             connection.send(head)
             for block in blocks:
@@ -65,6 +65,8 @@ def take(connection: Connection, head: Bulk, driver: Driver) -> None:
 
     def received(connection: Connection, frame: Frame) -> None:
         nonlocal left
+        if isinstance(frame, Ping):
+            return
         block = decode(frame.data) if isinstance(frame, Block) else None
         if not isinstance(block, StateBlock) or driver.ended:
             raise RemoteProtocolError("expected a block of a state for a site that runs")

@@ -11,10 +11,11 @@ Paper: Birman and Joseph 1987, section 2.1 (recovery).
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from vsync.node import frames
 from vsync.node.frames import Hello
+from vsync.protocols.site_views import majority
 from vsync.types import SITE_MAX, Address, SiteView
 
 Heard = Mapping[int, Hello]
@@ -101,13 +102,17 @@ class DiscoveryMachine:
         if self.system and not self.incarnation and self.all_pledged(heard):
             self.incarnation = 1
 
-    def grant(self, heard: Heard, view: SiteView) -> list[Address]:
+    def grant(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Address]:
         """As the oldest site of this view, give those who seek their sites, and return these.
 
         The caller asks for their joins. So there is a next view, and a next grant, even if they never ask themselves.
+        Nobody gets a site while no majority is left to admit it: it would have given up long before it is in a view.
         Spec: Discovery!Grant.
         """
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
+        numbers = {hello.number for hello in seeking}
+        if not majority([site for site in view.sites if site not in suspects and site.site not in numbers], view.sites):
+            return []
         for hello in seeking:
             self.grants[hello.number] = hello.life, view.id + 1
             self.sites = view.sites

@@ -3,7 +3,9 @@
 What the application asks for in one turn of the loop goes out together at its end. No code of the application runs
 inside a step: events go to queues, and who waits is woken afterwards.
 
-While the application is far behind with reading, the site does not acknowledge deliveries. So nothing becomes stable,
+What the site has promised is stored before anything is sent.
+
+While a process is far behind with reading, the site does not acknowledge deliveries. So nothing becomes stable,
 and the senders have to wait; heartbeats go on, and nobody takes the site for failed.
 
 Spec: none; it is the environment of ``LinkedSite``.
@@ -14,10 +16,12 @@ from __future__ import annotations
 
 import asyncio
 import traceback
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Iterable
-from typing import Protocol
+from itertools import count
+from typing import Final, Protocol
 
+from vsync.actions import ActionTaken
 from vsync.effects import (
     Cease,
     ForProcess,
@@ -34,9 +38,10 @@ from vsync.effects import (
 )
 from vsync.errors import RemoteProtocolError
 from vsync.linked_site import LinkedEffect, LinkedSite
-from vsync.node.events import Excluded
+from vsync.node.calls import Call, Hearer, Majority
 from vsync.node.log import Log
 from vsync.node.recorder import Recorder
+from vsync.node.waiters import Waiters
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS
 from vsync.protocols.company import GATHER
 from vsync.protocols.failure_detector import Pace
@@ -44,18 +49,25 @@ from vsync.site import Site
 from vsync.types import Address, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
+EXCLUDED: Final = "the other nodes have gone on without this one: it was cut off, or too slow"
+
+Told = ToProcess | TakeState | GiveState | StateLost
+
 
 class Client(Protocol):
-    """The process that runs at the site."""
+    """What attends to a process of the site."""
 
     address: Address
-    is_joining: bool
+    hearer: Hearer
+    calls: deque[Call]
 
-    def told(self, effect: ToProcess | TakeState | GiveState | StateLost) -> None: ...
+    def go_on(self) -> bool: ...
 
-    def note_configurations(self) -> None: ...
+    def told(self, effect: Told) -> None: ...
 
-    def is_behind(self) -> bool: ...
+    def groups_changed(self) -> None: ...
+
+    def second_over(self) -> None: ...
 
     def end(self, reason: str) -> None: ...
 
@@ -72,23 +84,29 @@ class Host(Protocol):
 
     def reconsider(self) -> None: ...
 
+    def has_stored(self, site: Site) -> bool: ...
+
 
 class Driver:
     """One site. ``ended`` says why it has ended, if it has."""
 
     def __init__(self, who: Address, founding: SiteView | None, host: Host, recorder: Recorder | None) -> None:
-        self.site = Site(who, founding, recording=False, pace=Pace())
+        self.site = Site(who, founding, recording=bool(recorder and recorder.clock), pace=Pace())
         self.linked = LinkedSite(self.site, recording=False)
         self.host = host
         self.recorder = recorder
-        self.client: Client | None = None
-        self.started = 0  # how many processes there have been
+        self.clients: dict[Address, Client] = {}
+        self.numbers, self.tickets = count(1), count(1)  # for processes, and for monitors
+        self.had_majority = True  # as the clients were told
+        self.waiters = Waiters()
         self.ended = ""
         self._loop = asyncio.get_running_loop()
         self._now_ms = 0
         self._unsent: dict[int, list[bytes]] = {}
-        self._waiting: list[tuple[Callable[[], object], asyncio.Future[None]]] = []
-        self._gathers = self._will_send = False
+        self._busy: dict[Client, None] = {}
+        self._directory = self.site.groups.directory
+        self._stored: object = None
+        self._gathers = self._will_step = self._is_stepping = False
 
     @property
     def has_majority(self) -> bool:
@@ -98,11 +116,11 @@ class Driver:
 
     def has_to_send(self) -> bool:
         """Whether a request waits, or a site that is trusted has not got all that is meant for it."""
-        if not self.has_majority:
+        if self.ended or not self.has_majority:
             return False
         views = self.site.views
         trusted = [site for site in views.current.sites if site not in views.suspects]
-        return bool(self.site.groups.requests) or any(map(self.linked.under_way, trusted))
+        return bool(self._busy or self.site.groups.requests) or any(map(self.linked.under_way, trusted))
 
     def now_ms(self) -> int:
         """The time by the loop's clock, which nobody sets."""
@@ -112,9 +130,8 @@ class Driver:
     def do(self, effects: Iterable[SiteEffect]) -> None:
         """Carry out what the site has returned; its packets go out at the end of this turn of the loop."""
         self._carry_out(self.linked.outgoing(effects, self.now_ms(), more=True))
-        if not self._will_send:
-            self._will_send = True
-            self._loop.call_soon(self._step, self._nothing)
+        if not self._is_stepping:
+            self._step_soon()
 
     def datagrams_received(self, datagrams: list[bytes]) -> None:
         """Hand the site what has come from another one."""
@@ -124,35 +141,31 @@ class Driver:
             for data in datagrams:
                 self._carry_out(self.linked.datagram_received(data, now_ms, more=True))
 
-        self._step(take)
+        self.step(take)
 
-    async def until(self, is_so: Callable[[], object]) -> None:
-        """Wait until something is so after a step.  Errors: ``Excluded`` if the site ends before."""
-        while not is_so():
-            if self.ended:
-                raise Excluded(self.ended)
-            woken = self._loop.create_future()
-            self._waiting.append((is_so, woken))
-            await woken
+    def attend(self, client: Client, *, at_once: bool = False) -> None:
+        """Let a client go on in the next step, and in later ones until it has nothing left to do."""
+        self._busy[client] = None
+        if at_once and not self._is_stepping:
+            self.step()
+        else:
+            self._step_soon()
 
-    def end(self, reason: str) -> None:
-        """Stop the site, and its process."""
-        if not self.ended:
-            self.ended = reason
-            if self.client:
-                self.client.end(reason)
-            if self.recorder:
-                self.recorder.close()
-            self._wake()
-            self._loop.call_soon(self.host.reconsider)
+    def is_behind(self) -> bool:
+        """Whether a process is so far behind with reading that senders have to wait."""
+        return any([client.hearer.is_behind() for client in self.clients.values()])
 
-    # -- Helpers --------------------------------------------------------------------------------
-
-    def _step(self, take: Callable[[], None]) -> None:
+    def step(self, take: Callable[[], object] | None = None) -> None:
         """Take an input, and send what follows. A site that cannot do that stops: the others can cope with a crash."""
+        if self.ended:
+            return
+        self._is_stepping = True
         try:
-            if not self.ended:
+            if take:
                 take()
+            if self._busy:
+                busy, self._busy = self._busy, {}
+                self._busy.update({client: None for client in busy if client.go_on()})
             if self._gathers and not self.ended:
                 self._gathers = False
                 self._carry_out(self.linked.timer_fired(GATHER, self._now_ms))
@@ -161,40 +174,60 @@ class Driver:
         except Exception as error:
             cause = "another node has broken the protocol" if isinstance(error, RemoteProtocolError) else "vsync failed"
             self.host.log.error(cause, traceback=traceback.format_exc())
+            self._unsent.clear()
             self.end(f"{cause}: {error!r}")
+        self._is_stepping = False
         self._send()
-        if self._waiting:
-            self._wake()
+        if (self.site.views.wanted or not self.had_majority) and self.had_majority != self.has_majority:
+            self.had_majority = not self.had_majority
+            for client in self.clients.values():
+                client.hearer.told(Majority(self.had_majority))
+        self.waiters.wake()
+
+    def end(self, reason: str) -> None:
+        """Stop the site, and its processes."""
+        if not self.ended:
+            self.ended = reason
+            for client in list(self.clients.values()):
+                client.end(reason)
+            if self.recorder:
+                self.recorder.close()
+            self.waiters.wake()
+            self._loop.call_soon(self.host.reconsider)
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _step_soon(self) -> None:
+        if not self._will_step:
+            self._will_step = True
+            self._loop.call_soon(self.step, self._nothing)
 
     def _nothing(self) -> None:
-        self._will_send = False
+        self._will_step = False
 
     def _send(self) -> None:
         if self.recorder:
             self.recorder.write()
         unsent, self._unsent = self._unsent, {}
+        views = self.site.views
+        if (votes := (views.view, views.promised, views.accepted, views.ceased)) != self._stored:
+            self._stored = votes
+            if not self.host.has_stored(self.site):
+                return
         for number, datagrams in unsent.items():
             self.host.counts["datagrams"] += len(datagrams)
             self.host.send(number, datagrams)
 
-    def _wake(self) -> None:
-        waiting, self._waiting = self._waiting, []
-        for is_so, woken in waiting:
-            if woken.done():
-                continue  # its task was cancelled
-            if self.ended or is_so():
-                woken.set_result(None)
-            else:
-                self._waiting.append((is_so, woken))
-
     def _carry_out(self, effects: Iterable[LinkedEffect]) -> None:
         if self.ended:
             return
-        if self.client and self.client.is_joining:
-            self.client.note_configurations()
+        if self._directory is not self.site.groups.directory:
+            self._directory = self.site.groups.directory
+            for each in self.clients.values():
+                each.groups_changed()
         for effect in effects:
             if type(effect) is ForProcess:
-                if client := self.client:
+                if client := self.clients.get(effect.process):
                     if self.recorder:
                         self.recorder.told(effect.process, effect.effect)
                     client.told(effect.effect)
@@ -210,8 +243,12 @@ class Driver:
 
     def _carry_out_rare(self, effect: LinkedEffect) -> None:
         match effect:
-            case TakeState() | GiveState() | StateLost() | Notify() if self.client:
-                self.client.told(effect)
+            case TakeState() | GiveState() | StateLost() if effect.process in self.clients:
+                self.clients[effect.process].told(effect)
+            case Notify(ticket=ticket) if (owner := self.site.monitors.owners.get(ticket)) in self.clients:
+                self.clients[owner].told(effect)
+            case ActionTaken() if self.recorder:
+                self.recorder.stepped(effect)
             case OpenBulk():
                 self.host.open_bulk(effect)
             case RecordSiteView(view=view):
@@ -219,18 +256,18 @@ class Driver:
                 self.host.log.info("view", number=view.id, sites=view.members)
                 self._loop.call_soon(self.host.reconsider)
             case Cease():
-                self.end("the other nodes have gone on without this one: it was cut off, or too slow")
+                self.end(EXCLUDED)
 
     def _set_timer(self, timer: str, in_ms: int) -> None:
         if timer == GATHER:
             self._gathers = True  # no company comes after this turn of the loop
         else:
             due_ms = self._now_ms + in_ms
-            self._loop.call_at(due_ms / 1000, self._step, lambda: self._fire(timer, due_ms))
+            self._loop.call_at(due_ms / 1000, self.step, lambda: self._fire(timer, due_ms))
 
     def _fire(self, timer: str, due_ms: int) -> None:
         self._now_ms = max(self.now_ms(), due_ms)  # the loop may be a little early, and an early timer is ignored
-        if timer == ACKNOWLEDGE and self.client and self.client.is_behind():
+        if timer == ACKNOWLEDGE and self.is_behind():
             self._set_timer(timer, ACKNOWLEDGE_MS[0])
         else:
             self._carry_out(self.linked.timer_fired(timer, self._now_ms))

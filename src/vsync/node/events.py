@@ -64,3 +64,11 @@ class StateLost(Refused):
 
 class Excluded(VsyncError):
     """The process has failed for the others, and is in none of its groups any more. It may join them anew."""
+
+
+NOT_OPEN = "expected a node that is open: make this call inside `async with Node(...) as node`"
+
+
+def no_group(name: str) -> str:
+    """Why a call that names a group is refused."""
+    return f"expected the name of a group, but there is no group {name!r}: somebody has to join it first"

@@ -9,14 +9,16 @@ Paper: none.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Annotated, Any, Final
 
 import msgspec
 
 from vsync.errors import RemoteProtocolError
-from vsync.types import SITE_MAX
+from vsync.node.bodies import decoder_of, encoded
+from vsync.types import SITE_MAX, Address, SiteView
 
-VERSIONS = (1, 1)
+VERSIONS = (2, 2)
 """The oldest and the newest version that this release speaks with other nodes."""
 
 LENGTH_BYTES: Final = 4
@@ -27,6 +29,14 @@ Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
 class _Frame(msgspec.Struct, frozen=True, tag=str.lower):
     pass
+
+
+class Remembered(msgspec.Struct, frozen=True):
+    """The ended sites of a node for which it has witnesses, and the last view that one of them knew."""
+
+    system: str
+    sites: tuple[Address, ...]
+    view: SiteView | None
 
 
 class Hello(_Frame, frozen=True, kw_only=True):
@@ -47,6 +57,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     grants: dict[Number, tuple[str, Number]]
     sites: tuple[tuple[Number, Number], ...]
     done: bool = False
+    remembered: Remembered | None = None
 
 
 class Datagrams(_Frame, frozen=True):
@@ -56,7 +67,29 @@ class Datagrams(_Frame, frozen=True):
 
 
 class Ping(_Frame, frozen=True):
-    """The connection works."""
+    """The connection works. A node that records its steps sends one before each frame, with its ``Clock``."""
+
+    clock: int = 0
+
+
+class Summons(_Frame, frozen=True):
+    """What a site asks a witness, encoded."""
+
+    system: str
+    site: Address
+    witness: Address
+    data: bytes
+
+
+class Testimony(Summons, frozen=True):
+    """What the witness answers."""
+
+
+class WriteOff(_Frame, frozen=True):
+    """An operator says to go on without these sites. The same frame is the answer, with a ``refusal`` if it is no."""
+
+    sites: tuple[Address, ...]
+    refusal: str = ""
 
 
 class Bulk(_Frame, frozen=True):
@@ -80,19 +113,18 @@ class Status(_Frame, frozen=True):
     fields: dict[str, Any] | None = None
 
 
-Frame = Hello | Datagrams | Ping | Bulk | Block | Status
+Frame = Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | WriteOff
 
-_ENCODER: Final = msgspec.msgpack.Encoder()
-_DECODER: Final = msgspec.msgpack.Decoder(Frame)
+decoded: Final = decoder_of(Frame)
 
 
-def framed(frame: Frame) -> bytes:
+def framed(frame: object) -> bytes:
     """The bytes of a frame."""
-    body = _ENCODER.encode(frame)
+    body = encoded(frame)
     return len(body).to_bytes(LENGTH_BYTES) + body
 
 
-def taken(buffer: bytearray) -> Frame | None:
+def taken(buffer: bytearray, decode: Callable[[bytearray], Any] = decoded, bytes_max: int = BYTES_MAX) -> Any:
     """Take the first frame out of what has come, if it is complete.
 
     Errors: ``RemoteProtocolError`` for anything but a frame.
@@ -100,12 +132,12 @@ def taken(buffer: bytearray) -> Frame | None:
     if len(buffer) < LENGTH_BYTES:
         return None
     end = LENGTH_BYTES + int.from_bytes(buffer[:LENGTH_BYTES])
-    if end > BYTES_MAX:
-        raise RemoteProtocolError("expected a frame of vsync, but other bytes came: has only one of the two a key?")
+    if end > bytes_max:
+        raise RemoteProtocolError("expected the length of a frame, but other bytes came: has only one end a key?")
     if len(buffer) < end:
         return None
     try:
-        frame: Frame = _DECODER.decode(buffer[LENGTH_BYTES:end])
+        frame = decode(buffer[LENGTH_BYTES:end])
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise RemoteProtocolError(f"expected a frame of vsync, but: {error}") from None
     del buffer[:end]

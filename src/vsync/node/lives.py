@@ -9,26 +9,32 @@ Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import Counter
-from collections.abc import Callable, Coroutine
-from pathlib import Path
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, Final
 
 from msgspec.structs import replace
 
+from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import RemoteProtocolError
 from vsync.messages import JoinRequest
 from vsync.node import bulk
+from vsync.node.database import StorageError
 from vsync.node.discovery import DiscoveryMachine
-from vsync.node.driver import Driver
-from vsync.node.events import Refused
-from vsync.node.frames import Bulk, Frame, Hello, Status
+from vsync.node.driver import Client, Driver
+from vsync.node.events import NOT_OPEN, Refused
+from vsync.node.frames import Bulk, Datagrams, Frame, Hello, Status, Summons, Testimony, WriteOff
 from vsync.node.log import Log
-from vsync.node.network import Connection, Network
+from vsync.node.memory import Memory
+from vsync.node.network import Clock, Connection, Network
 from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.recorder import Recorder
+from vsync.node.rescue import Rescue, remembered, testify
 from vsync.node.settings import Settings
+from vsync.protocols.witness import votes_of
+from vsync.site import Site
 from vsync.types import SITE_MAX
 
 PATIENCE_SECONDS: Final = 5
@@ -41,12 +47,18 @@ class Lives:
     def __init__(self, settings: Settings, network: Network, status: Callable[[], dict[str, Any]]) -> None:
         self.settings = settings
         self.network = network
+        network.clock = Clock(network.microseconds) if settings.steps else None
         self.status = status
         self.log = Log(settings.address)
         self.counts: Counter[str] = Counter()
         self.discovery = self._new_life(new=settings.new)
         self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
+        self.memory = Memory(settings)
         self.driver: Driver | None = None
+        self.rescue: Rescue | None = None
+        self.failure = ""  # why the node has closed by itself
+        self._on_failure: Callable[[], None] = self.close
+        self._testimonies: Recorder | None = None
         self.is_open = False
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
@@ -54,12 +66,24 @@ class Lives:
         self._waits_for = self._stays_for = ""
         self._is_done = False
 
-    def open(self) -> None:
-        """Begin to look for the other nodes."""
-        self.is_open = True
+    def recall(self) -> None:
+        """Read the memory. A node that has been a site is not new, whatever it is told.  Errors: ``StorageError``."""
+        self.memory.open()
+        self.discovery.life = self.memory.kept.life or self.discovery.life
+        self.discovery.new &= not self.memory.kept.system
+        self.memory.keep_life(self.discovery.life)
+        self.peers.tell(self._hello())
+
+    def open(self, on_failure: Callable[[], None]) -> None:
+        """Begin to look for the other nodes. ``on_failure`` closes the node, if it cannot store what it must."""
+        self.is_open, self._on_failure = True, on_failure
         for number in self.peers.others:
             self.start(self.peers.keep_dialling(number))
         self.reconsider()
+
+    def clients(self) -> list[Client]:
+        """The processes of the present site."""
+        return list(self.driver.clients.values()) if self.driver else []
 
     async def closed(self) -> None:
         """Wait until all that ``close`` has ended is over."""
@@ -70,25 +94,29 @@ class Lives:
         self.is_open = False
         self._changed.set()
         if self.driver:
-            self.driver.end("the node is closed")
+            self.driver.end(self.failure or "the node is closed")
+        if self._testimonies:
+            self._testimonies.close()
+        self.memory.close()
         self.peers.close()
         for task in self._tasks:
             task.cancel()
 
-    def start(self, work: Coroutine[Any, Any, None]) -> None:
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Do something beside all else, until the node is closed."""
         task = asyncio.create_task(work)
         self._tasks[task] = None
         task.add_done_callback(self._tasks.pop)
+        return task
 
     async def ready(self) -> Driver:
-        """Wait until there is a site that knows the groups.  Errors: ``Refused`` if the node is not open."""
+        """Wait until there is a site that knows the groups.  Errors: ``Refused`` unless open; ``StorageError``."""
         while self.is_open:
             if self.driver and not self.driver.ended and self.driver.site.groups.informed:
                 return self.driver
             self._changed.clear()
             await self._changed.wait()
-        raise Refused("expected a node that is open: make this call inside `async with Node(...) as node`")
+        raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
 
     async def stay_while_needed(self) -> None:
         """Say that this node is done, and wait while those that are not would be no majority on their own."""
@@ -100,7 +128,7 @@ class Lives:
     def waits_for(self) -> str:
         """Why the node cannot work, in words; empty if it can."""
         if self.driver and self.driver.site.groups.informed:
-            lost = "more than half of its view; if they have lost their memory, restart this node, too"
+            lost = "more than half of its view; if they are lost, or have no directories, see `vsync go-on`"
             return "" if self.driver.has_majority else lost
         if self.discovery.system:
             return "its first view"
@@ -138,7 +166,11 @@ class Lives:
             self._begin_site()
         if self.driver:
             self._admit(self.driver)
-        self.peers.tell(replace(self.discovery.hello(), done=self._is_done))
+        with self._storing():
+            self.memory.keep_life("" if self.discovery.system else self.discovery.life)
+            self.peers.tell(self._hello())
+        if self.rescue:
+            self.rescue.go_on()
         self._changed.set()
 
     def nobody_listens(self, number: int) -> None:
@@ -154,9 +186,17 @@ class Lives:
             self.driver.datagrams_received(datagrams)
 
     def asked(self, connection: Connection, frame: Frame) -> None:
-        """Serve a connection that brings a question or a state."""
+        """Serve a connection that brings a question, an order or a state."""
         if isinstance(frame, Status):
             connection.send(Status(self.status()))
+        elif isinstance(frame, WriteOff):
+            refusal = self.rescue.write_off(frame.sites) if self.rescue else "it has no site"
+            connection.send(replace(frame, refusal=refusal))
+        elif isinstance(frame, Testimony):
+            if self.rescue:
+                self.rescue.testified(frame)
+        elif isinstance(frame, Summons):
+            self._testify(frame)
         elif isinstance(frame, Bulk) and self.driver and frame.system == self.discovery.system:
             bulk.take(connection, frame, self.driver)
         else:
@@ -164,7 +204,13 @@ class Lives:
 
     def send(self, number: int, datagrams: list[bytes]) -> None:
         """Send datagrams of the site."""
-        self.peers.send(number, datagrams)
+        self.peers.send(number, Datagrams(datagrams))
+
+    def has_stored(self, site: Site) -> bool:
+        """Store what the site has promised; return whether that has worked."""
+        with self._storing():
+            self.memory.keep_site(self.discovery.system, site.who.incarnation, votes_of(site.views))
+        return self.is_open
 
     def open_bulk(self, effect: OpenBulk) -> None:
         """Send a state, as long as this site and that of the joiner are there."""
@@ -176,6 +222,36 @@ class Lives:
         self.start(bulk.give(effect, self.discovery.system, address, self.network, is_needed))
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    @contextlib.contextmanager
+    def _storing(self) -> Iterator[None]:
+        """A node that cannot store a promise must not make it: it stops."""
+        try:
+            yield
+        except StorageError as error:
+            if self.is_open:
+                self.failure = str(error)
+                self.log.error("the node stops", reason=self.failure)
+                self._on_failure()
+
+    def _hello(self) -> Hello:
+        ended = remembered(self.memory, self.discovery.site)
+        return replace(self.discovery.hello(), done=self._is_done, remembered=ended)
+
+    def _testify(self, summons: Summons) -> None:
+        def record(step: ActionTaken) -> None:
+            self._testimonies = self._testimonies or (self._recorder(summons.system) if self.settings.steps else None)
+            if self._testimonies:
+                self._testimonies.stepped(step)
+                self._testimonies.write()
+
+        ended = remembered(self.memory, self.discovery.site)
+        if ended and ended.system == summons.system and summons.witness in ended.sites:
+            with self._storing():
+                self.peers.send(summons.site.site, testify(self.memory, summons, record))
+
+    def _recorder(self, system: str) -> Recorder | None:
+        return Recorder(self.settings, system, self.log, self.network.clock) if self.settings.trace else None
 
     def _new_life(self, *, new: bool) -> DiscoveryMachine:
         settings = self.settings
@@ -194,17 +270,22 @@ class Lives:
         if self.driver:
             self.driver.end(reason)
         self.driver, self.discovery, self._waited_seconds = None, self._new_life(new=False), 0
+        self.rescue = None
 
     def _begin_site(self) -> None:
         found = self.discovery
         if found.site is None:
             return
-        recorder = Recorder(Path(self.settings.trace), found.system, self.log) if self.settings.trace else None
-        self.driver = driver = Driver(found.site, found.founding, self, recorder)
+        if self._testimonies:
+            self._testimonies.close()
+            self._testimonies = None
+        self.driver = driver = Driver(found.site, found.founding, self, self._recorder(found.system))
+        self.rescue = Rescue(driver, found.system, self.peers)
+        self.has_stored(driver.site)
         self.log.info("founds" if found.founding else "joins", site=found.site, system=found.system)
         driver.do(driver.site.found(driver.now_ms()) if found.founding else driver.site.join(found.sites))
 
     def _admit(self, driver: Driver) -> None:
         if view := driver.site.views.view:
-            for site in self.discovery.grant(self.peers.heard, view):
+            for site in self.discovery.grant(self.peers.heard, view, driver.site.views.suspects):
                 driver.do(driver.site.received(site, JoinRequest(), driver.now_ms()))

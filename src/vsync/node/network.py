@@ -11,17 +11,34 @@ from __future__ import annotations
 import asyncio
 import os
 import secrets
+import time
 from collections.abc import Callable, Sequence
 from typing import Final, cast
 
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.node.frames import Frame, framed, taken
+from vsync.node.frames import BYTES_MAX, Frame, Ping, decoded, framed, taken
 from vsync.node.keys import context_of
 from vsync.node.settings import split
 
 DIAL_SECONDS: Final = 3.0
 UNSENT_BYTES_MAX: Final = 1 << 20
 SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 18
+
+
+class Clock:
+    """A logical clock: what a node does has a greater number than all that it has heard of (Lamport 1978).
+
+    It begins with the time, and keeps up with that, so that it also grows from one start of a node to the next.
+    """
+
+    def __init__(self, microseconds: Callable[[], int]) -> None:
+        self.microseconds = microseconds
+        self.number = 0
+
+    def tick(self, heard: int = 0) -> int:
+        """The next number."""
+        self.number = max(self.number + 1, heard + 1, self.microseconds())
+        return self.number
 
 
 class Connection(asyncio.BufferedProtocol):
@@ -31,8 +48,11 @@ class Connection(asyncio.BufferedProtocol):
     set to 0 whenever something comes, for an owner who counts it up.
     """
 
-    def __init__(self, on_frame: Callable[[Connection, Frame], None]) -> None:
+    def __init__(self, on_frame: Callable[[Connection, Frame], None], clock: Clock | None = None) -> None:
         self.on_frame = on_frame
+        self.clock = clock
+        self.decode = decoded
+        self.bytes_max = BYTES_MAX
         self.closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
         self.room = asyncio.Event()
         self.silent = 0
@@ -43,7 +63,7 @@ class Connection(asyncio.BufferedProtocol):
     def send(self, frame: Frame) -> None:
         """Send a frame, if the connection is open."""
         if self._transport and not self._transport.is_closing():
-            self._transport.write(framed(frame))
+            self._transport.write(framed(Ping(self.clock.tick())) + framed(frame) if self.clock else framed(frame))
 
     def close(self, reason: str = "") -> None:
         """End the connection at once; what has not been sent is lost."""
@@ -78,7 +98,9 @@ class Connection(asyncio.BufferedProtocol):
         self.silent = 0
         self._buffer += data
         try:
-            while self._buffer and self._transport and (frame := taken(self._buffer)) is not None:
+            while self._buffer and self._transport and (frame := taken(self._buffer, self.decode, self.bytes_max)):
+                if self.clock and type(frame) is Ping:
+                    self.clock.tick(frame.clock)
                 self.on_frame(self, frame)
         except RemoteProtocolError as error:
             self.close(str(error))
@@ -98,6 +120,7 @@ class Network:
     """The real network, for a node with these keys."""
 
     def __init__(self, keys: Sequence[str] = ()) -> None:
+        self.clock: Clock | None = None  # for all connections, if the node records its steps
         self._listening = context_of(keys, listening=True)
         self._dialling = context_of(keys, listening=False)
 
@@ -116,6 +139,10 @@ class Network:
         """Connect to a node.  Errors: ``ConnectionRefusedError`` if nobody listens there; else ``OSError``."""
         async with asyncio.timeout(DIAL_SECONDS):
             await asyncio.get_running_loop().create_connection(lambda: connection, *split(address), ssl=self._dialling)
+
+    def microseconds(self) -> int:
+        """The time of this machine."""
+        return time.time_ns() // 1000
 
     def name(self) -> str:
         """A name that nobody has had before."""

@@ -1,4 +1,4 @@
-"""A node: a site inside the application's own process, and the calls with which the application begins.
+"""A node: the calls with which an application begins. Its site is in the same process, or in a daemon.
 
 Spec: VirtualSynchrony, MulticastService.
 Paper: Birman and Joseph 1987, section 3.2.
@@ -9,80 +9,90 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterable
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final, Self
 
 from vsync.effects import ProcessEvent, SiteEvent
-from vsync.errors import InputError
-from vsync.node.events import Excluded, Message, Refused, State, Unreadable
-from vsync.node.group import Group
-from vsync.node.lives import Lives
-from vsync.node.membership import IS_LEAVING, Membership
+from vsync.messages import Primitive
+from vsync.node import calls
+from vsync.node.client.attached import Attached
+from vsync.node.client.group import Group
+from vsync.node.client.journal import Journal
+from vsync.node.client.membership import Membership
+from vsync.node.client.process import Process, TurnedAway, fitting
+from vsync.node.client.stream import Stream
+from vsync.node.embedded import Embedded
+from vsync.node.events import Excluded, Message, Refused, State, Unreadable, no_group
+from vsync.node.log import Log
 from vsync.node.network import Network
-from vsync.node.process import Process
 from vsync.node.settings import Settings, settings_of
-from vsync.node.status import Meter, Scrape
-from vsync.node.stream import Stream
 from vsync.types import Address
 
 AGAIN_SECONDS: Final = 0.2
 """How long a joiner waits that was turned away by a member which is about to leave."""
 LEAVE_SECONDS: Final = 5
 """How long the end of a block waits for the others. The process goes on leaving after that."""
-LINGER_SECONDS: Final = 1
-"""How long a node that closes waits until the others have what it has sent."""
 
 To = str | Address | Iterable[str | Address]
 """Groups, by their names, and processes."""
 
 
 class Node:
-    """A node of a cluster: ``async with Node(address=..., cluster=[...]) as node``.
+    """A node of a cluster: ``async with Node(address=..., cluster=[...]) as node``; or with ``socket=...``.
 
     Arguments: the fields of ``Settings``, and ``config``, a file with them; or ready ``settings``, and another
-    ``network`` than the real one. Calls wait until the node has found its cluster.
-    Errors: ``InputError`` for wrong settings, or if the node cannot listen.
+    network than the real one, or another ``Access``. Calls wait until the node has found its cluster.
+    Errors: ``InputError`` for wrong settings, or if the node cannot listen or finds no daemon.
     """
 
-    def __init__(self, settings: Settings | None = None, network: Network | None = None, /, **given: Any) -> None:
-        self.settings = settings or settings_of(given)
-        self.address = self.settings.address
-        self.number = self.settings.number
-        self._lives = Lives(self.settings, network or Network(self.settings.keys), self.status)
-        self._meter = Meter(self._lives)
+    def __init__(
+        self, settings: Settings | None = None, through: Network | calls.Access | None = None, /, **given: Any
+    ) -> None:
+        self.settings = settings = settings or settings_of(given)
+        if through is None or isinstance(through, Network):
+            through = Attached(settings.socket, through) if settings.socket else Embedded(settings, through)
+        self._access: calls.Access = Journal(Path(settings.journal), through) if settings.journal else through
         self._process: Process | None = None
+        self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, if the application has not been told
-        self._listening = contextlib.ExitStack()
+        self._clock: asyncio.TimerHandle | None = None
+
+    @property
+    def number(self) -> int:
+        """The number of the node among those of its cluster, from 1."""
+        return self._about.number
+
+    @property
+    def address(self) -> str:
+        """Where the other nodes reach this one."""
+        return self._about.nodes[self.number - 1]
+
+    @property
+    def cluster(self) -> tuple[str, ...]:
+        """The addresses of all nodes, in the order of their numbers."""
+        return self._about.nodes
 
     async def __aenter__(self) -> Self:
-        settings, lives = self.settings, self._lives
-        if settings.trace and not Path(settings.trace).parent.is_dir():
-            raise InputError(f"{settings.trace}: expected a file in a folder that exists: make the folder")
-        with contextlib.ExitStack() as listening:
-            if settings.metrics:
-                listening.callback(await Network().listen(settings.metrics, lambda: Scrape(self.status)))
-            listening.callback(await lives.network.listen(settings.listen or settings.address, lives.peers.accept))
-            self._listening = listening.pop_all()
-        lives.open()
-        lives.start(self._count_seconds())
+        await self._access.open()
+        self._second_over()
         return self
 
     async def __aexit__(self, error: type[BaseException] | None, *_: object) -> None:
         try:
-            if error is None:
-                await self._finish()
-            with contextlib.suppress(TimeoutError, Excluded):
-                async with asyncio.timeout(LINGER_SECONDS):
-                    if driver := self._lives.driver:
-                        await driver.until(lambda: not driver.has_to_send())
+            if (process := self._process) and not process.is_flushed:
+                process.outbox.send()
+                if error is None:
+                    await self._finish(process)
+            await self._access.close()
         finally:
             self.abort()
-            await self._lives.closed()
 
     def abort(self) -> None:
         """Stop at once, and tell nobody: for the others, this node has crashed."""
-        self._listening.close()
-        self._lives.close()
+        if self._clock:
+            self._clock.cancel()
+        self._access.abort()
 
     # -- Groups ---------------------------------------------------------------------------------
 
@@ -97,41 +107,42 @@ class Node:
         for these ``credentials``.
         Errors: ``Refused``, ``StateLost``, ``Excluded``; whatever ``state.load`` raises.
         """
-        while True:
-            process, membership = await self._ask_to_join(name, state, messages, credentials, create)
-            try:
-                await process.until(membership.is_answered)
-                if membership.address is None or membership.refusal:
-                    raise Refused(f"cannot join {name!r}: {membership.refusal}")
-                if membership.given != (IS_LEAVING,):
-                    membership.load(may_found=create)
-                    yield Group(process, membership, membership.address)
-                    return
-            finally:
-                await self._abandon(process, membership)
-            await asyncio.sleep(AGAIN_SECONDS)
+        if state is not None and not all(callable(getattr(state, method, None)) for method in ("save", "load")):
+            raise Refused(f"expected a state with the methods save() and load(data); {type(state).__name__} came")
+        process = await self._running()
+        membership = await _join(process, calls.Join(name, credentials, create, state is not None))
+        async with _member(process, membership, state, messages) as group:
+            yield group
+
+    @contextlib.asynccontextmanager
+    async def added(self, messages: Any = Any) -> AsyncIterator[Group]:
+        """Wait until a member has added this process to a group (``Group.add``), and stay while the block lasts."""
+        process = await self._running()
+        await process.until(lambda: process.added)
+        async with _member(process, process.added.popleft(), None, messages) as group:
+            yield group
+
+    async def kill(self, name: str, *, credentials: str = "") -> None:
+        """Let all members of a group fail. Who is none of them needs its credentials."""
+        await (await self._running()).ask(calls.Kill(name, credentials))
 
     async def lookup(self, name: str) -> tuple[Address, ...]:
         """The members of a group as the site knows them now, oldest first; none if there is no such group."""
-        group = (await self._lives.ready()).site.lookup(name)
-        return group.view.members if group else ()
+        return (await (await self._running()).ask(calls.Lookup(name))).members
 
     @contextlib.asynccontextmanager
     async def monitor(self, name: str | None = None) -> AsyncIterator[AsyncIterator[SiteEvent | ProcessEvent]]:
         """Be told who joins, leaves or fails while the block lasts: in a group, or without a name, among the sites."""
         process = await self._running()
-        monitors, ticket = process.site.monitors, next(process.tickets)
-        if name is None:
-            monitors.monitor_sites(ticket, owner=process.address)
-        else:
-            monitors.monitor_group(ticket, _named(process, name), owner=process.address)
-        process.monitors[ticket] = Stream()
+        id = process.send(calls.Monitor(name))
+        process.monitors[id] = Stream()
         try:
-            yield process.monitors[ticket]
+            await process.answer(id)
+            yield process.monitors[id]
         finally:
-            process.monitors.pop(ticket).end()
+            process.monitors.pop(id).end()
             if not process.ended:
-                monitors.cancel(ticket)
+                process.send(calls.Unmonitor(id))
 
     # -- Multicasts of clients, and to single processes -----------------------------------------
 
@@ -159,9 +170,9 @@ class Node:
 
     # -- The node -------------------------------------------------------------------------------
 
-    async def ready(self) -> None:
-        """Wait until the node is in a view of its cluster."""
-        await self._running()
+    async def ready(self) -> Address:
+        """Wait until the node is in a view of its cluster; return the address of the application's process."""
+        return (await self._running()).address
 
     async def begin_anew(self) -> None:
         """Wait until the node is ready, and forget that earlier multicasts may be lost: the application knows."""
@@ -170,27 +181,36 @@ class Node:
 
     async def stay_while_needed(self) -> None:
         """Tell the other nodes that this one is done, and wait while those that are not need it for their majority."""
-        await self._lives.stay_while_needed()
+        await self._access.stay_while_needed()
 
     def address_of(self, who: Address) -> str:
         """The address of the node at which a process or a site is."""
-        return self.settings.nodes[who.site]
+        return self._about.nodes[who.site - 1]
+
+    def machine_of(self, who: Address) -> str:
+        """The name of the machine on which a process or a site is. All nodes give the same answer."""
+        return self._about.machines[who.site - 1]
 
     def status(self) -> dict[str, Any]:
         """How the node is: what ``vsync status --json`` shows."""
-        return self._meter.status(self._process)
+        return self._access.about().status
 
     # -- Helpers --------------------------------------------------------------------------------
 
+    @cached_property
+    def _about(self) -> calls.About:
+        return self._access.about()
+
     async def _running(self) -> Process:
         """The process; a new one if it has failed."""
-        driver = await self._lives.ready()
-        if self._process is None or self._process.ended:
-            self._lives.counts = self._meter.counts(before := self._process)
-            if before and before.flushed < before.multicasts:
-                self._lost = before.ended
-            self._process = Process(driver, self.settings)
-        return self._process
+        while (before := self._process) is None or before.ended:
+            async with self._starting:
+                if self._process is before:
+                    process = Process(self.settings)
+                    await process.start(self._access)
+                    self._process = process
+                    self._lost = before.ended if before and not before.is_flushed else self._lost
+        return before
 
     async def _sending(self) -> Process:
         """The process, for a call that comes after earlier multicasts.  Errors: ``Excluded``, once, if any is lost."""
@@ -200,55 +220,67 @@ class Node:
             raise Excluded(f"earlier multicasts may be lost, for {lost}")
         return process
 
-    async def _finish(self) -> None:
+    async def _finish(self, process: Process) -> None:
         """Wait until the multicasts have arrived, as long as they can."""
-        if (process := self._process) and process.flushed < process.multicasts:
-            with contextlib.suppress(Excluded):
-                await process.flush(patient=False)
-            if process.flushed < process.multicasts:
-                self._lives.log.warning("the last multicasts may be lost", reason=process.ended or "no majority")
+        with contextlib.suppress(Excluded):
+            await process.flush(patient=False)
+        if not process.is_flushed:
+            Log(self.address).warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
-    async def _ask_to_join(
-        self, name: str, state: State | None, messages: Any, credentials: str, create: bool
-    ) -> tuple[Process, Membership]:
-        if state is not None and not all(callable(getattr(state, method, None)) for method in ("save", "load")):
-            raise Refused(f"expected a state with the methods save() and load(data); {type(state).__name__} came")
-        process = await self._running()
-        await process.until(lambda: name not in process.memberships or not process.memberships[name].is_abandoned)
-        if name in process.memberships:
-            raise Refused(f"cannot join {name!r}: this node is a member already")
-        membership = Membership(name, state, messages, process.driver)
-        process.join(membership, credentials, create=create)
-        return process, membership
-
-    async def _abandon(self, process: Process, membership: Membership) -> None:
-        """Leave a group; wait for that if the process was a member, and a majority is there to agree."""
-        membership.is_abandoned = True
-        if process.ended:
-            return
-        self._lives.start(process.abandon(membership))
-        if membership.view:
-            with contextlib.suppress(TimeoutError, Excluded):
-                async with asyncio.timeout(LEAVE_SECONDS):
-                    await process.until(lambda: membership.is_over or not process.driver.has_majority)
-
-    async def _multicast(self, to: To, body: object, kind: str) -> None:
+    async def _multicast(self, to: To, body: object, kind: Primitive) -> None:
         process = await self._sending()
-        listed = [to] if isinstance(to, str | Address) else to
-        addresses = [_named(process, each) if isinstance(each, str) else each for each in listed]
-        await process.multicast(tuple(dict.fromkeys(addresses)), body, kind)
+        listed = [to] if isinstance(to, str) or not isinstance(to, Iterable) else to
+        addresses = tuple([await _named(process, each) if isinstance(each, str) else each for each in listed])
+        if not all(type(each) is Address and each.names_something for each in addresses):
+            fitting(calls.Multicast(addresses, kind, b""))
+        route = tuple(dict.fromkeys(addresses)), kind
+        if data := process.outbox.adds(route, body):
+            await process.multicast(route, data)
 
-    async def _count_seconds(self) -> None:
-        """Patience is counted in seconds in which this loop has run: a node that was stopped blames nobody for that."""
+    def _second_over(self) -> None:
+        self._clock = asyncio.get_running_loop().call_later(1, self._second_over)
+        if self._process:
+            self._process.second_over()
+
+
+async def _join(process: Process, call: calls.Join) -> Membership:
+    """Wait until the process is a member. If this is cancelled, it leaves again."""
+    fitting(call)
+    if call.group in process.memberships or call.group in process.joining:
+        raise Refused(f"cannot join {call.group!r}: this node is a member already")
+    process.joining.add(call.group)
+    try:
         while True:
-            await asyncio.sleep(1)
-            self._lives.second_over()
-            self._meter.second_over(self._process)
-            if self._process:
-                self._process.second_over()
+            with contextlib.suppress(TurnedAway):
+                membership: Membership = await process.answer(process.send(call))
+                return membership
+            await asyncio.sleep(AGAIN_SECONDS)
+    except asyncio.CancelledError:
+        with contextlib.suppress(Excluded):
+            process.give_up(call.group)
+        raise
+    finally:
+        process.joining.remove(call.group)
 
 
-def _named(process: Process, name: str) -> Address:
-    if not (group := process.site.groups.lookup(name)):
-        raise Refused(f"expected the name of a group, but there is no group {name!r}: somebody has to join it first")
-    return group.address
+@contextlib.asynccontextmanager
+async def _member(process: Process, membership: Membership, state: State | None, messages: Any) -> AsyncIterator[Group]:
+    """Be a member while the block lasts. Its end waits for the leave, if a majority is there to agree."""
+    try:
+        membership.expect(messages)
+        await process.until(lambda: membership.view)
+        membership.load(state)
+        yield Group(process, membership)
+    finally:
+        with contextlib.suppress(TimeoutError, Excluded):
+            async with asyncio.timeout(LEAVE_SECONDS):
+                if process.memberships.get(membership.name) is membership:
+                    await process.answer(process.give_up(membership.name), patient=False)
+
+
+async def _named(process: Process, name: str) -> Address:
+    if (membership := process.memberships.get(name)) and not membership.is_over:
+        return membership.address
+    if not (address := (await process.ask(calls.Lookup(name))).address):
+        raise Refused(no_group(name))
+    return address

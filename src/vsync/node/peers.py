@@ -58,10 +58,10 @@ class Peers:
             for connection in self._dialled.values():
                 connection.send(hello)
 
-    def send(self, number: int, datagrams: list[bytes]) -> None:
-        """Send datagrams to a node, or drop them."""
+    def send(self, number: int, frame: Frame) -> None:
+        """Send a frame to a node, or drop it."""
         if (connection := self._dialled.get(number)) and connection.room.is_set():
-            connection.send(Datagrams(datagrams))
+            connection.send(frame)
 
     def second_over(self) -> None:
         """Show that the connections work, and end those that do not."""
@@ -100,7 +100,7 @@ class Peers:
                 has_worked = True
                 self.troubles.pop(number, None)
 
-        connection = Connection(answered)
+        connection = Connection(answered, self.network.clock)
         try:
             await self.network.dial(self.others[number], connection)
             self._dialled[number] = connection
@@ -127,7 +127,7 @@ class Peers:
 
     def accept(self) -> Connection:
         """Take a connection that somebody has dialled."""
-        connection = Connection(self._received)
+        connection = Connection(self._received, self.network.clock)
         self._accepted[connection] = None
         connection.closed.add_done_callback(lambda _: self._ended(connection))
         return connection
@@ -171,6 +171,6 @@ class Peers:
                 f"upgrade {'it' if its_newest < oldest else 'this node'}"
             )
         if hello.cluster != self.hello.cluster:
-            raise RemoteProtocolError("it has another list of nodes: give all the same cluster")
+            raise RemoteProtocolError("it has another list of nodes: give all the same cluster and machines")
         if hello.number not in self.others:
             raise RemoteProtocolError("it has the address of this node: give each its own")

@@ -3,53 +3,52 @@
 Lines reach the operating system before the datagrams that follow from them. So the log of a node that is killed lacks
 nothing of which others know. The contents of messages are not recorded.
 
+With a clock, the steps of the protocols are recorded, too, and with them contents. Each line then has its ``clock``, by
+which the steps of all nodes are put in one order (``vsync.engines.clocked``).
+
 Spec: the events of VSProperties.
 Paper: none.
 """
 
 from __future__ import annotations
 
-from itertools import count
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
+from vsync.actions import ActionTaken, action_line
 from vsync.effects import Deliver, InstallView, Leave, RecordMulticast, ToProcess
 from vsync.messages import ProcessMessage
+from vsync.node.bodies import count_of
 from vsync.node.log import Log
+from vsync.node.network import Clock
+from vsync.node.settings import Settings
+from vsync.node.tape import Tape
 from vsync.traces.format import PROMISED, Header
 from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, View
 
 
-def new_file(path: Path) -> BinaryIO:
-    """Open the first of ``n1.jsonl``, ``n1.2.jsonl``, ``n1.3.jsonl``, ... that does not exist, unbuffered."""
-    for number in count(1):
-        try:
-            return (path.with_stem(f"{path.stem}.{number}") if number > 1 else path).open("xb", buffering=0)
-        except FileExistsError:
-            continue
-    raise AssertionError("there is no last number")
+class Recorder(Tape):
+    """The trace of one site of this system."""
 
-
-class Recorder:
-    """The trace of one site of this system. If the file cannot be written, the log says so, and the trace ends."""
-
-    def __init__(self, path: Path, system: str, log: Log) -> None:
-        self.path = path
-        self.log = log
-        self.has_failed = False
-        self._file: BinaryIO | None = None
-        self._lines = [encoded(header_fields(Header(source="vsync node", run=system, promises=PROMISED)))]
+    def __init__(self, settings: Settings, system: str, log: Log, clock: Clock | None) -> None:
+        super().__init__(Path(settings.trace), "trace", log, private=bool(clock))
+        self.clock = clock
+        self.unwritten.append(encoded(header_fields(Header(source="vsync node", run=system, promises=PROMISED))))
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
+        if clock:
+            self._line({"move": "found", "sites": [str(Address.of_site(number)) for number in settings.nodes]})
 
     def told(self, process: Address, effect: ToProcess) -> None:
         """Record what a process is told."""
         match effect:
             case Deliver(message=ProcessMessage() as m):
-                self._event("deliver", process, message=str(m.id), sender=str(m.id.sender), **self._group(process, m))
+                for name in _names(m):
+                    self._event("deliver", process, message=name, sender=str(m.id.sender), **self._group(process, m))
             case RecordMulticast(message=ProcessMessage() as m):
                 where: dict[str, Any] = self._group(process, m) or {"to": list(map(str, m.to))}
-                self._event("multicast", process, message=str(m.id), primitive=m.kind, **where)
+                for name in _names(m):
+                    self._event("multicast", process, message=name, primitive=m.kind, **where)
             case InstallView(view=view, group=Address() as group):
                 self._views[process, group] = view
                 self._event("install", process, group=str(group), view=view.as_json())
@@ -62,23 +61,13 @@ class Recorder:
         self._views = {key: view for key, view in self._views.items() if key[0] != process}
         self._event("crash", process, **({"leaving": list(map(str, leaving))} if leaving else {}))
 
-    def write(self) -> None:
-        """Hand the recorded lines to the operating system."""
-        data = b"".join(self._lines)
-        self._lines.clear()
-        try:
-            while data and not self.has_failed:
-                self._file = self._file or new_file(self.path)
-                data = data[self._file.write(data) :]
-        except OSError as error:
-            self.has_failed = True
-            self.log.error("the trace ends here; the node goes on", file=self.path, reason=error.strerror)
+    def stepped(self, step: ActionTaken) -> None:
+        """Record a step of the protocols."""
+        self._line(action_line(step))
 
-    def close(self) -> None:
-        """Write the rest."""
-        self.write()
-        if self._file:
-            self._file.close()
+    def marked(self, site: Address, label: str, sites: list[Address]) -> None:
+        """Record what a site makes of other sites."""
+        self._event("mark", site, label=label, sites=list(map(str, sites)))
 
     def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
         """The group of a message that a member sends to it alone."""
@@ -86,4 +75,13 @@ class Recorder:
         return {"group": str(m.to[0])} if view and m.id.sender in view.members else {}
 
     def _event(self, event: str, process: Address, **fields: Any) -> None:
-        self._lines.append(encoded({"event": event, "process": str(process), **fields}))
+        self._line({"event": event, "process": str(process), **fields})
+
+    def _line(self, fields: dict[str, Any]) -> None:
+        self.unwritten.append(encoded(fields | {"clock": self.clock.tick()} if self.clock else fields))
+
+
+def _names(m: ProcessMessage) -> list[str]:
+    """The names of the messages in a parcel: ``2.1.1:5``, ``2.1.1:5+1``, and so on."""
+    assert isinstance(m.payload.only, bytes)
+    return [str(m.id), *(f"{m.id}+{place}" for place in range(1, count_of(m.payload.only)))]

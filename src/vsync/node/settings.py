@@ -19,24 +19,41 @@ import msgspec
 from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
-_LISTS: Final = ("cluster", "keys")
+_LISTS: Final = ("cluster", "machines", "keys")
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What a node is told; the manual explains each field.  Errors: ``InputError`` for what cannot work."""
 
-    address: str
-    cluster: tuple[str, ...]
+    address: str = ""
+    cluster: tuple[str, ...] = ()
+    machines: tuple[str, ...] = ()
+    socket: str = ""
+    directory: str = ""
     listen: str = ""
     keys: tuple[str, ...] = ()
     insecure: bool = False
     new: bool = False
     trace: str = ""
+    steps: bool = False
+    journal: str = ""
     metrics: str = ""
     unread_bytes_max: Annotated[int, msgspec.Meta(ge=1)] = 1 << 25
     unread_seconds_max: Annotated[float, msgspec.Meta(gt=0)] = 30
 
     def __post_init__(self) -> None:
+        if self.address or not self.socket:
+            self.check_site()
+
+    def check_site(self) -> None:
+        """Raise ``InputError`` unless a site can run with these settings."""
+        for name in ("address", "cluster"):
+            if not getattr(self, name):
+                raise InputError(f"expected the {name} of the node; none came: give it, or set {PREFIX}{name.upper()}")
+        if self.machines and len(self.machines) != len(self.cluster):
+            raise InputError(f"expected a machine for each node of the cluster; {', '.join(self.machines)} came")
+        if self.steps and not self.trace:
+            raise InputError("expected a trace to record the steps in; none came: set trace")
         if len({split(each) for each in self.cluster}) < len(self.cluster):
             raise InputError(f"expected each node once in the cluster; {', '.join(self.cluster)} came")
         if split(self.address) not in map(split, self.cluster):
@@ -66,7 +83,12 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     @property
     def digest(self) -> str:
         """What stands for the list of nodes when two compare theirs."""
-        return hashlib.blake2b(repr(sorted(map(split, self.cluster))).encode(), digest_size=8).hexdigest()
+        listed = [(*split(address), self.machine_of(address)) for address in self.nodes.values()]
+        return hashlib.blake2b(repr(listed).encode(), digest_size=8).hexdigest()
+
+    def machine_of(self, address: str) -> str:
+        """The name of the machine of a node in the list: its host, unless ``machines`` has another."""
+        return self.machines[self.cluster.index(address)] if self.machines else split(address)[0]
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
@@ -82,9 +104,6 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
     for name in _LISTS:
         if isinstance(chosen.get(name), str):
             chosen[name] = [each.strip() for each in chosen[name].split(",") if each.strip()]
-    for name in ("address", "cluster"):
-        if name not in chosen:
-            raise InputError(f"expected the {name} of the node; none came: give {name}=, or set {PREFIX}{name.upper()}")
     try:
         return msgspec.convert(chosen, Settings, strict=False)
     except msgspec.ValidationError as error:

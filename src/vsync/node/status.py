@@ -10,18 +10,18 @@ import asyncio
 import contextlib
 from collections import Counter
 from collections.abc import Callable, Mapping
-from typing import Any, Final, cast
+from typing import Any, Final, TypeVar, cast
 
 from vsync.errors import InputError
 from vsync.node.frames import Frame, Status
 from vsync.node.lives import Lives
 from vsync.node.network import Connection, Network, in_words
-from vsync.node.process import Process
-from vsync.node.stream import Stream
 
 COUNTED: Final = ("multicasts", "deliveries", "datagrams", "views", "exclusions")
 ANSWER_SECONDS: Final = 5
 REQUEST_BYTES_MAX: Final = 1 << 14
+
+F = TypeVar("F", bound=Frame)
 
 
 class Meter:
@@ -33,28 +33,26 @@ class Meter:
         self._before: Counter[str] = Counter()
         self._before_at: float | None = None
 
-    def counts(self, process: Process | None) -> Counter[str]:
-        """What the node has counted, with what its present process has."""
-        own = Counter(multicasts=process.multicasts, deliveries=process.deliveries) if process else Counter()
-        return self.lives.counts + own
-
-    def second_over(self, process: Process | None) -> None:
+    def second_over(self) -> None:
         """Work out the rates."""
-        counts, now = self.counts(process), asyncio.get_running_loop().time()
+        counts, now = self.lives.counts.copy(), asyncio.get_running_loop().time()
         seconds = 1 if self._before_at is None else now - self._before_at
         self._rates = {name: round((counts[name] - self._before[name]) / seconds) for name in COUNTED}
         self._before, self._before_at = counts, now
 
-    def status(self, process: Process | None) -> dict[str, Any]:
+    def status(self) -> dict[str, Any]:
         """The status; the manual explains its fields."""
-        counts = self.counts(process)
+        counts = self.lives.counts
         lives, nodes = self.lives, self.lives.settings.nodes
         site = lives.driver.site if lives.driver else None
         view = site.views.view if site else None
         groups = site.groups.directory.values() if site else ()
-        streams: list[Stream[Any]] = [process.inbox, *process.memberships.values()] if process else []
+        clients = lives.clients()
         return {
             "address": lives.settings.address,
+            "cluster": list(nodes.values()),
+            "machine": lives.settings.machine_of(nodes[lives.settings.number]),
+            "processes": [str(client.address) for client in clients],
             "ready": not lives.waits_for(),
             "waits_for": lives.waits_for(),
             "site": str(site.who) if site else None,
@@ -64,11 +62,11 @@ class Meter:
             "unconnected": {nodes[number]: reason for number, reason in sorted(lives.peers.troubles.items())},
             "groups": {group.name: group.view.as_json() for group in groups},
             "queues": {
-                "unsent": len(site.groups.requests) if site else 0,
+                "unsent": len(site.groups.requests) + sum(len(client.calls) for client in clients) if site else 0,
                 "unstable": len(site.multicasts.received) if site else 0,
-                "unread": sum(stream.behind for stream in streams),
+                "unread": sum(client.hearer.unread() for client in clients),
             },
-            "slows_senders": bool(process and process.is_behind()),
+            "slows_senders": any(client.hearer.is_behind() for client in clients),
             "counts": {name: counts[name] for name in COUNTED},
             "rates": dict(self._rates),
         }
@@ -76,30 +74,35 @@ class Meter:
 
 async def status_of(address: str, network: Network) -> dict[str, Any]:
     """Ask a node how it is.  Errors: ``InputError`` if it gives no answer."""
-    answer: dict[str, Any] = {}
+    return (await answer_of(address, network, Status())).fields or {}
+
+
+async def answer_of(address: str, network: Network, question: F) -> F:
+    """Ask a node, and return its answer: a frame of the same class.  Errors: ``InputError`` if it gives none."""
+    answer: list[F] = []
 
     def heard(connection: Connection, frame: Frame) -> None:
-        if isinstance(frame, Status):
-            answer.update(frame.fields or {})
+        if isinstance(frame, type(question)):
+            answer.append(frame)
             connection.close()
 
     try:
         async with asyncio.timeout(ANSWER_SECONDS):
             with contextlib.closing(Connection(heard)) as connection:
                 await network.dial(address, connection)
-                connection.send(Status())
+                connection.send(question)
                 reason = await connection.ended() or "it hangs up: give the key of its cluster with --key"
     except OSError as error:
         reason = in_words(error)
     if not answer:
         raise InputError(f"expected a node at {address}, but: {reason}")
-    return answer
+    return answer[0]
 
 
 def open_metrics(status: Mapping[str, Any]) -> str:
     """The figures of a status, in the text format of OpenMetrics."""
     gauges = {name: int(status[name]) for name in ("ready", "view", "slows_senders")} | status["queues"]
-    gauges |= {name: len(status[name]) for name in ("sites", "suspected", "unconnected", "groups")}
+    gauges |= {name: len(status[name]) for name in ("sites", "suspected", "unconnected", "groups", "processes")}
     lines = [f"# TYPE vsync_{name} gauge\nvsync_{name} {value}\n" for name, value in gauges.items()]
     lines += [f"# TYPE vsync_{name} counter\nvsync_{name}_total {value}\n" for name, value in status["counts"].items()]
     return "".join(lines) + "# EOF\n"

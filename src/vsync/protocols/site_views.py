@@ -2,7 +2,8 @@
 
 The oldest site that is not suspected is the coordinator. It proposes the next view and commits it when a majority of
 the current view has accepted. A coordinator that takes over first asks what has been accepted, and completes it if it
-may have been committed. An excluded site stops. A minority cannot install views.
+may have been committed. An excluded site stops. A minority cannot install views, unless witnesses vote with it
+(``vsync.protocols.witness``), or an operator writes the others off.
 
 A coordinator whose own proposal leaves out a site that it trusts again proposes anew, under its next ballot. So a
 proposal that was made while the network was away excludes nobody who is back.
@@ -172,6 +173,8 @@ class SiteViewsMachine:
         self.numbers: dict[Address, int] = {}  # for each site, its latest process in forgotten views
         self.contacts: tuple[Address, ...] = ()  # whom it asks to be added; when it has ceased, whom the next may ask
         self.dismissed: dict[int, Address] = {}  # for each machine, the site that was dismissed in this view
+        self.witnesses: frozenset[Address] = frozenset()  # of this view, as far as this site knows of them
+        self.written_off: frozenset[Address] = frozenset()
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -223,6 +226,16 @@ class SiteViewsMachine:
         if not self.is_outsider(q) or join(q) in self.wanted or self.dismissed.get(q.site) == q:
             return []
         return self._dismiss(q)
+
+    def count_on(self, witnesses: Iterable[Address], written_off: Iterable[Address] = ()) -> list[SiteViewsEffect]:
+        """Note, for this view, which sites have crashed and left a witness, and which an operator has written off."""
+        self.witnesses, self.written_off = frozenset(witnesses), frozenset(written_off)
+        return self._settle()
+
+    def summon(self) -> list[SiteViewsEffect]:
+        """As the coordinator, ask the witnesses that have not replied. They have no links: ask again until they do."""
+        asked = self.witnesses.intersection(self.current.sites) - self.replies if self.replies else ()
+        return [effect for q in sorted(asked) for effect in self._summon(q)]
 
     def view_installed(self, k: int) -> list[SiteViewsEffect]:
         """Note that the protocols above have installed view k, and forget older views.
@@ -358,7 +371,13 @@ class SiteViewsMachine:
         if found := self.bound():
             return found.view
         view = successor(self.current, self.wanted)
-        return view if majority(view.sites, self.current.sites) else None
+        return view if majority((*view.sites, *self.witnesses, *self.written_off), self.current.sites) else None
+
+    def may_overrule(self) -> bool:
+        """Whether only replies are missing of suspects that are written off.  Spec: SiteViews!AllLeftReplied."""
+        if not self.written_off or self.enough():
+            return False
+        return set(self.current.sites) - self.replies <= self.written_off.intersection(self.suspects)
 
     def may_take_over(self) -> bool:
         """Whether this site must take over from a coordinator that it suspects."""
@@ -545,6 +564,7 @@ class SiteViewsMachine:
         self.found = None
         self.replies = set()
         self.dismissed = {}
+        self.witnesses = self.written_off = frozenset()
         return [InstallSiteView(view=view, previous=previous), *self._pass_on(q, previous), *self._report()]
 
     @action("SiteViews!Inform")
@@ -557,6 +577,19 @@ class SiteViewsMachine:
         """Show the views to a site that is not in the last one."""
         self.dismissed[q.site] = q
         return self._to((q,), lambda views: Dismissal(views=views, past=self._is_of_the_past(join(q))))
+
+    @action("SiteViews!Summon")
+    def _summon(self, q: Address) -> list[SiteViewsEffect]:
+        """Ask a witness what the sites were asked."""
+        if self.accepted and self.proposing():
+            return [SendToSite(to=q, payload=Propounded(views=tuple(self.known), proposal=self.accepted))]
+        return [SendToSite(to=q, payload=Interrogation(views=tuple(self.known), ballot=self.promised))]
+
+    @action("SiteViews!Overrule")
+    def _overrule(self) -> list[SiteViewsEffect]:
+        """Count the sites that are written off as if they had replied."""
+        self.replies = set(self.current.sites)
+        return []
 
     @action("SiteViews!Discard")
     def _discard(self, q: Address) -> list[SiteViewsEffect]:
@@ -698,6 +731,8 @@ class SiteViewsMachine:
                 effects += self._propose(view_to)
             elif self.may_take_over():
                 effects += self._take_over()
+            elif self.may_overrule():
+                effects += self._overrule()
             else:
                 break
         return effects

@@ -16,6 +16,7 @@ from typing import Any
 from msgspec import Struct
 
 from vsync.actions import ActionTaken
+from vsync.actions import action_line as action_line
 from vsync.effects import (
     Cease,
     CompleteFlush,
@@ -590,14 +591,3 @@ class World:
     def _record(self, line: Line) -> None:
         if self.on_line is not None and (self.recording or "event" in line):
             self.on_line(line)
-
-
-def action_line(taken: ActionTaken) -> Line:
-    who = "site" if taken.who.kind is Kind.SITE else "process"
-    return {
-        "action": taken.name,
-        who: str(taken.who),
-        **({"group": str(taken.group)} if taken.group else {}),
-        "arguments": taken.arguments,
-        "variables": taken.variables,
-    }

@@ -10,7 +10,7 @@ views. Then either
 Each event is checked against all guarantees of virtual synchrony. All members must have the same state at each view and
 at the end, and your own conditions must hold.
 
-An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`.
+An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`, and under `replay`.
 
 `README.md` in this folder is the manual, and `vsync.testing.cars` an example. Searching needs Hypothesis, which the
 extra `testing` of the package installs.
@@ -19,5 +19,16 @@ extra `testing` of the package installs.
 from vsync.testing.application import Application, Call
 from vsync.testing.cluster import Cluster, crashes, simulate
 from vsync.testing.group import ReplicasDiffer, SimulatedGroup
+from vsync.testing.journals import Diverged, replay
 
-__all__ = ["Application", "Call", "Cluster", "ReplicasDiffer", "SimulatedGroup", "crashes", "simulate"]
+__all__ = [
+    "Application",
+    "Call",
+    "Cluster",
+    "Diverged",
+    "ReplicasDiffer",
+    "SimulatedGroup",
+    "crashes",
+    "replay",
+    "simulate",
+]

@@ -34,6 +34,7 @@ class Cluster:
         self.numbers = range(1, nodes + 1)
         self.nodes: dict[int, Node] = {}  # those that run
         self.results: dict[int, Any] = {}
+        self.has_directories = False
         self._main = main
         self._wires = wires
         self._folder = folder
@@ -46,7 +47,9 @@ class Cluster:
         for number in numbers:
             if number not in self.nodes:
                 given = {"address": _address(number), "cluster": [*map(_address, self.numbers)]}
-                settings = settings_of({**self._settings, **given, "trace": self._folder / f"{number}.jsonl"}, {})
+                files = {"trace": f"{number}.jsonl"} | ({"directory": str(number)} if self.has_directories else {})
+                own = {name: self._folder / file for name, file in files.items()}
+                settings = settings_of({**self._settings, **given, **own}, {})
                 self.nodes[number] = node = Node(settings, Plug(self._wires, settings.address))
                 self._tasks[number] = asyncio.create_task(self._serve(node))
 
@@ -130,20 +133,23 @@ def simulate(
     faults: Faults | None = None,
     seconds: float = 60,
     delay_seconds: tuple[float, float] = (0.0002, 0.005),
+    directories: bool = False,
     **settings: Any,
 ) -> Simulated:
     """Run an application on simulated nodes, as ``vsync.run`` does on a real one. The same seed gives the same run.
 
     Arguments: ``faults`` is called with the ``Cluster``; the run ends after so many virtual ``seconds`` at the latest;
-    bytes take between the two ``delay_seconds``; further ``settings`` are those of the nodes.
+    bytes take between the two ``delay_seconds``; with ``directories``, each node has one, which outlives its crashes;
+    further ``settings`` are those of the nodes.
     Errors: whatever the application raises; ``GuaranteeViolated``.
     """
     with tempfile.TemporaryDirectory(prefix="vsync-cluster-") as scratch:
         cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, Path(scratch), settings)
+        cluster.has_directories = directories
         try:
             with asyncio.Runner(loop_factory=VirtualLoop) as runner:
                 runner.run(cluster.run(faults, seconds))
-            traces = joined_by_run(sorted(Path(scratch).iterdir()))
+            traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
             judgements = tuple(map(judge_file, traces))
             if violations := [violation for judgement in judgements for violation in judgement.violations]:
                 raise GuaranteeViolated(violations)

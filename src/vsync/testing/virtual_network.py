@@ -74,6 +74,9 @@ class Plug(Network):
         for end in (here, there):
             end.protocol.connection_made(end)
 
+    def microseconds(self) -> int:
+        return int(asyncio.get_running_loop().time() * 1e9)  # finer, for steps take no time here
+
     def name(self) -> str:
         return self.wires.chance.randbytes(16).hex()
 
@@ -96,6 +99,14 @@ class _End(asyncio.Transport):
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
         pass
+
+    def get_write_buffer_size(self) -> int:
+        return 0
+
+    def pause_reading(self) -> None:
+        pass
+
+    resume_reading = pause_reading
 
     def write(self, data: Any) -> None:
         self.on_way.append((self.loop.time() + self.plug.wires.delay(), data))

@@ -1,5 +1,7 @@
 """Faults of real processes, drawn from a seed: one node at a time is killed and started again, stopped, or cut off.
 
+Two are also killed at once. They are started again at once, and the gap of the third includes their start.
+
 All members keep a checksum of the uniform ABCASTs so far. Whoever has read so many must have the same, also just before
 it is killed: so nothing that anybody has read is lost.
 
@@ -28,7 +30,7 @@ from vsync.traces.joined import join
 
 RECOVERY_SECONDS: Final = 30
 GAP_SECONDS_MAX: Final = 3.0
-KINDS: Final = ("SIGKILL", "SIGKILL", "SIGKILL twice", "SIGTERM", "SIGSTOP briefly", "SIGSTOP")
+KINDS: Final = ("SIGKILL", "SIGKILL", "SIGKILL twice", "SIGTERM", "SIGSTOP briefly", "SIGSTOP", "two killed")
 LASTING: Final = ("cut off", "deaf", "one link cut")
 NETWORK_KINDS: Final = (*LASTING, "cut off briefly", "loss")
 LOSS_PERCENT: Final = 20
@@ -50,6 +52,7 @@ def struck(
     """Let so many faults strike three nodes, with traces in this empty folder. On hosts, the network fails, too."""
     write_key(folder / "key")
     settings = {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
+    settings["directory"] = str(folder / "memory{number}")
     trial = _Trial(LocalCluster([member.__file__, "chain"], 3, **settings), Random(seed), hosts)
     if hosts:
         hosts.place(trial.cluster)
@@ -99,6 +102,11 @@ class _Trial:
             process.send_signal(signal.SIGSTOP)
             await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
             process.send_signal(signal.SIGCONT)
+            return
+        if kind == "two killed":
+            del self.gaps[other := self.chance.choice(list(self.gaps))]
+            await cluster.kill(victim, other)
+            await cluster.start(victim, other)
             return
         if kind == "SIGTERM":
             process.terminate()

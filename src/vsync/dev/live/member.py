@@ -114,7 +114,7 @@ async def chain(node: Node) -> None:
 
 async def _complete(group: Group, node: Node) -> None:
     async for event in group:
-        if isinstance(event, View) and len(event.members) == len(node.settings.cluster):
+        if isinstance(event, View) and len(event.members) == len(node.cluster):
             return
 
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, founders_in, record, set_of, truth
 from vsync.errors import InputError
 from vsync.protocols.site_views import earlier
+from vsync.protocols.witness import WITNESSES, WRITTEN_OFF
 from vsync.types import Address
 
 
@@ -28,8 +29,16 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
         except (KeyError, TypeError, ValueError) as error:
             raise InputError(f"line {number} is no step of a site: {error!r} is missing or wrong") from error
     clients = frozenset(names.clients)
-    prologue = f"founders |-> {names.sequence(founders or ())}, earlier |-> {_earlier(names)}"
+    prologue = (
+        f"founders |-> {names.sequence(founders or ())}, witnesses |-> {names.set(_marked(trace, WITNESSES))}, "
+        f"writtenOff |-> {names.set(_marked(trace, WRITTEN_OFF))}, earlier |-> {_earlier(names)}"
+    )
     return Steps(prologue=prologue, processes=len(names.numbers), clients=clients, steps=steps)
+
+
+def _marked(trace: Sequence[Line], label: str) -> list[str]:
+    """The sites that the marks with this label name."""
+    return sorted({site for line in trace if line.get("label") == label for site in line.get("sites", ())})
 
 
 def _earlier(names: Names) -> str:
@@ -55,6 +64,9 @@ def _site_step(line: Line, names: Names) -> str:
         "found": _proposal(variables.get("found"), names),
         "replies": names.set(variables.get("replies", ())),
     }
+    if line["action"] == "SiteViews!Testify":
+        view, ballot = int(arguments["views"][-1]["id"]), int(arguments["ballot"])
+        fields["asked"] = f"<<{view}, {ballot}, {_proposal(arguments['proposal'], names)}>>"
     return record(fields)
 
 
@@ -96,6 +108,12 @@ def _proposal(proposal: Mapping[str, Any] | None, names: Names) -> str:
 TRACE_SITE_VIEWS: Final = Writer(
     module="TraceSiteViews",
     steps=_site_steps,
-    replaced={"SiteOf": "SiteOfRecorded", "Earlier": "EarlierHere"},
+    replaced={
+        "SiteOf": "SiteOfRecorded",
+        "Earlier": "EarlierHere",
+        "Remembers": "RemembersHere",
+        "WrittenOff": "WrittenOffHere",
+        "Arriving": "ArrivingHere",
+    },
     view="Position",
 )

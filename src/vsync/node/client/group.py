@@ -8,10 +8,14 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Mapping
 from types import MappingProxyType
+from typing import get_args
 
+from vsync.messages import Primitive
+from vsync.node import calls
+from vsync.node.client.membership import Membership
+from vsync.node.client.outbox import Route
+from vsync.node.client.process import Process
 from vsync.node.events import Event, Refused, View
-from vsync.node.membership import Membership
-from vsync.node.process import Process
 from vsync.types import Address
 
 
@@ -19,17 +23,18 @@ class Group:
     """What ``Node.join`` gives. ``async for event in group`` reads its events; the first is a view.
 
     ``name`` and ``address`` are those of the group, ``me`` is the address of this member. A multicast returns when the
-    site has taken the message; it waits only while receivers are behind, and if it is cancelled, nothing is sent.
+    node has taken the message; it waits only while receivers are behind, and if it is cancelled, nothing is sent.
     Errors: each call raises ``Excluded`` if the member has failed, and ``Refused`` for what cannot be sent.
     """
 
-    def __init__(self, process: Process, membership: Membership, address: Address) -> None:
+    def __init__(self, process: Process, membership: Membership) -> None:
         self.name = membership.name
-        self.address = address
+        self.address = membership.address
         self.me = process.address
         self._process = process
         self._membership = membership
-        self._to = (address,)
+        self._adds = process.outbox.adds
+        self._routes: dict[str, Route] = {kind: ((self.address,), kind) for kind in get_args(Primitive)}
 
     def __aiter__(self) -> AsyncIterator[Event]:
         return self._membership
@@ -55,15 +60,21 @@ class Group:
 
     async def cbcast(self, body: object) -> None:
         """Multicast in causal order."""
-        await self._process.multicast(self._to, body, "cbcast")
+        route = self._routes["cbcast"]
+        if data := self._adds(route, body):
+            await self._process.multicast(route, data)
 
     async def abcast(self, body: object, *, uniform: bool = False) -> None:
         """Multicast in one order for all; a ``uniform`` message is delivered nowhere unless all survivors get it."""
-        await self._process.multicast(self._to, body, "uniform" if uniform else "abcast")
+        route = self._routes["uniform" if uniform else "abcast"]
+        if data := self._adds(route, body):
+            await self._process.multicast(route, data)
 
     async def gbcast(self, body: object) -> None:
         """Multicast in one order with all other multicasts."""
-        await self._process.multicast(self._to, body, "gbcast")
+        route = self._routes["gbcast"]
+        if data := self._adds(route, body):
+            await self._process.multicast(route, data)
 
     async def flush(self) -> None:
         """Wait until all that this application has multicast is in the streams of all its destinations."""
@@ -72,18 +83,23 @@ class Group:
     async def configure(self, key: str, value: str) -> None:
         """Set a part of the configuration, and wait until that is in the stream. Cancelled, it is set, too."""
         self._must_be_member()
-        self._process.call(self._process.site.configure, self.address, key, value)
-        await self._process.flush()
+        await self._process.ask(calls.Configure(self.name, key, value))
+
+    async def add(self, process: Address) -> None:
+        """Make another process a member, without the state; it gets the group from ``Node.added``."""
+        self._must_be_member()
+        await self._process.ask(calls.Add(self.name, process))
 
     async def kill(self) -> None:
         """Let all members fail, this one too: it gets ``Excluded`` as they do."""
         self._must_be_member()
-        self._process.call(self._process.site.kill_group, self.address)
-        await self._process.until(lambda: False)
+        await self._process.ask(calls.Kill(self.name))
 
     async def leave(self) -> None:
         """Leave the group before the block ends. The stream ends behind the last event for this member."""
-        await self._process.leave(self._membership)
+        if not self._membership.is_over:
+            self._membership.is_leaving = True
+            await self._process.ask(calls.Leave(self.name, reads_on=True))
 
     def _must_be_member(self) -> None:
         if self._membership.is_leaving:

@@ -1,0 +1,72 @@
+------------------------- MODULE MCSiteViews_Memory --------------------------
+(****************************************************************************)
+(* Sites crash at any point, more than half of them too, and their machines *)
+(* come back as witnesses. Or they stay away, and an operator writes them   *)
+(* off.                                                                     *)
+(*                                                                          *)
+(* A witness is asked when nothing is under way between it and who asks; so *)
+(* it is asked again if its answer is lost.                                 *)
+(****************************************************************************)
+EXTENDS MCSiteViews
+
+CONSTANT
+    Mortal         \* the sites that may crash
+
+VARIABLE
+    lost           \* the sites that the operator has written off
+
+memoryVars == <<mcVars, lost>>
+
+Always(s) == TRUE
+Lost      == lost
+
+(* The detector of s tells of all that have crashed.                        *)
+Miss(s) == Working(s) /\ Suspect(s, (Sites(Current(s)) \cap crashed) \ Suspected(s))
+
+Blocked(s) == Working(s) /\ ~ Enough(Site \ Suspects(s), Current(s))
+
+Recover(s) ==
+    \/ Miss(s)
+    \/ Overrule(s)
+    \/ \E q \in Site : Testify(s, q)
+    \/ \E q \in Site : Blocked(s) /\ net[s][q] = <<>> /\ net[q][s] = <<>> /\ Summon(s, q)
+
+(* The operator is right: these sites have crashed, some time ago.          *)
+IsRight(Q) == Q = crashed /\ \A q \in Q, s \in Site : net[q][s] = <<>>
+
+WriteOff(s) ==
+    /\ ~ Remembers(s)
+    /\ lost = {}
+    /\ Blocked(s)
+    /\ \E Q \in {Suspects(s) \cup crashed} : IsRight(Q) /\ lost' = Q
+    /\ UNCHANGED mcVars
+
+MemoryNext ==
+    \/ /\ Next
+       /\ spent'.crashes > spent.crashes => crashed' \ crashed \subseteq Mortal
+       /\ \A s \in Site : promised'[s] <= Len(Founders) + 1   \* two may outbid each other
+       /\ UNCHANGED lost
+    \/ /\ IdleChannels = {}
+       /\ \E s \in Site : WriteOff(s) \/ (Recover(s) /\ UNCHANGED <<spent, lost>>)
+
+MemorySpec == Init /\ lost = {} /\ [][MemoryNext]_memoryVars
+
+(* Who Is Left Goes On. When nobody can do anything more, and nobody is     *)
+(* suspected wrongly, all sites that work are in one view of their own;     *)
+(* however few they are.                                                    *)
+GoesOnInv ==
+    /\ net = Quiet(Site)
+    /\ SuspicionsRight
+    /\ crashed \subseteq Witnesses \cup lost
+    /\ \A s \in Live : ~ ENABLED (Coordinate(s) \/ Recover(s))
+    => \A s \in Live : Sites(Current(s)) = Live /\ wanted[s] = {}
+
+(* Those Left Agree. What only the sites knew that are written off is lost. *)
+LeftAgreeInv ==
+    \A s, t \in Live : \A k \in DOMAIN known[s] \cap DOMAIN known[t] : known[s][k] = known[t][k]
+
+(* What must be reached: a site has gone from a view to a minority of it.   *)
+SometimesMinorityGoesOnInv ==
+    \A s \in Live : \A k \in DOMAIN known[s] \ {1} :
+        Majority(Sites(known[s][k]), Sites(known[s][k - 1]))
+=============================================================================

@@ -1,0 +1,62 @@
+"""The steps that real nodes have recorded, as one run, which TLC can follow.
+
+Each line has the number of a logical clock, so the lines of all logs can be sorted. No site records its own crash: it
+counts as crashed after its last step, or from the beginning if it has taken none.
+
+Spec: SiteViews (Crash).
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vsync.errors import InputError
+
+Numbered = tuple[int, dict[str, Any]]
+
+
+def as_one_run(lines: list[Numbered]) -> list[Numbered]:
+    """The lines of a trace by their clocks, with the crashes; as they are, unless its steps have clocks.
+
+    Errors: ``InputError`` if the log of a site is missing from which others have heard.
+    """
+    if not any("action" in fields and "clock" in fields for _, fields in lines):
+        return lines
+    try:
+        lines = sorted(lines, key=lambda line: int(line[1]["clock"]))
+        stops = _stops([fields for _, fields in lines])
+    except (KeyError, TypeError, ValueError, AttributeError) as error:
+        raise InputError(f"expected logs of nodes that all record their steps; {error} is missing or wrong") from None
+    return [(number, each) for place, (number, fields) in enumerate(lines) for each in (fields, *stops.get(place, ()))]
+
+
+def _stops(lines: list[dict[str, Any]]) -> dict[int, list[dict[str, Any]]]:
+    """The crashes of sites and of their processes, by the place of the line that they follow."""
+    last: dict[str, int] = {}
+    named: set[str] = set()
+    heard: set[str] = set()
+    running: dict[str, bool] = {}
+    for place, line in enumerate(lines):
+        action, arguments, who = (
+            line.get("action", ""),
+            line.get("arguments", {}),
+            line.get("site") or line.get("process"),
+        )
+        named.update(line.get("sites", ()), arguments["c"][1:] if action == "SiteViews!Ask" else ())
+        if action.startswith("Flush!Receive"):
+            heard.add(arguments["q"])
+        if who and action != "SiteViews!Testify":
+            last[_site_of(who)] = place
+            running[who] = running.get(who, True) and action != "SiteViews!Cease" and line.get("event") != "crash"
+    if missing := heard - last.keys():
+        raise InputError(f"expected the logs of all sites; none came of {', '.join(sorted(missing))}: add them")
+    stops: dict[int, list[dict[str, Any]]] = {}
+    for who in sorted(each for each in named | running.keys() if running.get(each, True)):
+        crash = {"action": "SiteViews!Crash", "site": who, "arguments": {}, "variables": {}}
+        stop = crash if who == _site_of(who) else {"event": "crash", "process": who}
+        stops.setdefault(last.get(_site_of(who), 0), []).append(dict(stop))
+    return stops
+
+
+def _site_of(who: str) -> str:
+    return ".".join(who.split(".")[:2])

@@ -1,0 +1,98 @@
+"""The outbox: what an application multicasts in one turn of the loop, in a row and alike, goes in one parcel.
+
+For the site, a parcel is one message. So a body costs little more than its encoding.
+
+Spec: none; the bodies of a parcel are delivered together and in their order, or not at all.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from typing import Final
+
+from vsync.messages import Primitive
+from vsync.node import calls
+from vsync.node.bodies import BODY_BYTES_MAX, encoded, parcel_of
+from vsync.node.client.stream import TURN_SECONDS
+from vsync.node.events import Refused
+from vsync.types import Address
+
+PARCEL: Final = -1
+"""The id of each call with a parcel: they are answered in their order."""
+PARCEL_BYTES: Final = 1 << 17
+BODY_BYTES: Final = 32
+"""What a body counts besides its bytes."""
+UNANSWERED_BYTES_MAX: Final = 1 << 17
+
+Route = tuple[tuple[Address, ...], Primitive]
+
+
+class Outbox:
+    """The open parcel, and those that the site has not taken yet. ``parcels`` counts all that were begun."""
+
+    def __init__(self, line: calls.Line) -> None:
+        self.parcels = 0
+        self._turn_ends = 0.0  # when the application has to let the site work
+        self._line = line
+        self._route: Route | None = None
+        self._bodies: list[bytes] = []
+        self._size = self._unanswered_bytes = 0
+        self._unanswered: deque[int] = deque()
+        self._loop = asyncio.get_running_loop()
+        self._time = self._loop.time
+        self._will_send = False
+
+    def has_room(self) -> bool:
+        """Whether a parcel may be begun."""
+        return self._unanswered_bytes < UNANSWERED_BYTES_MAX
+
+    def has_had_its_turn(self) -> bool:
+        """Whether the application has multicast for long, and has not let the loop go on."""
+        return self._will_send and self._time() >= self._turn_ends
+
+    def adds(self, route: Route, body: object) -> bytes | None:
+        """Put a body into the open parcel, if it fits; else return its bytes.  Errors: ``Refused``."""
+        try:
+            data = encoded(body)
+        except (TypeError, ValueError, OverflowError, RecursionError) as error:
+            raise Refused(f"this message cannot be sent: {error}") from None
+        size = self._size + len(data) + BODY_BYTES
+        if size <= PARCEL_BYTES and route == self._route and self._time() < self._turn_ends:
+            self._size = size
+            self._bodies.append(data)
+            return None
+        if len(data) > BODY_BYTES_MAX:
+            raise Refused(f"expected a body of at most {BODY_BYTES_MAX} bytes; {len(data)} came: send it in parts")
+        return data
+
+    def begin(self, route: Route, data: bytes) -> None:
+        """Begin the next parcel. It goes at the end of this turn at the latest."""
+        self.send()
+        self.parcels += 1
+        self._route, self._bodies, self._size = route, [data], len(data) + BODY_BYTES
+        if not self._will_send:
+            self._will_send, self._turn_ends = True, self._time() + TURN_SECONDS
+            self._loop.call_soon(self._turn_over)
+
+    def send(self, *, at_once: bool = False) -> None:
+        """Hand the open parcel to the site, if there is one."""
+        if self._route:
+            call = calls.Multicast(*self._route, parcel_of(self._bodies), id=PARCEL)
+            self._route, self._bodies = None, []
+            self._unanswered.append(self._size)
+            self._unanswered_bytes += self._size
+            self._line.take(call, at_once=at_once)
+
+    def taken(self) -> None:
+        """Note that the site has taken the oldest parcel."""
+        self._unanswered_bytes -= self._unanswered.popleft()
+
+    def drop(self) -> None:
+        """Forget the open parcel: the process has failed."""
+        self._route = None
+
+    def _turn_over(self) -> None:
+        self._will_send = False
+        self.send(at_once=True)

@@ -1,0 +1,249 @@
+"""The process: the application as the site knows it. Its calls go to the site, and what it is told goes to streams.
+
+All groups of an application share one process, so its calls keep their order across them. When the process fails, it
+fails in all of them, and the node starts another one for the next call.
+
+Spec: Groups, the actions of processes.
+Paper: Birman and Joseph 1987, sections 3.1 to 3.4 and 3.7.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from itertools import count
+from typing import Any, Final, get_args
+
+from msgspec.structs import replace
+
+from vsync.effects import ProcessEvent, SiteEvent
+from vsync.errors import LocalProtocolError
+from vsync.node import calls
+from vsync.node.bodies import ROOM_IN_CALLS, bodies_in, parcel_of
+from vsync.node.client.membership import Membership
+from vsync.node.client.outbox import PARCEL, Outbox, Route
+from vsync.node.client.stream import Stream
+from vsync.node.events import Excluded, Message, Refused, StateLost, Unreadable
+from vsync.node.settings import Settings
+from vsync.node.waiters import Waiters
+from vsync.requests import checked
+from vsync.types import Address
+
+_HAPPENINGS: Final = {each.__name__: each for each in get_args(SiteEvent | ProcessEvent)}
+
+
+class TurnedAway(Refused):
+    """The member that was to give its state is leaving. The join can be tried again."""
+
+
+class Process:
+    """A process, once it has been started. ``ended`` says why it has ended, if it has."""
+
+    address: Address
+    line: calls.Line
+    outbox: Outbox
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.ended = ""
+        self.has_majority = True
+        self.memberships: dict[str, Membership] = {}
+        self.joining: set[str] = set()
+        self.added: deque[Membership] = deque()  # what others have added it to, until the application asks
+        self.inbox: Stream[Message | Unreadable] = Stream()
+        self.monitors: dict[int, Stream[SiteEvent | ProcessEvent]] = {}
+        self.flushed = 0  # how many of the parcels are known to have arrived
+        self._ids = count(1)
+        self._answers: dict[int, Any] = {}  # by the ids of the calls for which somebody waits; None until one has come
+        self._groups: dict[Address, Membership] = {}
+        self._calling: set[object] = set()  # the tasks that wait in a call
+        self._waiters = Waiters()
+        self._early: list[calls.Notice] | None = []  # what it is told before it has its line
+
+    async def start(self, access: calls.Access) -> None:
+        """Wait until a site has started the process."""
+        self.line = await access.start(self)
+        self.outbox = Outbox(self.line)
+        early, self._early = self._early, None
+        for notice in early or ():
+            self.told(notice)
+
+    @property
+    def is_flushed(self) -> bool:
+        """Whether all its multicasts are known to have arrived."""
+        return self.flushed == self.outbox.parcels
+
+    # -- Calls ----------------------------------------------------------------------------------
+
+    def send(self, call: calls.Call) -> int:
+        """Make a call, and return its id.  Errors: ``Excluded``; ``Refused`` for wrong arguments."""
+        if self.ended:
+            raise Excluded(self.ended)
+        call = replace(fitting(call), id=next(self._ids))
+        self.outbox.send()
+        self.line.take(call)
+        return call.id
+
+    async def answer(self, id: int, *, patient: bool = True) -> Any:
+        """Wait for the answer to a call that was just made; unless ``patient``, for None if the majority is lost.
+
+        Errors: ``Refused``, ``Excluded``.
+        """
+        self._answers[id] = None
+        try:
+            await self.until(lambda: self._answers[id] is not None or not (patient or self.has_majority))
+        finally:
+            answer = self._answers.pop(id)
+        if isinstance(answer, calls.Refusal):
+            raise {"": Refused, "lost": StateLost, "again": TurnedAway}[answer.cause](answer.reason)
+        return answer
+
+    async def ask(self, call: calls.Call) -> calls.Done:
+        """Make a call, and wait until it is done."""
+        done: calls.Done = await self.answer(self.send(call))
+        return done
+
+    async def until(self, is_so: Callable[[], object]) -> None:
+        """Wait until something is so.  Errors: ``Excluded`` if the process has ended."""
+        task = asyncio.current_task()
+        self._calling.add(task)
+        try:
+            await self._waiters.until(lambda: self.ended or is_so())
+        finally:
+            self._calling.remove(task)
+        if self.ended:
+            raise Excluded(self.ended)
+
+    async def multicast(self, route: Route, data: bytes) -> None:
+        """Begin a parcel with what the outbox has not added, when there is room. Cancelled, this sends nothing."""
+        outbox = self.outbox
+        outbox.send()
+        if self.ended or not outbox.has_room() or outbox.has_had_its_turn():
+            await self._make_room()
+        outbox.begin(route, data)
+
+    async def flush(self, *, patient: bool = True) -> None:
+        """Wait until all destinations have got the multicasts so far; unless ``patient``, or the majority is lost."""
+        parcels = self.outbox.parcels
+        if await self.answer(self.send(calls.Flush()), patient=patient):
+            self.flushed = max(self.flushed, parcels)
+
+    def give_up(self, name: str) -> int:
+        """Leave a group whose events nobody reads any more, or stop joining it; return the id of that call."""
+        if membership := self.memberships.pop(name, None):
+            self._groups.pop(membership.address, None)
+            membership.state, membership.is_leaving = None, True
+            membership.end(self.ended)
+        return self.send(calls.Leave(name))
+
+    def second_over(self) -> None:
+        """Crash the process if others have waited for too long that it reads."""
+        for stream in self._read():
+            holds_up = self._is_full(stream) or (isinstance(stream, Membership) and stream.owed > 0)
+            if (seconds := stream.second_over(holds_up=holds_up)) >= self.settings.unread_seconds_max:
+                which = repr(stream.name) if isinstance(stream, Membership) else "its inbox or a monitor"
+                self.line.fail(f"it has read no event of {which} for {seconds} s, and others had to wait")
+
+    # -- For the site ---------------------------------------------------------------------------
+
+    def told(self, notice: calls.Notice) -> None:
+        """Take a notice."""
+        if self._early is not None:
+            self._early.append(notice)
+        elif type(notice) is calls.Messages:
+            for to in notice.to:
+                if membership := self._groups.get(to):
+                    membership.put(notice)
+                elif to == self.address:  # each may be read as another type
+                    for data in bodies_in(notice.bodies):
+                        self.inbox.put(replace(notice, bodies=parcel_of([data])))
+        elif type(notice) is calls.Done and notice.id == PARCEL:
+            self.outbox.taken()
+        else:
+            self._told_rarely(notice)
+        self._waiters.wake()
+
+    def is_behind(self) -> bool:
+        """Whether so much is unread that the senders have to wait.
+
+        A reader that waits in a call of its own gets more room: else two members that answer each other could both
+        wait for the other to read.
+        """
+        for each in self._read():
+            if self._is_full(each) and (each.reader not in self._calling or self._is_full(each, ROOM_IN_CALLS)):
+                return True
+        return False
+
+    def unread(self) -> int:
+        """How many events wait."""
+        return sum(each.behind for each in self._read())
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _told_rarely(self, notice: calls.Notice) -> None:
+        match notice:
+            case calls.Done(id) | calls.Refusal(id) if id in self._answers:
+                self._answers[id] = notice
+            case calls.Refusal(id, reason) if id == PARCEL:
+                asyncio.get_running_loop().call_soon(self.line.fail, f"a multicast was refused: {reason}")
+            case calls.Joined(id) if id in self._answers or not id:
+                self._joined(notice)
+            case calls.View() | calls.Configured() | calls.Save() | calls.Left() if notice.group in self.memberships:
+                membership = self.memberships[notice.group]
+                membership.told(notice)
+                if membership.is_over:
+                    self._groups.pop(membership.address, None)
+            case calls.Happened(monitor, what, who, view, group) if monitor in self.monitors:
+                fields = {"group": group, "process": who} if group else {"site": who}
+                self.monitors[monitor].put(_HAPPENINGS[what](view=view, **fields))
+            case calls.Ready(process):
+                self.address = process
+            case calls.Majority(heard):
+                self.has_majority = heard
+            case calls.Excluded(reason):
+                self._end(reason)
+
+    def _joined(self, joined: calls.Joined) -> None:
+        membership = Membership(joined, self.address, self.line)
+        self.memberships[joined.group] = self._groups[joined.address] = membership
+        if joined.id:
+            self._answers[joined.id] = membership
+        else:
+            self.added.append(membership)
+
+    def _end(self, reason: str) -> None:
+        self.ended = reason
+        self.outbox.drop()
+        for stream in self._read():
+            if not stream.is_over:
+                stream.end(reason)
+
+    def _read(self) -> list[Stream[Any]]:
+        """The streams that the application has to read."""
+        return [self.inbox, *self.monitors.values(), *self.memberships.values()]
+
+    def _is_full(self, stream: Stream[Any], times: int = 1) -> bool:
+        return stream.unread_bytes > times * self.settings.unread_bytes_max
+
+    async def _make_room(self) -> None:
+        await asyncio.sleep(0)
+        task = asyncio.current_task()
+        await self.until(lambda: self.outbox.has_room() or self._waits_for_itself(task))
+        if self._waits_for_itself(task):
+            raise Refused(
+                f"expected the application to read its events, but {ROOM_IN_CALLS * self.settings.unread_bytes_max} "
+                "bytes are unread, and the task that would read them multicasts: let another task do one of the two"
+            )
+
+    def _waits_for_itself(self, task: object) -> bool:
+        """Whether this task would have to read, for the senders to go on."""
+        return any(self._is_full(each, ROOM_IN_CALLS) and each.reader is task for each in self._read())
+
+
+def fitting(call: calls.Call) -> calls.Call:
+    """The call, if its arguments have their types.  Errors: ``Refused``."""
+    try:
+        return checked(call)
+    except LocalProtocolError as error:
+        raise Refused(str(error)) from None

@@ -1,0 +1,137 @@
+"""A stream: events that wait for the application, in their order, until it reads them with ``async for``.
+
+Spec: none.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from itertools import repeat
+from typing import Any, Final, Generic, Self, TypeVar
+
+from vsync.node.bodies import EVENT_BYTES, UNREADABLE, bodies_in, count_of, decoder_of
+from vsync.node.calls import Messages
+from vsync.node.events import Excluded, Message, Unreadable
+
+TURN_SECONDS: Final = 0.01
+"""How long a task that always finds something to do keeps the loop from the site."""
+
+E = TypeVar("E")
+
+
+class Stream(Generic[E]):
+    """Events for one reader. A parcel is decoded, with bodies of the type ``messages``, when the reader comes to it."""
+
+    def __init__(self, messages: Any = Any) -> None:
+        self.unread_bytes = 0
+        self.is_over = False
+        self._failure = ""
+        self._items: deque[Any] = deque()
+        self._opened: list[Any] = []  # what is left of a parcel, the next event last
+        self._came = self._taken = 0  # how many events were put, and taken out of the items
+        self._read_before = self._idle_seconds = 0
+        self._come = asyncio.Event()
+        self._time = asyncio.get_running_loop().time
+        self._turn_ends = 0.0
+        self.expect(messages)
+
+    @property
+    def behind(self) -> int:
+        """How many events have not been read."""
+        return self._came - self._taken + len(self._opened)
+
+    @property
+    def reader(self) -> object:
+        """The task that reads; if that has ended, the one that has opened the stream."""
+        return self._opener if self._reader is None or self._reader.done() else self._reader
+
+    def expect(self, messages: Any) -> None:
+        """Open the stream for this task, and decode bodies as this type from now on."""
+        self._reader = self._opener = asyncio.current_task()
+        self._decode, self._decode_all = decoder_of(messages), decoder_of(list[messages])
+
+    def put(self, item: Any) -> None:
+        """Add a parcel, or something else."""
+        if not self._items:
+            self._come.set()
+        self._items.append(item)
+        count, size = _measures(item)
+        self._came += count
+        self.unread_bytes += size
+
+    def second_over(self, *, holds_up: bool) -> int:
+        """For how many seconds in a row the stream has held others up, and nothing was read."""
+        before, self._read_before = self._read_before, self._came - self.behind
+        self._idle_seconds = self._idle_seconds + 1 if holds_up and before == self._read_before else 0
+        return self._idle_seconds
+
+    def end(self, failure: str = "") -> None:
+        """Let the stream end behind its events; or, with a failure, at once."""
+        self.is_over, self._failure = True, failure
+        self._come.set()
+        if failure:
+            self._items.clear()
+            self._opened.clear()
+            self.unread_bytes, self._taken = 0, self._came
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> E:
+        """The next event. If this is cancelled, none is lost.  Errors: ``Excluded``."""
+        if not self._opened or self._time() > self._turn_ends:
+            await self._open()
+        event: E = self._opened.pop()
+        return event
+
+    async def _open(self) -> None:
+        """Wait until there is an event; let others run if they have had to wait."""
+        if (self._opened or self._items) and self._time() > self._turn_ends:
+            self._reader = asyncio.current_task()
+            await asyncio.sleep(0)
+            self._turn_ends = self._time() + TURN_SECONDS
+        while not self._opened:
+            if self._items:
+                self._take(self._items.popleft())
+            elif self.is_over:
+                raise Excluded(self._failure) if self._failure else StopAsyncIteration
+            else:
+                self._reader = asyncio.current_task()
+                self._come.clear()
+                await self._come.wait()
+                self._turn_ends = self._time() + TURN_SECONDS
+
+    def _take(self, item: Any) -> None:
+        count, size = _measures(item)
+        self._taken += count
+        self.unread_bytes -= size
+        if type(item) is not Messages:
+            if (event := self._reached(item)) is not None:
+                self._opened.append(event)
+            return
+        try:
+            self._opened = list(map(Message, self._decode_all(item.bodies), repeat(item.sender)))
+        except UNREADABLE:
+            self._opened = [self._message(data, item) for data in bodies_in(item.bodies)]
+        self._opened.reverse()
+
+    def _message(self, data: bytes, parcel: Messages) -> Message | Unreadable:
+        try:
+            return Message(self._decode(data), parcel.sender)
+        except UNREADABLE as error:
+            return Unreadable(str(error), parcel.sender)
+
+    def _reached(self, item: Any) -> E | None:
+        """The event for something other than a parcel that the reader has come to; None if it is not for him."""
+        event: E = item
+        return event
+
+
+def _measures(item: Any) -> tuple[int, int]:
+    """How many events something is, and about how many bytes they take."""
+    if type(item) is not Messages:
+        return 1, EVENT_BYTES
+    count = count_of(item.bodies)
+    return count, count * EVENT_BYTES + len(item.bodies)

@@ -1,0 +1,89 @@
+"""An embedded site: it runs in this event loop, and serves processes directly. A daemon has one, too.
+
+Spec: none.
+Paper: Birman and Joseph 1987, section 4.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from pathlib import Path
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.node import calls
+from vsync.node.attendant import Attendant
+from vsync.node.lives import Lives
+from vsync.node.network import Network
+from vsync.node.settings import Settings
+from vsync.node.status import Meter, Scrape
+
+LINGER_SECONDS: Final = 1
+"""How long a node that closes waits until the others have what it has sent."""
+
+
+class Embedded:
+    """The ``Access`` to a site with these settings."""
+
+    def __init__(self, settings: Settings, network: Network | None = None) -> None:
+        self.settings = settings
+        self.lives = Lives(settings, network or Network(settings.keys), self.status)
+        self._meter = Meter(self.lives)
+        self._opened = contextlib.ExitStack()
+
+    def status(self) -> dict[str, Any]:
+        """How the node is."""
+        return self._meter.status()
+
+    def about(self) -> calls.About:
+        """What an application may know of the node."""
+        nodes = tuple(self.settings.nodes.values())
+        return calls.About(self.settings.number, nodes, tuple(map(self.settings.machine_of, nodes)), self.status())
+
+    async def open(self) -> None:
+        """Listen, and look for the others.  Errors: ``InputError`` for a port, a folder or the memory."""
+        settings, lives = self.settings, self.lives
+        if settings.trace and not Path(settings.trace).parent.is_dir():
+            raise InputError(f"{settings.trace}: expected a file in a folder that exists: make the folder")
+        with contextlib.ExitStack() as opened:
+            opened.callback(lives.close)
+            lives.recall()
+            if settings.metrics:
+                opened.callback(await Network().listen(settings.metrics, lambda: Scrape(self.status)))
+            opened.callback(await lives.network.listen(settings.listen or settings.address, lives.peers.accept))
+            self._opened = opened.pop_all()
+        lives.open(on_failure=self.abort)
+        lives.start(self._count_seconds())
+
+    async def start(self, hearer: calls.Hearer) -> Attendant:
+        """Start a process, when the site is ready."""
+        return Attendant(await self.lives.ready(), hearer, self.settings.unread_bytes_max)
+
+    async def stay_while_needed(self) -> None:
+        """Tell the other nodes that this one is done, and wait while they need it for their majority."""
+        await self.lives.stay_while_needed()
+
+    async def close(self) -> None:
+        """Send what is left, and stop."""
+        try:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(LINGER_SECONDS):
+                    if driver := self.lives.driver:
+                        await driver.waiters.until(lambda: not driver.has_to_send())
+        finally:
+            self.abort()
+            await self.lives.closed()
+
+    def abort(self) -> None:
+        """Stop at once."""
+        self._opened.close()
+
+    async def _count_seconds(self) -> None:
+        """Patience is counted in seconds in which this loop has run: a node that was stopped blames nobody for that."""
+        while True:
+            await asyncio.sleep(1)
+            self.lives.second_over()
+            self._meter.second_over()
+            for client in self.lives.clients():
+                client.second_over()

@@ -1,0 +1,110 @@
+"""Unix sockets, between a daemon and the processes of its machine. Their frames are calls and notices.
+
+Spec: none.
+Paper: none.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import socket
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.node.bodies import decoder_of
+from vsync.node.frames import framed
+from vsync.node.network import Connection, Network, in_words
+
+MODE: Final = 0o660
+"""The daemon's user and group may connect."""
+BACKLOG: Final = 1024
+
+
+class UnixConnection(Connection):
+    """A connection whose incoming frames have this type. ``last_word`` makes the frame that says why it is closed."""
+
+    def __init__(self, on_frame: Callable[[Any, Any], None], frames: Any) -> None:
+        super().__init__(on_frame)
+        self.decode = decoder_of(frames)
+        self.last_word: Callable[[str], object] | None = None
+        self._unsent: list[bytes] = []
+        self._sent_bytes = 0
+
+    def allow_states(self) -> None:
+        """Take frames of any length from now on."""
+        self.bytes_max = 1 << 33
+
+    def send_soon(self, frame: object) -> None:
+        """Send a frame at the end of this turn of the loop, together with others."""
+        if not self._unsent:
+            asyncio.get_running_loop().call_soon(self.send_now)
+        self._unsent.append(framed(frame))
+
+    def send_now(self) -> None:
+        """Send the frames that wait."""
+        data, self._unsent = b"".join(self._unsent), []
+        if data and self._transport and not self._transport.is_closing():
+            self._sent_bytes += len(data)
+            self._transport.write(data)
+
+    def written(self) -> int:
+        """How many bytes the system has taken."""
+        return self._sent_bytes - (self._transport.get_write_buffer_size() if self._transport else 0)
+
+    def pause(self, is_paused: bool) -> None:
+        """Stop reading, or go on."""
+        if self._transport:
+            (self._transport.pause_reading if is_paused else self._transport.resume_reading)()
+
+    def close(self, reason: str = "") -> None:
+        """End the connection, after what the system takes at once."""
+        if reason and self.last_word:
+            self._unsent.append(framed(self.last_word(reason)))
+        self.send_now()
+        super().close(reason)
+
+
+class UnixNetwork(Network):
+    """The network whose addresses are the paths of sockets."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        if not hasattr(socket, "AF_UNIX"):
+            raise InputError("expected Unix sockets, but this system has none: leave out socket, and embed the site")
+
+    async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
+        """Take the place of a socket that a killed daemon has left, but of nothing else."""
+        path = Path(address)
+        with contextlib.ExitStack() as opened:
+            listening = opened.enter_context(socket.socket(socket.AF_UNIX))
+            try:
+                if _is_left_over(path):
+                    path.unlink()
+                listening.bind(address)
+                opened.callback(path.unlink, missing_ok=True)
+                path.chmod(MODE)
+                server = await asyncio.get_running_loop().create_unix_server(accept, sock=listening, backlog=BACKLOG)
+            except OSError as error:
+                raise InputError(
+                    f"expected to listen at {address}, but: {in_words(error)}: "
+                    "take a short, free path in a folder of yours; a daemon may run there already"
+                ) from None
+            opened.callback(server.close)
+            return opened.pop_all().close
+
+    async def dial(self, address: str, connection: Connection) -> None:
+        await asyncio.get_running_loop().create_unix_connection(lambda: connection, address)
+
+
+def _is_left_over(path: Path) -> bool:
+    if path.is_socket():
+        with socket.socket(socket.AF_UNIX) as trial:
+            trial.setblocking(False)
+            try:
+                trial.connect(str(path))
+            except ConnectionRefusedError:
+                return True
+    return False
