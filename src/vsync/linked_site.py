@@ -90,12 +90,21 @@ class LinkedSite:
     Arguments: the site; ``window`` and ``queue_max`` of its links, in fragments; with ``recording``, the links' actions
     record their trace lines. Each input gives the time. Effects of the site itself go through ``outgoing``. With
     ``more``, the driver has another input at hand: packets wait for the next input without ``more``, and share
-    datagrams with its packets. If there is none after all, call ``outgoing`` with no effects.
+    datagrams with its packets. If there is none after all, call ``outgoing`` with no effects. Links that are
+    ``wide`` send larger datagrams.
     """
 
-    def __init__(self, site: Site, *, window: int = WINDOW, queue_max: int = QUEUE_MAX, recording: bool = True) -> None:
+    def __init__(
+        self,
+        site: Site,
+        *,
+        window: int = WINDOW,
+        queue_max: int = QUEUE_MAX,
+        recording: bool = True,
+        wide: bool = False,
+    ) -> None:
         self.site = site
-        self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording)
+        self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide)
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
         self.had: dict[Address, set[MessageId]] = {}  # messages that went to another site, or came from there
         self.due: dict[Address, None] = {}  # the peers whose links may take something of what waits

@@ -18,6 +18,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vsync.errors import RemoteProtocolError
+from vsync.protocols.link import Links
 from vsync.types import Address
 from vsync.wire.link_format import (
     DATAGRAM_BYTES_MAX,
@@ -228,3 +229,14 @@ if __name__ == "__main__":
     started = time.monotonic()
     found = try_inputs(wanted, random.Random(SEED))
     print(f"{wanted} inputs, seed {SEED}: {dict(found)}, {time.monotonic() - started:.0f} s")
+
+
+def test_wide_links_send_version_2_and_any_link_reads_it() -> None:
+    """A short datagram keeps version 1."""
+    one, two = Address.of_site(1), Address.of_site(2)
+    message, reader = bytes(range(256)) * 129, Links(two, recording=False)
+    sent = [e.data for e in Links(one, recording=False, wide=True).send(two, message, 0) if hasattr(e, "data")]
+    assert [(data[0], len(data)) for data in sent] == [(2, 16_424), (2, 16_424), (1, 296)]
+    assert [e.payload for data in sent for e in reader.datagram_received(data, 0) if hasattr(e, "payload")] == [message]
+    with pytest.raises(RemoteProtocolError, match="to 16424 bytes"):
+        decode(sent[0] + b"x")

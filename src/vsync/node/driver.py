@@ -92,7 +92,7 @@ class Driver:
 
     def __init__(self, who: Address, founding: SiteView | None, host: Host, recorder: Recorder | None) -> None:
         self.site = Site(who, founding, recording=bool(recorder and recorder.clock), pace=Pace())
-        self.linked = LinkedSite(self.site, recording=False)
+        self.linked = LinkedSite(self.site, recording=False, wide=True)
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}

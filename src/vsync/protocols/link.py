@@ -35,7 +35,16 @@ from vsync.actions import action, as_json
 from vsync.effects import DeliverPayload, EndLink, LinkEffect, ResumeSending, SendDatagram, SetTimer
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.types import Address, Kind
-from vsync.wire.link_format import FRAGMENT_BYTES_MAX, NUMBER_MAX, Fragment, LinkPacket, decode, encode, shown
+from vsync.wire.link_format import (
+    FRAGMENT_BYTES_MAX,
+    NUMBER_MAX,
+    WIDE_BYTES_MAX,
+    Fragment,
+    LinkPacket,
+    decode,
+    encode,
+    shown,
+)
 
 WINDOW = 32
 QUEUE_MAX = 64
@@ -53,13 +62,12 @@ RETRANSMIT = "retransmit"
 ACKNOWLEDGE = "acknowledge"
 
 
-def fragments(payload: bytes) -> tuple[Fragment, ...]:
+def fragments(payload: bytes, size: int = FRAGMENT_BYTES_MAX) -> tuple[Fragment, ...]:
     """Cut a message into fragments: all are full but the last.  Spec: Link!Fragments."""
-    if len(payload) <= FRAGMENT_BYTES_MAX:
+    if len(payload) <= size:
         return (Fragment(part=payload, last=True),)
-    starts = range(0, len(payload), FRAGMENT_BYTES_MAX)
     return tuple(
-        Fragment(part=payload[i : i + FRAGMENT_BYTES_MAX], last=i + FRAGMENT_BYTES_MAX >= len(payload)) for i in starts
+        Fragment(part=payload[i : i + size], last=i + size >= len(payload)) for i in range(0, len(payload), size)
     )
 
 
@@ -129,7 +137,8 @@ class LinkMachine:
 
     Inputs: ``send``, ``datagram_received``, ``packet_received``, ``timer_fired``, ``remind``. Each takes the time in
     milliseconds, which must never go back, and returns its effects, to be carried out in that order.
-    Arguments: ``who`` is this end and ``peer`` the other; ``window`` and ``queue_max`` are counted in fragments.
+    Arguments: ``who`` is this end and ``peer`` the other; ``window`` and ``queue_max`` are counted in fragments;
+    a ``wide`` link sends larger ones.
     """
 
     def __init__(
@@ -140,6 +149,7 @@ class LinkMachine:
         window: int = WINDOW,
         queue_max: int = QUEUE_MAX,
         recording: bool = True,
+        wide: bool = False,
     ) -> None:
         assert who.kind is Kind.SITE
         assert peer.kind is Kind.SITE
@@ -149,6 +159,7 @@ class LinkMachine:
         self.window = window
         self.queue_max = queue_max
         self.recording = recording
+        self.fragment_bytes = WIDE_BYTES_MAX if wide else FRAGMENT_BYTES_MAX
         # The sender.
         self.queue: deque[Fragment] = deque()  # the unacknowledged fragments
         self.acknowledged = 0
@@ -181,7 +192,7 @@ class LinkMachine:
         if not self.may_send():
             raise LocalProtocolError(f"the link to {self.peer} is full; wait for ResumeSending")
         self._tell_time(now_ms)
-        return self.accept(self.peer, fragments(payload)) + self._settle()
+        return self.accept(self.peer, fragments(payload, self.fragment_bytes)) + self._settle()
 
     def datagram_received(self, data: bytes, now_ms: int) -> list[LinkEffect]:
         """Take a datagram from the network; drop it if it is damaged or belongs to another link.
@@ -441,12 +452,19 @@ class Links:
     """
 
     def __init__(
-        self, who: Address, *, window: int = WINDOW, queue_max: int = QUEUE_MAX, recording: bool = True
+        self,
+        who: Address,
+        *,
+        window: int = WINDOW,
+        queue_max: int = QUEUE_MAX,
+        recording: bool = True,
+        wide: bool = False,
     ) -> None:
         self.who = who
         self.window = window
         self.queue_max = queue_max
         self.recording = recording
+        self.wide = wide
         self.linked: dict[Address, LinkMachine] = {}
         self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
         self.damaged = 0  # how many datagrams were dropped because they could not be decoded
@@ -553,7 +571,9 @@ class Links:
         return self.oldest.get(q.site, 1)
 
     def _new(self, q: Address) -> LinkMachine:
-        return LinkMachine(self.who, q, window=self.window, queue_max=self.queue_max, recording=self.recording)
+        return LinkMachine(
+            self.who, q, window=self.window, queue_max=self.queue_max, recording=self.recording, wide=self.wide
+        )
 
     def _drop(self, site: int) -> list[Address]:
         dropped = [q for q in self.linked if q.site == site]

@@ -18,6 +18,9 @@ Every datagram carries an acknowledgement. Every fragment but the last has 4096 
 one way. A pure acknowledgement has no message bytes. Source and destination are different sites. The reader rejects
 everything else: each packet has one encoding, and each encoding stands for one packet.
 
+Version 2 is the same with fragments of 16,384 bytes, for links over streams. A datagram has it exactly if its length is
+more than 4096.
+
 The fragment numbers of a link never wrap around: 64 bits last longer than any incarnation.
 
 Spec: Link!Packet.
@@ -38,6 +41,8 @@ from vsync.types import Address, Kind
 
 VERSION = 1
 FRAGMENT_BYTES_MAX = 4096
+WIDE_VERSION = 2
+WIDE_BYTES_MAX = 16_384
 NUMBER_MAX = 2**64 - 1
 
 ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
@@ -91,7 +96,8 @@ def encode(packet: LinkPacket) -> bytes:
         kind, part = ACKNOWLEDGEMENT, b""
     else:
         kind, part = (LAST_FRAGMENT if packet.fragment.last else FRAGMENT), packet.fragment.part
-    header = _HEADER.pack(VERSION, kind, len(part), packet.source, packet.to, packet.number, packet.acknowledgement)
+    version = VERSION if len(part) <= FRAGMENT_BYTES_MAX else WIDE_VERSION
+    header = _HEADER.pack(version, kind, len(part), packet.source, packet.to, packet.number, packet.acknowledgement)
     return header + _CRC.pack(zlib.crc32(part, zlib.crc32(header))) + part
 
 
@@ -101,10 +107,12 @@ def decode(data: bytes) -> LinkPacket:
     Errors: ``RemoteProtocolError`` unless ``data`` is exactly what ``encode`` gives for some packet. No allocation is
     larger than ``data``.
     """
-    if not HEADER_BYTES <= len(data) <= DATAGRAM_BYTES_MAX:
-        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {DATAGRAM_BYTES_MAX} bytes; {len(data)} came")
+    is_wide = len(data) > DATAGRAM_BYTES_MAX and data[0] == WIDE_VERSION
+    most = HEADER_BYTES + WIDE_BYTES_MAX if is_wide else DATAGRAM_BYTES_MAX
+    if not HEADER_BYTES <= len(data) <= most:
+        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {most} bytes; {len(data)} came")
     version, kind, length, source, to, number, acknowledgement = _HEADER.unpack_from(data)
-    if version != VERSION:
+    if version != VERSION and not is_wide:
         raise RemoteProtocolError(f"the version of a datagram is {VERSION}; {version} came")
     if length != len(data) - HEADER_BYTES:
         raise RemoteProtocolError(f"{length} bytes should follow the header; {len(data) - HEADER_BYTES} came")
@@ -134,7 +142,7 @@ def _site(number: int) -> Address:
 def _fragment(kind: int, part: bytes) -> Fragment | None:
     if kind == ACKNOWLEDGEMENT and not part:
         return None
-    if kind == FRAGMENT and len(part) == FRAGMENT_BYTES_MAX:
+    if kind == FRAGMENT and len(part) in (FRAGMENT_BYTES_MAX, WIDE_BYTES_MAX):
         return Fragment(part=part, last=False)
     if kind == LAST_FRAGMENT:
         return Fragment(part=part, last=True)
