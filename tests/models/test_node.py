@@ -140,7 +140,7 @@ async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(liv
     flooding = asyncio.create_task(flood())
     await asyncio.sleep(20)
     assert a.size == 3
-    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 350  # 1 MiB unread, 2 MiB not stable, and two parcels
+    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 370  # 1 MiB unread, 2 MiB not stable, and two parcels
     slow.react = lambda group, event: asyncio.sleep(15)
     await until(lambda: live.nodes[3].status()["slows_senders"])
     await flooding

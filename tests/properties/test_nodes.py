@@ -289,4 +289,4 @@ def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch
     median, high = system.latency("abcast", 64)
     assert 0 < median <= high
     assert system.throughput("abcast", 1, 64, 1) > 0
-    assert not system.outlives_a_member or system.gap() > 0
+    assert not system.outlives_a_member or system.gap().view_seconds > 0

@@ -9,8 +9,11 @@ Paper: none.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import secrets
+import socket
+import sys
 import time
 from collections.abc import Callable, Sequence
 from typing import Final, cast
@@ -23,6 +26,10 @@ from vsync.node.settings import split
 DIAL_SECONDS: Final = 3.0
 UNSENT_BYTES_MAX: Final = 1 << 20
 SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 18
+
+#: Options of TCP on Linux, if the kernel has them: THIN_LINEAR_TIMEOUTS, RTO_MIN_US, DELACK_MAX_US. Without them,
+#: it waits 200 ms after a loss, and doubles that: three losses in a row look like a failure.
+QUICK_AFTER_LOSS: Final = {16: 1, 45: 20_000, 46: 10_000}
 
 
 class Clock:
@@ -81,6 +88,10 @@ class Connection(asyncio.BufferedProtocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
         self._transport.set_write_buffer_limits(UNSENT_BYTES_MAX)
+        if sys.platform == "linux" and (end := transport.get_extra_info("socket")):
+            for option, value in QUICK_AFTER_LOSS.items():
+                with contextlib.suppress(OSError):
+                    end.setsockopt(socket.IPPROTO_TCP, option, value)
         self.room.set()
         if self.closed.done():
             self.close()

@@ -187,11 +187,14 @@ def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
     for each in found:
         what = f"{each.system}, {each.kind}, {each.size:,} bytes"
         alone = f"alone: {1000 * each.p50_seconds:.2f} ms, p99 {1000 * each.p99_seconds:.2f} ms"
-        gap = f"gap at a kill: {1000 * each.gap_seconds:,.0f} ms" if each.gap_seconds else ""
         rows += [
             (f"{what}, one sends", _speed(each.one_sends), alone),
-            (f"{what}, all send", _speed(each.all_send), gap),
+            (f"{what}, all send", _speed(each.all_send), ""),
         ]
+        for who, gap in (("site", each.site_killed), ("process", each.process_killed)):
+            if gap:
+                view = f"next view: {1000 * gap.view_seconds:,.0f} ms" if gap.view_seconds else ""
+                rows.append((f"{each.system}, a {who} is killed", f"gap: {1000 * gap.seconds:,.0f} ms", view))
     return rows, [attrs.asdict(each) for each in found]
 
 

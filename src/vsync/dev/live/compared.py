@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 from vsync.dev.bench.machines import KINDS, SIZES
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.peers import FLOOR
-from vsync.dev.live.speed import VSYNC, System
+from vsync.dev.live.speed import VSYNC, Gap, System
 from vsync.node.keys import write_key
 
 
@@ -30,7 +30,8 @@ class Figures:
     all_send: float
     p50_seconds: float
     p99_seconds: float
-    gap_seconds: float | None
+    site_killed: Gap | None
+    process_killed: Gap | None
 
 
 def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]) -> Iterator[Figures]:
@@ -38,7 +39,8 @@ def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]
     network = Hosts(3) if any(each.needs_hosts for each in others) else contextlib.nullcontext()
     with network as hosts, tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
         write_key(key := Path(scratch, "key"))
-        ordering = (evolve(VSYNC, name="vsync with TLS", keys=str(key)), FLOOR, *others)
+        at_daemons = evolve(VSYNC, name="vsync with daemons", sockets=scratch)
+        ordering = (evolve(VSYNC, name="vsync with TLS", keys=str(key)), at_daemons, FLOOR, *others)
         ways = [*((VSYNC, kind) for kind in KINDS), *((system, "abcast") for system in ordering)]
         ways = [(evolve(system, hosts=hosts), kind) for system, kind in ways]
         for size in SIZES:
@@ -48,5 +50,6 @@ def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]
             for (system, kind), one, three in zip(ways, *rates, strict=True):
                 is_killed = system.outlives_a_member and kind == "abcast" and size == SIZES[0]
                 gap = system.gap() if is_killed else None
+                alone = system.gap(of_the_site=False) if is_killed and system.sockets else None
                 median, high = system.latency(kind, size)
-                yield Figures(system.name, kind, size, one, three, median, high, gap)
+                yield Figures(system.name, kind, size, one, three, median, high, gap, alone)

@@ -68,7 +68,7 @@ async def lone(kind: str, size: str, count: str, node: Node) -> None:
 
 
 async def steady(node: Node) -> None:
-    """Multicast at a steady pace, and print for each message that is read whether this member leads, as 1 or 0."""
+    """Multicast at a steady pace. Print for each message whether this member leads, as 1 or 0; for a view, `view`."""
 
     async def send() -> None:
         while True:
@@ -79,8 +79,7 @@ async def steady(node: Node) -> None:
         await _complete(group, node)
         tasks.create_task(send())
         async for event in group:
-            if isinstance(event, Message):
-                print(int(node.number == 1))
+            print(int(node.number == 1) if isinstance(event, Message) else "view")
 
 
 class Chain:

@@ -27,6 +27,14 @@ SECONDS_MAX: Final = 60
 
 
 @frozen
+class Gap:
+    """The longest time for which a survivor reads nothing; the time until all have the next view, if there is one."""
+
+    seconds: float
+    view_seconds: float | None
+
+
+@frozen
 class System:
     """A system whose ``command`` has the programs of `member.py`. Its members are at ``hosts``, or else at loopback."""
 
@@ -36,6 +44,7 @@ class System:
     hosts: Hosts | None = None
     needs_hosts: bool = False
     outlives_a_member: bool = True
+    sockets: str = ""  # a folder, if each member has a daemon
 
     def throughput(self, kind: str, senders: int, size: int, seconds: int) -> float:
         """How many messages the slowest member reads a second, while so many multicast as fast as they can."""
@@ -46,38 +55,46 @@ class System:
         took = sorted(map(max, *asyncio.run(self._printed(0, "lone", kind, size, LONE_MESSAGES))))
         return took[len(took) // 2], took[len(took) * 99 // 100]
 
-    def gap(self) -> float:
-        """The longest time for which a survivor reads nothing when the leading member is killed, in seconds."""
-        return asyncio.run(self._gap())
+    def gap(self, *, of_the_site: bool = True) -> Gap:
+        """Kill the leading member: with its daemon, if it has one, or alone."""
+        return asyncio.run(self._gap(of_the_site))
 
-    async def _gap(self) -> float:
-        async with self._running(0, "steady") as cluster:
+    async def _gap(self, of_the_site: bool) -> Gap:
+        async with self._running(0, "steady") as (cluster, daemons):
             leads = dict([await cluster.line() for _ in range(STEADY_MESSAGES)])
-            leader = max(leads, key=leads.__getitem__)
-            last = dict.fromkeys(cluster.addresses.keys() - {leader}, time.monotonic())
-            cluster.send_kill(leader)
-            gaps = []
+            leader, killed = max(leads, key=leads.__getitem__), time.monotonic()
+            last = dict.fromkeys(cluster.addresses.keys() - {leader}, killed)
+            for each in (daemons, cluster) if of_the_site else (cluster,):
+                each.send_kill(leader)
+            gaps, view_seconds = [], None
             for _ in range(STEADY_MESSAGES):
-                if (number := (await cluster.line())[0]) in last:
+                number, line = await cluster.line()
+                if line == "view":
+                    view_seconds = time.monotonic() - killed
+                elif number in last:
                     gaps.append(time.monotonic() - last[number])
                     last[number] += gaps[-1]
-            return max(*gaps, time.monotonic() - min(last.values()))
+            return Gap(max(*gaps, time.monotonic() - min(last.values())), view_seconds)
 
     async def _printed(self, seconds: float, *arguments: object) -> list[Any]:
-        async with self._running(seconds, *arguments) as cluster:
+        async with self._running(seconds, *arguments) as (cluster, _):
             return [json.loads((await cluster.line())[1]) for _ in cluster.addresses]
 
     @contextlib.asynccontextmanager
-    async def _running(self, seconds: float, *arguments: object) -> AsyncIterator[LocalCluster]:
+    async def _running(self, seconds: float, *arguments: object) -> AsyncIterator[tuple[LocalCluster, LocalCluster]]:
         assert self.hosts or not self.needs_hosts
-        cluster = LocalCluster((), 3, keys=self.keys, insecure=str(not self.keys).lower())
+        socket = self.sockets and self.sockets + "/{number}"
+        settings = {"keys": self.keys, "insecure": str(not self.keys).lower(), "socket": socket}
+        cluster, daemons = LocalCluster((), 3, **settings), LocalCluster(("-m", "vsync", "node"), 3, **settings)
         cluster.commands = {number: [*self.command, *map(str, arguments)] for number in cluster.addresses}
         if self.hosts:
             self.hosts.place(cluster)
+            self.hosts.place(daemons)
         try:
-            async with cluster, asyncio.timeout(seconds + SECONDS_MAX):
-                await cluster.start()
-                yield cluster
+            async with daemons, cluster, asyncio.timeout(seconds + SECONDS_MAX):
+                for each in (daemons, cluster) if socket else (cluster,):
+                    await each.start()
+                yield cluster, daemons
         except TimeoutError:
             raise EngineError(f"expected figures of {self.name}, but none came in {seconds + SECONDS_MAX} s") from None
         except OSError as error:

@@ -15,13 +15,13 @@ from typing import Final
 from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.bodies import BODY_BYTES_MAX, encoded, parcel_of
-from vsync.node.client.stream import TURN_SECONDS
+from vsync.node.client.stream import TURN_SECONDS, clock
 from vsync.node.events import Refused
 from vsync.types import Address
 
 PARCEL: Final = -1
 """The id of each call with a parcel: they are answered in their order."""
-PARCEL_BYTES: Final = 1 << 17
+PARCEL_BYTES: Final = 250_000
 BODY_BYTES: Final = 32
 """What a body counts besides its bytes."""
 UNANSWERED_BYTES_MAX: Final = 1 << 17
@@ -41,7 +41,7 @@ class Outbox:
         self._size = self._unanswered_bytes = 0
         self._unanswered: deque[int] = deque()
         self._loop = asyncio.get_running_loop()
-        self._time = self._loop.time
+        self._time = clock()
         self._will_send = False
 
     def has_room(self) -> bool:

@@ -7,7 +7,9 @@ Paper: none.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections import deque
+from collections.abc import Callable
 from itertools import repeat
 from typing import Any, Final, Generic, Self, TypeVar
 
@@ -19,6 +21,12 @@ TURN_SECONDS: Final = 0.01
 """How long a task that always finds something to do keeps the loop from the site."""
 
 E = TypeVar("E")
+
+
+def clock() -> Callable[[], float]:
+    """The time of the loop; it is asked for each message, so that of a real loop without a call in between."""
+    loop = asyncio.get_running_loop()
+    return time.monotonic if type(loop).time is asyncio.BaseEventLoop.time else loop.time
 
 
 class Stream(Generic[E]):
@@ -33,7 +41,7 @@ class Stream(Generic[E]):
         self._came = self._taken = 0  # how many events were put, and taken out of the items
         self._read_before = self._idle_seconds = 0
         self._come = asyncio.Event()
-        self._time = asyncio.get_running_loop().time
+        self._time = clock()
         self._turn_ends = 0.0
         self.expect(messages)
 

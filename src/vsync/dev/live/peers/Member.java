@@ -28,6 +28,10 @@ public class Member {
         boolean isSteady = argument[0].equals("steady"), isLone = argument[0].equals("lone");
         double[] took = new double[isLone ? Integer.parseInt(argument[3]) : 0];
         group = channel(all, all.get(me)).setReceiver(new Receiver() {
+            public void viewAccepted(org.jgroups.View view) {
+                if (isSteady) System.out.println("view");
+            }
+
             public void receive(Message message) {
                 long sent = ByteBuffer.wrap(message.getArray()).getLong(message.getOffset());
                 if (sent != 0) {

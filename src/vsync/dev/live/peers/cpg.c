@@ -31,6 +31,7 @@ static void on_message(cpg_handle_t h, const struct cpg_name *g, uint32_t node, 
 
 static void on_view(cpg_handle_t h, const struct cpg_name *g, const struct cpg_address *all, size_t count,
                     const struct cpg_address *left, size_t l, const struct cpg_address *joined, size_t j) {
+    if (is_steady && l) puts("view");
     members = count;
 }
 

@@ -14,7 +14,7 @@ from pysyncobj import SyncObj, SyncObjConf, replicated
 
 from vsync.dev.live.member import PAUSE_SECONDS, STEADY_SECONDS, end_with_the_parent
 
-WINDOW: Final = 5000
+WINDOW: Final = 20_000
 WARM_UP_SECONDS: Final = 1
 
 
