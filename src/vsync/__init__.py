@@ -9,9 +9,35 @@ from vsync import moved
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from vsync.node import Configured, Excluded, Group, Message, Node, Refused, StateLost, Unreadable, View, run
+    from vsync.node import (
+        Configured,
+        Excluded,
+        Group,
+        Message,
+        Node,
+        NoGroup,
+        Refused,
+        StateLost,
+        Unreadable,
+        View,
+        WrongCredentials,
+        run,
+    )
 
-__all__ = ["Configured", "Excluded", "Group", "Message", "Node", "Refused", "StateLost", "Unreadable", "View", "run"]
+__all__ = [
+    "Configured",
+    "Excluded",
+    "Group",
+    "Message",
+    "NoGroup",
+    "Node",
+    "Refused",
+    "StateLost",
+    "Unreadable",
+    "View",
+    "WrongCredentials",
+    "run",
+]
 
 moved.install()
 

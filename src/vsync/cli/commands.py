@@ -30,6 +30,7 @@ EVERYDAY: Final = {
 
 DEV: Final = {
     "campaign": "run the protocols from many seeds, and judge every run",
+    "tools": "run the tools and their applications from many seeds",
     "faults": "kill and stop real nodes on this machine, and judge their traces",
     "prove": "prove guarantees for any number of processes, with z3",
     "paths": "run TLC's paths through small models on the implementation",
@@ -44,7 +45,7 @@ DEV: Final = {
 }
 """The commands of `vsync dev`."""
 
-BEFORE_DEV: Final = tuple(name for name in DEV if name not in ("faults", "fuzz", "memory", "recorded"))
+BEFORE_DEV: Final = tuple(name for name in DEV if name not in ("faults", "fuzz", "memory", "recorded", "tools"))
 """The commands of `vsync dev` that can also be called without `dev`."""
 
 

@@ -1,7 +1,7 @@
 """`vsync demo`: runs the example `cars.py` on three real processes, kills one, starts it again, and judges the traces.
 
 JSON: `states`, the last list that each node has printed; `events`, how many were judged; `violated`, names of
-guarantees.
+guarantees. For twenty: `step`, `answers`. For fab: `coats`.
 
 Spec: VSProperties. Paper: Birman and Joseph 1987, sections 2.4 and 3.8.
 """
@@ -17,9 +17,10 @@ from rich.text import Text
 
 from vsync.check.judge import judge_file
 from vsync.check.judgement import Status
+from vsync.cli import demo_tools
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.errors import EngineError
+from vsync.errors import EngineError, InputError
 from vsync.locate import examples_directory
 from vsync.node.keys import write_key
 from vsync.node.local import LocalCluster
@@ -28,20 +29,31 @@ from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Start a cluster of three processes on this machine, which keep a list of sold cars. Kill one with SIGKILL, start "
-    "it again, and see it get the list from the others. Then judge what the nodes have recorded."
+    "it again, and see it get the list from the others. Then judge what the nodes have recorded. "
+    "Or run an application of the paper: twenty questions, or chip fabrication."
 )
-EXAMPLES = ("vsync demo -o demo.jsonl",)
+EXAMPLES = ("vsync demo -o demo.jsonl", 'vsync demo twenty --step 2 --ask "*price >9000"', "vsync demo fab --live")
+OPTIONS = {"cars": ("output",), "twenty": ("step", "ask"), "fab": ()}
 SECONDS_MAX = 25
 STYLES = {1: "cyan", 2: "magenta", 3: "yellow"}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
+    command.add_argument("what", nargs="?", choices=tuple(OPTIONS), default="cars", help="the application (cars)")
+    command.add_argument("--step", type=int, choices=range(1, 8), metavar="N", help="of twenty questions, 1 to 7 (7)")
+    command.add_argument("--ask", metavar="QUESTION", help="put one question about cars, and do not play")
+    command.add_argument("--live", action="store_true", help="run twenty or fab on real processes, which you can kill")
     command.add_argument("-o", "--output", type=Path, metavar="FILE", help="keep the trace, for vsync show")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
+    for what, options in OPTIONS.items():
+        if what != arguments.what and (given := [name for name in options if getattr(arguments, name)]):
+            raise InputError(f"expected --{given[0]} with `vsync demo {what}` only; {arguments.what} came")
+    if arguments.what != "cars":
+        return (demo_tools.twenty if arguments.what == "twenty" else demo_tools.fab)(arguments, terminal)
     with tempfile.TemporaryDirectory(prefix="vsync-demo-") as scratch:
         folder = Path(scratch)
         try:

@@ -1,8 +1,31 @@
 """Real nodes on real networks, and the interface of an application. ``README.md`` in this folder is the manual."""
 
 from vsync.node.client.group import Group
-from vsync.node.events import Configured, Excluded, Message, Refused, StateLost, Unreadable, View
+from vsync.node.events import (
+    Configured,
+    Excluded,
+    Message,
+    NoGroup,
+    Refused,
+    StateLost,
+    Unreadable,
+    View,
+    WrongCredentials,
+)
 from vsync.node.node import Node
 from vsync.node.running import run
 
-__all__ = ["Configured", "Excluded", "Group", "Message", "Node", "Refused", "StateLost", "Unreadable", "View", "run"]
+__all__ = [
+    "Configured",
+    "Excluded",
+    "Group",
+    "Message",
+    "NoGroup",
+    "Node",
+    "Refused",
+    "StateLost",
+    "Unreadable",
+    "View",
+    "WrongCredentials",
+    "run",
+]

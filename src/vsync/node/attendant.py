@@ -95,12 +95,12 @@ class Attendant:
         self.seats.note_groups()
 
     def second_over(self) -> None:
-        """A process that waits for a state cannot leave, so it turns joiners away; and only so much may wait for it."""
+        """Turn joiners away, for a leave may have to wait for them. Only so much may wait behind a state."""
+        self.seats.turn_away()
         if self.address in self.site.transfers.waiting():
             told = [getattr(each, "effect", None) for each in self.site.transfers.inboxes[self.address].waiting]
             messages: list[Any] = [each.message for each in told if isinstance(each, effects.Deliver)]
             size = sum(weight_of(m.payload.only) for m in messages)
-            self.seats.turn_away()
             if size > ROOM_IN_CALLS * self._unread_bytes_max:
                 self.fail(f"{size} bytes of messages came while it waited for a state: raise unread_bytes_max")
 

@@ -59,8 +59,7 @@ def bodies_in(parcel: bytes) -> list[bytes]:
         return [_NO_BODY]
 
 
-@lru_cache(maxsize=256)
-def decoder_of(messages: Any) -> Callable[[bytes | bytearray], Any]:
+def _decoder_of(messages: Any) -> Callable[[Any], Any]:
     """The function that reads a body of this type."""
     return msgspec.msgpack.Decoder(messages, dec_hook=_read).decode
 
@@ -80,4 +79,5 @@ def _read(kind: type, value: Any) -> Address:
         raise ValueError(str(error)) from None
 
 
+decoder_of: Final[Callable[[Any], Callable[[Any], Any]]] = lru_cache(maxsize=256)(_decoder_of)
 encoded: Final = msgspec.msgpack.Encoder(enc_hook=_write).encode

@@ -17,6 +17,8 @@ from vsync.types import Address
 
 VERSION: Final = 1
 
+Cause = Literal["", "no group", "credentials", "lost", "again"]
+
 
 class _Said(msgspec.Struct, frozen=True, tag=str.lower):
     pass
@@ -151,11 +153,11 @@ class Done(_Said, frozen=True):
 
 
 class Refusal(_Said, frozen=True):
-    """A call has changed nothing. For a join, the ``cause`` may be that the state is lost, or to try again."""
+    """A call has changed nothing. A join may have a ``cause`` that programs can tell from others."""
 
     id: int
     reason: str
-    cause: Literal["", "lost", "again"] = ""
+    cause: Cause = ""
 
 
 class Joined(_Said, frozen=True):
@@ -261,6 +263,9 @@ class Access(Protocol):
 
     async def start(self, hearer: Hearer) -> Line:
         """Start a process, when the site is ready.  Errors: ``Refused`` if this is not open."""
+
+    def another(self) -> Access:
+        """The access for a further process at the same site."""
 
     async def stay_while_needed(self) -> None: ...
 

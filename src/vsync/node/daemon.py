@@ -137,6 +137,8 @@ class Guest:
 
     def _take(self, attendant: Attendant, call: calls.Call) -> None:
         attendant.take(call)
+        if type(call) is calls.State:
+            self._idle_seconds = 0
         self._waiting_bytes += _size_of(call)
         if self._waiting_bytes > WAITING_BYTES_MAX and not self._is_paused:
             self._look_at(attendant)

@@ -50,8 +50,9 @@ class Database:
             yield self._connection
 
     def close(self) -> None:
-        """Let others have the file."""
-        self._connection.close()
+        """Let others have the file. If it cannot be tidied up, nothing is lost."""
+        with contextlib.suppress(sqlite3.Error):
+            self._connection.close()
 
     @contextlib.contextmanager
     def _failures(self) -> Iterator[None]:

@@ -8,16 +8,18 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.node import calls
 from vsync.node.attendant import Attendant
+from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.lives import Lives
 from vsync.node.network import Network
 from vsync.node.settings import Settings
-from vsync.node.status import Meter, Scrape
+from vsync.node.status import Answering, Meter, scraped
 
 LINGER_SECONDS: Final = 1
 """How long a node that closes waits until the others have what it has sent."""
@@ -50,7 +52,9 @@ class Embedded:
             opened.callback(lives.close)
             lives.recall()
             if settings.metrics:
-                opened.callback(await Network().listen(settings.metrics, lambda: Scrape(self.status)))
+                opened.callback(
+                    await Network().listen(settings.metrics, lambda: Answering(partial(scraped, self.status)))
+                )
             opened.callback(await lives.network.listen(settings.listen or settings.address, lives.peers.accept))
             self._opened = opened.pop_all()
         lives.open(on_failure=self.abort)
@@ -59,6 +63,10 @@ class Embedded:
     async def start(self, hearer: calls.Hearer) -> Attendant:
         """Start a process, when the site is ready."""
         return Attendant(await self.lives.ready(), hearer, self.settings.unread_bytes_max)
+
+    def another(self) -> calls.Access:
+        """The access for a further process."""
+        return Lodger(self)
 
     async def stay_while_needed(self) -> None:
         """Tell the other nodes that this one is done, and wait while they need it for their majority."""
@@ -87,3 +95,39 @@ class Embedded:
             self._meter.second_over()
             for client in self.lives.clients():
                 client.second_over()
+
+
+class Lodger:
+    """The ``Access`` to a site that somebody else opens and closes."""
+
+    def __init__(self, site: Embedded) -> None:
+        self.about, self.another = site.about, site.another
+        self._site = site
+        self._attendant: Attendant | None = None
+        self._is_open = False
+
+    async def open(self) -> None:
+        """Let processes start."""
+        self._is_open = True
+
+    async def start(self, hearer: calls.Hearer) -> Attendant:
+        """Start a process, when the site is ready."""
+        await self._site.lives.ready()
+        if not self._is_open:
+            raise Refused(NOT_OPEN)
+        self._attendant = await self._site.start(hearer)
+        return self._attendant
+
+    async def stay_while_needed(self) -> None:
+        """The site stays."""
+
+    async def close(self) -> None:
+        """Let the site take the last calls, and end the process."""
+        await asyncio.sleep(0)
+        self.abort()
+
+    def abort(self) -> None:
+        """End the process."""
+        self._is_open = False
+        if self._attendant:
+            self._attendant.fail("")

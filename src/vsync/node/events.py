@@ -62,6 +62,14 @@ class StateLost(Refused):
     """No member is left that could give a joiner the state of the group. The joiner has left it again."""
 
 
+class NoGroup(Refused):
+    """There is no group of this name."""
+
+
+class WrongCredentials(Refused):
+    """The group does not admit this process."""
+
+
 class Excluded(VsyncError):
     """The process has failed for the others, and is in none of its groups any more. It may join them anew."""
 

@@ -13,6 +13,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Final, Self
 
+from msgspec.structs import replace
+
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
 from vsync.node import calls
@@ -20,10 +22,10 @@ from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
 from vsync.node.client.journal import Journal
 from vsync.node.client.membership import Membership
-from vsync.node.client.process import Process, TurnedAway, fitting
+from vsync.node.client.process import Process, TurnedAway, fitting, fitting_route
 from vsync.node.client.stream import Stream
 from vsync.node.embedded import Embedded
-from vsync.node.events import Excluded, Message, Refused, State, Unreadable, no_group
+from vsync.node.events import Excluded, Message, NoGroup, Refused, State, Unreadable, no_group
 from vsync.node.log import Log
 from vsync.node.network import Network
 from vsync.node.settings import Settings, settings_of
@@ -160,7 +162,7 @@ class Node:
 
     async def flush(self) -> None:
         """Wait until all that was multicast has reached its destinations.  Errors: ``Excluded`` if it may not."""
-        await (await self._sending()).flush()
+        await (await self.process()).flush()
 
     async def receive(self, messages: Any = Any) -> Message | Unreadable:
         """The next message that was sent to this process itself, not to one of its groups."""
@@ -182,6 +184,18 @@ class Node:
     async def stay_while_needed(self) -> None:
         """Tell the other nodes that this one is done, and wait while those that are not need it for their majority."""
         await self._access.stay_while_needed()
+
+    def spawn(self) -> Node:
+        """Another process at the same site, which joins and fails on its own: ``async with node.spawn() as other``."""
+        return Node(replace(self.settings, journal=""), self._access.another())
+
+    async def process(self) -> Process:
+        """For tools: the process, to multicast.  Errors: ``Excluded``, once, if an earlier multicast may be lost."""
+        process = await self._running()
+        lost, self._lost = self._lost, ""
+        if lost:
+            raise Excluded(f"earlier multicasts may be lost, for {lost}")
+        return process
 
     def address_of(self, who: Address) -> str:
         """The address of the node at which a process or a site is."""
@@ -212,14 +226,6 @@ class Node:
                     self._lost = before.ended if before and not before.is_flushed else self._lost
         return before
 
-    async def _sending(self) -> Process:
-        """The process, for a call that comes after earlier multicasts.  Errors: ``Excluded``, once, if any is lost."""
-        process = await self._running()
-        lost, self._lost = self._lost, ""
-        if lost:
-            raise Excluded(f"earlier multicasts may be lost, for {lost}")
-        return process
-
     async def _finish(self, process: Process) -> None:
         """Wait until the multicasts have arrived, as long as they can."""
         with contextlib.suppress(Excluded):
@@ -228,12 +234,10 @@ class Node:
             Log(self.address).warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
     async def _multicast(self, to: To, body: object, kind: Primitive) -> None:
-        process = await self._sending()
+        process = await self.process()
         listed = [to] if isinstance(to, str) or not isinstance(to, Iterable) else to
         addresses = tuple([await _named(process, each) if isinstance(each, str) else each for each in listed])
-        if not all(type(each) is Address and each.names_something for each in addresses):
-            fitting(calls.Multicast(addresses, kind, b""))
-        route = tuple(dict.fromkeys(addresses)), kind
+        route = fitting_route(addresses, kind)
         if data := process.outbox.adds(route, body):
             await process.multicast(route, data)
 
@@ -282,5 +286,5 @@ async def _named(process: Process, name: str) -> Address:
     if (membership := process.memberships.get(name)) and not membership.is_over:
         return membership.address
     if not (address := (await process.ask(calls.Lookup(name))).address):
-        raise Refused(no_group(name))
+        raise NoGroup(no_group(name))
     return address

@@ -51,6 +51,10 @@ class Peers:
         self._dialled: dict[int, Connection] = {}
         self._accepted: dict[Connection, Hello | None] = {}
 
+    def heard_lately(self) -> dict[int, Hello]:
+        """``heard``, without the nodes whose ping is overdue."""
+        return {hello.number: hello for connection, hello in self._accepted.items() if hello and connection.silent < 2}
+
     def tell(self, hello: Hello) -> None:
         """Tell all who this node is, if that has changed."""
         if hello != self.hello:

@@ -22,6 +22,7 @@ from vsync.node.driver import EXCLUDED, Driver
 from vsync.node.frames import Remembered, Summons, Testimony
 from vsync.node.memory import Memory
 from vsync.node.peers import Peers
+from vsync.protocols.site_views import whom
 from vsync.protocols.witness import WITNESSES, WRITTEN_OFF, WitnessMachine
 from vsync.types import Address
 from vsync.wire.codec import decode, encode
@@ -72,7 +73,10 @@ class Rescue:
             return ""  # another node that was told has done it
         if self.driver.has_majority or set(views.suspects) != set(sites):
             return "it does not miss these nodes and no others"
-        self._written_off, self._order_ends = frozenset(sites), self._loop.time() + ORDER_SECONDS
+        left = {site.site for site in views.current.sites if site not in sites}
+        joining = {*whom(views.wanted, "join"), *(views.accepted.view.sites if views.accepted else ())}
+        lost = {*sites, *(site for site in joining if site.site not in left)}  # the next view may still have them
+        self._written_off, self._order_ends = frozenset(lost), self._loop.time() + ORDER_SECONDS
         self.go_on()
         return ""
 

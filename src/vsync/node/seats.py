@@ -17,12 +17,15 @@ from vsync import effects
 from vsync.errors import LocalProtocolError
 from vsync.node import calls
 from vsync.node.driver import Driver, Told
+from vsync.protocols.groups import NO_SUCH_GROUP, WRONG_CREDENTIALS
 from vsync.types import Address, Group, View
 
 #: The first block of what a member gives: its state follows; it keeps none; it is about to leave, so ask again.
 HAS_STATE: Final = b"state"
 KEEPS_NONE: Final = b"none"
 IS_LEAVING: Final = b"leaving"
+
+CAUSES: Final[dict[str, calls.Cause]] = {NO_SUCH_GROUP: "no group", WRONG_CREDENTIALS: "credentials"}
 
 
 @define
@@ -54,7 +57,7 @@ class Seats:
 
     def is_given_up(self, name: str) -> bool:
         """Whether the process is on its way out of this group."""
-        return name in self._seats and self._seats[name].is_given_up
+        return name in self._seats and self._seats[name].is_given_up and bool(self._seats[name].answers)
 
     def owes_a_state(self) -> bool:
         """Whether a joiner waits for the process."""
@@ -100,7 +103,7 @@ class Seats:
 
     def turn_away(self) -> None:
         """Let the joiners ask again that wait for a state which will never be saved."""
-        for seat in [seat for seat in self._seats.values() if seat.is_given_up]:
+        for seat in [seat for seat in self._seats.values() if seat.is_given_up and seat.owed]:
             seat.owed = {view: blocks or (IS_LEAVING,) for view, blocks in seat.owed.items()}
             self._later()
 
@@ -139,7 +142,7 @@ class Seats:
                 self._later()
             case effects.Refuse(name=name, reason=reason) if name in self._seats and not self._seats[name].address:
                 seat = self._seats[name]
-                self.say(calls.Refusal(seat.join.id, f"cannot join {name!r}: {reason}"))
+                self.say(calls.Refusal(seat.join.id, f"cannot join {name!r}: {reason}", CAUSES.get(reason, "")))
                 self._answer(self._seats.pop(name))
             case _:
                 return False
@@ -161,7 +164,7 @@ class Seats:
 
     def _asked_for_state(self, seat: Seat, view: int) -> None:
         seat.owed[view] = () if seat.join.state else (KEEPS_NONE,)
-        if seat.join.state:
+        if seat.join.state and seat.address:
             self._tell(calls.Save(seat.join.group, view))
         self._later()
 
@@ -197,6 +200,8 @@ class Seats:
                 self.driver.host.log.warning("the state has begun anew", group=name, view=seat.origin)
             configuration = dict(self._groups[group].configuration) if group in self._groups else {}
             self.say(calls.Joined(join.id, name, group, configuration, given[1] if given else None))
+            for number in [number for number, blocks in seat.owed.items() if not blocks]:
+                self.say(calls.Save(name, number))  # for those who have joined with it
             return
         seat.is_given_up = True
         seat.answers.insert(0, refusal)

@@ -108,11 +108,21 @@ def open_metrics(status: Mapping[str, Any]) -> str:
     return "".join(lines) + "# EOF\n"
 
 
-class Scrape(asyncio.Protocol):
-    """Answers one HTTP request: for ``/metrics``, or for ``/ready``."""
+def scraped(status: Callable[[], dict[str, Any]], request: bytes) -> tuple[str, str, str]:
+    """The answer to a request for ``/metrics``, or for ``/ready``."""
+    if request.startswith((b"GET /metrics ", b"GET /metrics?")):
+        return "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(status())
+    if not request.startswith(b"GET /ready "):
+        return "404 Not Found", "text/plain", "expected GET /metrics or GET /ready\n"
+    code, text = ("200 OK", "ready\n") if status()["ready"] else ("503 Service Unavailable", "not ready\n")
+    return code, "text/plain", text
 
-    def __init__(self, status: Callable[[], dict[str, Any]]) -> None:
-        self.status = status
+
+class Answering(asyncio.Protocol):
+    """Answers one HTTP request, with the code, the type and the text that a function gives for it."""
+
+    def __init__(self, answer: Callable[[bytes], tuple[str, str, str]]) -> None:
+        self.answer = answer
         self.request = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -123,11 +133,7 @@ class Scrape(asyncio.Protocol):
         self.request += data
         if b"\r\n\r\n" not in self.request and len(self.request) < REQUEST_BYTES_MAX:
             return
-        code, kind, text = "404 Not Found", "text/plain", "expected GET /metrics or GET /ready\n"
-        if self.request.startswith((b"GET /metrics ", b"GET /metrics?")):
-            code, kind, text = "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(self.status())
-        elif self.request.startswith(b"GET /ready "):
-            code, text = ("200 OK", "ready\n") if self.status()["ready"] else ("503 Service Unavailable", "not ready\n")
-        head = f"HTTP/1.0 {code}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {len(text)}\r\n\r\n"
+        code, kind, text = self.answer(self.request)
+        head = f"HTTP/1.0 {code}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {len(text.encode())}\r\n\r\n"
         self.transport.write((head + text).encode())
         self.transport.close()

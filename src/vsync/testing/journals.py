@@ -32,6 +32,9 @@ from vsync.testing.virtual_loop import VirtualLoop
 PATIENCE_SECONDS: Final = 60
 """How much later than in the journal the application may make a call, or come to its end."""
 
+MOMENT_SECONDS: Final = 0.1
+"""The same for what a mended application may do without: multicasts, lookups and flushes."""
+
 T = TypeVar("T")
 
 
@@ -76,6 +79,8 @@ class _Player:
         self._made: list[calls.Call] = []  # what the application has called, and the journal has not come to
         self._ids: dict[int, int] = {0: 0}  # for those of the journal, those of now
         self._owed = 0  # how many more bodies the journal has multicast than the application
+        self._looking: dict[int, str] = {}
+        self._found: dict[str | None, calls.Done] = {}
         self._waiters = Waiters()
         self._loop = asyncio.get_running_loop()
 
@@ -86,6 +91,9 @@ class _Player:
         pass
 
     stay_while_needed = close = open
+
+    def another(self) -> calls.Access:
+        raise Diverged("expected one process, for a journal has no others; the application spawns one")
 
     def abort(self) -> None:
         pass
@@ -106,6 +114,8 @@ class _Player:
             self._loop.call_later(ahead_seconds, self._hearer.told, calls.Done(PARCEL))
         elif not isinstance(call, calls.State | calls.Unmonitor):
             self._made.append(as_noted(call))
+            if isinstance(call, calls.Lookup | calls.Flush):
+                self._loop.call_later(MOMENT_SECONDS, self._answer_extra, call)
         self._waiters.wake()
 
     async def play(self) -> None:
@@ -117,7 +127,7 @@ class _Player:
                 await self._begin(said)
             elif isinstance(said, calls.Multicast):
                 self._owed += count_of(said.bodies)
-                if not await self._comes(lambda: self._owed <= 0):
+                if not await self._comes(lambda: self._owed <= 0, MOMENT_SECONDS):
                     self._owed = 0
             elif isinstance(said, calls.Notice):
                 await self._tell(said)
@@ -138,14 +148,27 @@ class _Player:
         def made() -> list[calls.Call]:
             return [each for each in self._made if replace(each, id=call.id) == call]
 
-        if await self._comes(made):
+        if isinstance(call, calls.Lookup):
+            self._looking[call.id] = call.group
+        is_needed = not isinstance(call, calls.Leave | calls.Flush | calls.Lookup)
+        if await self._comes(made, PATIENCE_SECONDS if is_needed else MOMENT_SECONDS):
             self._ids[call.id] = made()[0].id
             self._made.remove(made()[0])
-        elif not isinstance(call, calls.Leave | calls.Flush):
+        elif is_needed:
             instead = ", ".join(map(str, self._made)) or "none"
             raise Diverged(f"expected the call {call}, as in the journal after {seconds:.3f} s; {instead} came")
 
+    def _answer_extra(self, call: calls.Lookup | calls.Flush) -> None:
+        """Answer a call that the journal does not have; a lookup as the last one was."""
+        if call in self._made and self._hearer:
+            self._made.remove(call)
+            self._hearer.told(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
+
     async def _tell(self, notice: Any) -> None:
+        if isinstance(notice, calls.About):
+            self._about = notice
+        elif isinstance(notice, calls.Done) and notice.id in self._looking:
+            self._found[self._looking.pop(notice.id)] = notice
         field = "monitor" if isinstance(notice, calls.Happened) else "id"
         if hasattr(notice, field):
             if getattr(notice, field) not in self._ids:
@@ -155,8 +178,8 @@ class _Player:
             self._hearer.told(notice)
         await asyncio.sleep(0)
 
-    async def _comes(self, is_so: Callable[[], object]) -> bool:
+    async def _comes(self, is_so: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> bool:
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(PATIENCE_SECONDS):
+            async with asyncio.timeout(seconds):
                 await self._waiters.until(is_so)
         return bool(is_so())

@@ -21,6 +21,7 @@ Spec: TraceService. Paper: none.
 """
 
 import argparse
+import asyncio
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -37,12 +38,13 @@ from vsync.dev.bench.alone import Alone
 from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
 from vsync.dev.live import peers
 from vsync.dev.live.compared import compared
+from vsync.dev.tools.live import AT_ONCE, rates
 from vsync.errors import EngineError
 
 DESCRIPTION = (
     "Measure the speed of the streaming judge, of TLC on many traces at once and one by one, of the simulator with and "
     "without recording, of a Hypothesis state machine, and of the state machines of three sites: how many "
-    "multicasts they deliver in a second of one processor, without a network; and of three real nodes."
+    "multicasts they deliver in a second of one processor, without a network; of three real nodes; and of the tools."
 )
 Row = tuple[str, str, str]
 ONE_PROCESSOR = "one processor, three sites"
@@ -198,6 +200,11 @@ def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
     return rows, [attrs.asdict(each) for each in found]
 
 
+def _tools(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+    found = asyncio.run(rates(arguments.seconds))
+    return [(name, _speed(one), f"{AT_ONCE} at once: {_speed(many)}") for name, (one, many) in found.items()], found
+
+
 def _rate(rate: Rate) -> dict[str, Any]:
     return attrs.asdict(rate) | {"per_second": rate.per_second}
 
@@ -221,4 +228,5 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], tuple[list[Row], Any]]] =
     "hypothesis": _hypothesis,
     "machines": _machines,
     "live": _live,
+    "tools": _tools,
 }

@@ -12,12 +12,14 @@ Spec: none. Paper: Birman and Joseph 1987, section 7, Table I and Figure 2.
 import argparse
 from pathlib import Path
 
+import attrs
 from rich.table import Table
 
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.dev.cost import Growth, PrimitiveCost, growth, primitives
+from vsync.dev.tools.table1 import table1
 from vsync.errors import InputError
 from vsync.show.chart import Panel, chart
 from vsync.traces.writer import write_whole
@@ -41,12 +43,16 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "--no-growth", action="store_true", help="only count the messages of each kind of multicast (one second)"
     )
+    command.add_argument("--table1", action="store_true", help="count the multicasts of each call of the tools instead")
     command.add_argument("-o", "--output", type=Path, metavar="FILE.svg", help="draw the growth into this file")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     refuse_beside(arguments, "--no-growth", ["--sites", "--output"], why="they are about how cost grows")
+    refuse_beside(arguments, "--table1", ["--sites", "--output"], why="they are about how cost grows")
+    if arguments.table1:
+        return _table1(terminal)
     sizes = () if arguments.no_growth else tuple(sorted(set(arguments.sites or SIZES)))
     if sizes and sizes[0] < 3:
         raise InputError(f"expected systems of at least 3 sites, so that a majority outlives a crash; came {sizes[0]}")
@@ -126,3 +132,11 @@ def _growth_table(grown: list[Growth]) -> Table:
             f"{one.heartbeats:.0f}",
         )
     return table
+
+
+def _table1(terminal: Terminal) -> Outcome:
+    costs, table = table1(), Table("call", "the paper", "measured", "why they differ", title="Table I, three members")
+    for each in costs:
+        table.add_row(each.call, each.paper, each.measured, each.why)
+    terminal.show(table)
+    return Outcome(exit=Exit.HOLDS, fields={"table1": [attrs.asdict(each) for each in costs]})

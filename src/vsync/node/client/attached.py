@@ -60,6 +60,10 @@ class Attached:
             if await line.serves(hearer):
                 return line
 
+    def another(self) -> calls.Access:
+        """The access for a further connection."""
+        return Attached(self._path, self._network)
+
     async def stay_while_needed(self) -> None:
         """The daemon stays."""
 

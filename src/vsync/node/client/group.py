@@ -31,7 +31,7 @@ class Group:
         self.name = membership.name
         self.address = membership.address
         self.me = process.address
-        self._process = process
+        self.process = process
         self._membership = membership
         self._adds = process.outbox.adds
         self._routes: dict[str, Route] = {kind: ((self.address,), kind) for kind in get_args(Primitive)}
@@ -58,48 +58,53 @@ class Group:
         """How many events have not been read."""
         return self._membership.behind
 
+    @property
+    def came(self) -> int:
+        """How many events there have been, read or not."""
+        return self._membership.came
+
     async def cbcast(self, body: object) -> None:
         """Multicast in causal order."""
         route = self._routes["cbcast"]
         if data := self._adds(route, body):
-            await self._process.multicast(route, data)
+            await self.process.multicast(route, data)
 
     async def abcast(self, body: object, *, uniform: bool = False) -> None:
         """Multicast in one order for all; a ``uniform`` message is delivered nowhere unless all survivors get it."""
         route = self._routes["uniform" if uniform else "abcast"]
         if data := self._adds(route, body):
-            await self._process.multicast(route, data)
+            await self.process.multicast(route, data)
 
     async def gbcast(self, body: object) -> None:
         """Multicast in one order with all other multicasts."""
         route = self._routes["gbcast"]
         if data := self._adds(route, body):
-            await self._process.multicast(route, data)
+            await self.process.multicast(route, data)
 
     async def flush(self) -> None:
         """Wait until all that this application has multicast is in the streams of all its destinations."""
-        await self._process.flush()
+        await self.process.flush()
 
     async def configure(self, key: str, value: str) -> None:
         """Set a part of the configuration, and wait until that is in the stream. Cancelled, it is set, too."""
         self._must_be_member()
-        await self._process.ask(calls.Configure(self.name, key, value))
+        await self.process.ask(calls.Configure(self.name, key, value))
 
     async def add(self, process: Address) -> None:
         """Make another process a member, without the state; it gets the group from ``Node.added``."""
         self._must_be_member()
-        await self._process.ask(calls.Add(self.name, process))
+        await self.process.ask(calls.Add(self.name, process))
 
     async def kill(self) -> None:
         """Let all members fail, this one too: it gets ``Excluded`` as they do."""
         self._must_be_member()
-        await self._process.ask(calls.Kill(self.name))
+        await self.process.ask(calls.Kill(self.name))
 
     async def leave(self) -> None:
         """Leave the group before the block ends. The stream ends behind the last event for this member."""
         if not self._membership.is_over:
             self._membership.is_leaving = True
-            await self._process.ask(calls.Leave(self.name, reads_on=True))
+            await self.process.ask(calls.Leave(self.name, reads_on=True))
 
     def _must_be_member(self) -> None:
         if self._membership.is_leaving:

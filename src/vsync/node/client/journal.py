@@ -60,7 +60,7 @@ class Journal:
     """An ``Access`` that notes what passes through another one."""
 
     def __init__(self, path: Path, access: calls.Access) -> None:
-        self.about, self.stay_while_needed = access.about, access.stay_while_needed
+        self.about, self.another, self.stay_while_needed = access.about, access.another, access.stay_while_needed
         self._path = path
         self._access = access
         self._tape = Tape(path, "journal", Log(str(path)), private=True)
@@ -79,6 +79,7 @@ class Journal:
         """Start a process."""
         tap = _Tap(hearer, self._note)
         tap.line = await self._access.start(tap)
+        self._note(self.about())
         return tap
 
     async def close(self) -> None:

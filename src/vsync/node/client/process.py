@@ -13,18 +13,19 @@ import asyncio
 from collections import deque
 from collections.abc import Callable
 from itertools import count
-from typing import Any, Final, get_args
+from typing import Any, Final, Protocol, get_args
 
 from msgspec.structs import replace
 
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.errors import LocalProtocolError
+from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.bodies import ROOM_IN_CALLS, bodies_in, parcel_of
 from vsync.node.client.membership import Membership
 from vsync.node.client.outbox import PARCEL, Outbox, Route
 from vsync.node.client.stream import Stream
-from vsync.node.events import Excluded, Message, Refused, StateLost, Unreadable
+from vsync.node.events import Excluded, Message, NoGroup, Refused, StateLost, Unreadable, WrongCredentials
 from vsync.node.settings import Settings
 from vsync.node.waiters import Waiters
 from vsync.requests import checked
@@ -35,6 +36,17 @@ _HAPPENINGS: Final = {each.__name__: each for each in get_args(SiteEvent | Proce
 
 class TurnedAway(Refused):
     """The member that was to give its state is leaving. The join can be tried again."""
+
+
+_REFUSALS: Final = {"no group": NoGroup, "credentials": WrongCredentials, "lost": StateLost, "again": TurnedAway}
+
+
+class Tap(Protocol):
+    """What tools set, to see the notices of a process in their one order, and to take their messages to it."""
+
+    def takes(self, sender: Address, body: bytes) -> bool: ...
+
+    def told(self, notice: calls.Notice) -> None: ...
 
 
 class Process:
@@ -48,6 +60,7 @@ class Process:
         self.settings = settings
         self.ended = ""
         self.has_majority = True
+        self.tap: Tap | None = None
         self.memberships: dict[str, Membership] = {}
         self.joining: set[str] = set()
         self.added: deque[Membership] = deque()  # what others have added it to, until the application asks
@@ -56,6 +69,7 @@ class Process:
         self.flushed = 0  # how many of the parcels are known to have arrived
         self._ids = count(1)
         self._answers: dict[int, Any] = {}  # by the ids of the calls for which somebody waits; None until one has come
+        self._giving_up: dict[int, str] = {}  # such a leave also ends what the process is added to meanwhile
         self._groups: dict[Address, Membership] = {}
         self._calling: set[object] = set()  # the tasks that wait in a call
         self._waiters = Waiters()
@@ -96,7 +110,7 @@ class Process:
         finally:
             answer = self._answers.pop(id)
         if isinstance(answer, calls.Refusal):
-            raise {"": Refused, "lost": StateLost, "again": TurnedAway}[answer.cause](answer.reason)
+            raise _REFUSALS.get(answer.cause, Refused)(answer.reason)
         return answer
 
     async def ask(self, call: calls.Call) -> calls.Done:
@@ -117,11 +131,21 @@ class Process:
 
     async def multicast(self, route: Route, data: bytes) -> None:
         """Begin a parcel with what the outbox has not added, when there is room. Cancelled, this sends nothing."""
-        outbox = self.outbox
-        outbox.send()
-        if self.ended or not outbox.has_room() or outbox.has_had_its_turn():
+        self.outbox.send()
+        await self.room()
+        self.outbox.begin(route, data)
+
+    async def room(self) -> None:
+        """Wait until the process may multicast."""
+        if self.ended or not self.outbox.has_room() or self.outbox.has_had_its_turn():
             await self._make_room()
-        outbox.begin(route, data)
+
+    def post(self, route: Route, body: object) -> None:
+        """Multicast at once, room or not: for replies, of which there are only as many as others wait for."""
+        if self.ended:
+            raise Excluded(self.ended)
+        if data := self.outbox.adds(route, body):
+            self.outbox.begin(route, data)
 
     async def flush(self, *, patient: bool = True) -> None:
         """Wait until all destinations have got the multicasts so far; unless ``patient``, or the majority is lost."""
@@ -135,7 +159,8 @@ class Process:
             self._groups.pop(membership.address, None)
             membership.state, membership.is_leaving = None, True
             membership.end(self.ended)
-        return self.send(calls.Leave(name))
+        self._giving_up[id := self.send(calls.Leave(name))] = name
+        return id
 
     def second_over(self) -> None:
         """Crash the process if others have waited for too long that it reads."""
@@ -157,11 +182,14 @@ class Process:
                     membership.put(notice)
                 elif to == self.address:  # each may be read as another type
                     for data in bodies_in(notice.bodies):
-                        self.inbox.put(replace(notice, bodies=parcel_of([data])))
+                        if not (self.tap and self.tap.takes(notice.sender, data)):
+                            self.inbox.put(replace(notice, bodies=parcel_of([data])))
         elif type(notice) is calls.Done and notice.id == PARCEL:
             self.outbox.taken()
         else:
             self._told_rarely(notice)
+            if self.tap:
+                self.tap.told(notice)
         self._waiters.wake()
 
     def is_behind(self) -> bool:
@@ -182,12 +210,14 @@ class Process:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _told_rarely(self, notice: calls.Notice) -> None:
+        if isinstance(notice, calls.Done):
+            self._giving_up.pop(notice.id, None)
         match notice:
             case calls.Done(id) | calls.Refusal(id) if id in self._answers:
                 self._answers[id] = notice
             case calls.Refusal(id, reason) if id == PARCEL:
                 asyncio.get_running_loop().call_soon(self.line.fail, f"a multicast was refused: {reason}")
-            case calls.Joined(id) if id in self._answers or not id:
+            case calls.Joined(id, name) if id in self._answers or not (id or name in self._giving_up.values()):
                 self._joined(notice)
             case calls.View() | calls.Configured() | calls.Save() | calls.Left() if notice.group in self.memberships:
                 membership = self.memberships[notice.group]
@@ -247,3 +277,10 @@ def fitting(call: calls.Call) -> calls.Call:
         return checked(call)
     except LocalProtocolError as error:
         raise Refused(str(error)) from None
+
+
+def fitting_route(to: tuple[Address, ...], kind: Primitive) -> Route:
+    """The route to these addresses, each once.  Errors: ``Refused`` for anything else."""
+    if not all(type(each) is Address and each.names_something for each in to):
+        fitting(calls.Multicast(to, kind, b""))
+    return tuple(dict.fromkeys(to)), kind

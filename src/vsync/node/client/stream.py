@@ -38,7 +38,7 @@ class Stream(Generic[E]):
         self._failure = ""
         self._items: deque[Any] = deque()
         self._opened: list[Any] = []  # what is left of a parcel, the next event last
-        self._came = self._taken = 0  # how many events were put, and taken out of the items
+        self.came = self._taken = 0  # how many events were put, and taken out of the items
         self._read_before = self._idle_seconds = 0
         self._come = asyncio.Event()
         self._time = clock()
@@ -48,7 +48,7 @@ class Stream(Generic[E]):
     @property
     def behind(self) -> int:
         """How many events have not been read."""
-        return self._came - self._taken + len(self._opened)
+        return self.came - self._taken + len(self._opened)
 
     @property
     def reader(self) -> object:
@@ -66,12 +66,12 @@ class Stream(Generic[E]):
             self._come.set()
         self._items.append(item)
         count, size = _measures(item)
-        self._came += count
+        self.came += count
         self.unread_bytes += size
 
     def second_over(self, *, holds_up: bool) -> int:
         """For how many seconds in a row the stream has held others up, and nothing was read."""
-        before, self._read_before = self._read_before, self._came - self.behind
+        before, self._read_before = self._read_before, self.came - self.behind
         self._idle_seconds = self._idle_seconds + 1 if holds_up and before == self._read_before else 0
         return self._idle_seconds
 
@@ -82,7 +82,7 @@ class Stream(Generic[E]):
         if failure:
             self._items.clear()
             self._opened.clear()
-            self.unread_bytes, self._taken = 0, self._came
+            self.unread_bytes, self._taken = 0, self.came
 
     def __aiter__(self) -> Self:
         return self

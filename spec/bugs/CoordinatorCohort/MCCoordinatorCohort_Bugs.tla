@@ -1,0 +1,20 @@
+---------------------- MODULE MCCoordinatorCohort_Bugs -----------------------
+(****************************************************************************)
+(* Planted bugs of CoordinatorCohort. Each is put in place of a definition  *)
+(* by a configuration, MCCoordinatorCohort_<Bug>.cfg.                       *)
+(****************************************************************************)
+EXTENDS MCCoordinatorCohort
+
+(* The cohorts get no copy of the reply: the next one replies again.        *)
+NoCopy == {Caller}
+
+(* A cohort takes over before it has read what the coordinator sent last.   *)
+Hasty(p) == crashed
+
+(* Who is no participant says nothing: the caller waits for ever when all   *)
+(* participants have failed.                                                *)
+Silent(p) == FALSE
+
+(* Cohorts send null replies: the caller gives up although one takes over.  *)
+CohortsPass(p) == p # Line[1]
+=============================================================================

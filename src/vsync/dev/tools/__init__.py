@@ -1,0 +1,1 @@
+"""The tools under faults, and what their calls cost."""

@@ -1,0 +1,118 @@
+"""Trials of the two applications: each step of twenty questions under the crash that it is made for; the floor.
+
+Spec: none. Paper: Birman and Joseph 1987, sections 1 and 5.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import tempfile
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from vsync.dev.tools.stage import crash_some, demand, has_members, played
+from vsync.examples.fab import floor
+from vsync.examples.fab.plant import WAFERS, Plant
+from vsync.examples.nodes import STEPS
+from vsync.examples.twenty.front_end import ask
+from vsync.examples.twenty.relation import NAME, Query
+from vsync.node import Node
+from vsync.testing import Cluster
+from vsync.tools import Client, Item, Launcher, Unanswered
+from vsync.tools.beside import beside
+
+PAPER: Final = Query("*price >9000"), ["no", "sometimes", "sometimes", "sometimes", "yes"]
+
+Act = Callable[..., Awaitable[None]]
+
+
+async def survives(step: int, node: Node, chance: Random, kill: Act, start: Act) -> Counter[str]:
+    """Ask and update while the node of a member is killed; in step 6, all are. Steps 1, 2 and 6 need them back."""
+    nodes, acknowledged = STEPS[step].nodes, list[str]()
+
+    async def check() -> None:
+        answers = await ask(node, PAPER[0])
+        demand(answers == (PAPER[1] if step > 1 else ["sometimes"]), f"the paper's query gets {answers}")
+
+    async def work() -> None:
+        for model in map(str, range(3)):
+            await check()
+            with contextlib.suppress(Unanswered):
+                if step >= 5:
+                    await Item(Client(node, NAME), "relation").update(("plane", "red", "tiny", 1, "Paper", model))
+                    acknowledged.append(model)
+
+    async def strike() -> None:
+        await asyncio.sleep(chance.uniform(0, 0.2 if step >= 5 else 0.03))
+        victims = range(1, nodes + 1) if step == 6 else [chance.choice(await node.lookup(NAME)).site]
+        await kill(*victims)
+        if step in (1, 2, 6):
+            await start(*chance.sample(victims, len(victims)))
+
+    await has_members(node, NAME, nodes)
+    if step == 7:
+        await _overload(node)
+    await asyncio.gather(work(), strike())
+    await check()
+    for model in acknowledged:
+        demand(await ask(node, Query(f"model ={model}", 1)) == ["sometimes"], f"the update {model} is lost")
+    if step in (3, 4, 5):
+        await has_members(node, NAME, nodes)
+    return Counter({"crashes": 1, "acknowledged updates": len(acknowledged)})
+
+
+async def _overload(node: Node) -> None:
+    """Ask one member until another has its number."""
+    answering = set[object]()
+    while len(answering) < 2:
+        asked = [Client(node, NAME).ask("query", Query("price >9000"), wants=1) for _ in range(21)]
+        answering |= {replies[0].sender for replies in await asyncio.gather(*asked)}
+        await asyncio.sleep(0.4)
+
+
+def twenty(step: int, seed: int) -> Counter[str]:
+    """One step under the simulator."""
+
+    async def script(node: Node, cluster: Cluster) -> Counter[str]:
+        async def kill(*numbers: int) -> None:
+            cluster.crash(*numbers)
+
+        async def start(*numbers: int) -> None:
+            cluster.start(*numbers)
+
+        return await survives(step, node, cluster.chance, kill, start)
+
+    return played(seed, STEPS[step].nodes, STEPS[step].main, script)
+
+
+def fab(seed: int) -> Counter[str]:
+    """Processes and nodes crash. Each wafer is coated once, and booked once."""
+    launchers: dict[int, Launcher] = {}
+    seen = Counter[str]()
+
+    async def serve(node: Node) -> None:
+        launchers[node.number] = floor.launcher(plant, node)
+        await launchers[node.number].serve()
+
+    async def script(node: Node, cluster: Cluster) -> None:
+        async def crash_processes() -> None:
+            for _ in range(3):
+                await asyncio.sleep(0.4 * cluster.chance.random())
+                if running := [each for launcher in launchers.values() for each in launcher.processes]:
+                    cluster.chance.choice(running).abort()
+                    seen["processes crashed"] += 1
+
+        await has_members(node, "scheduler", 3)
+        async with beside(crash_processes, lambda: crash_some(cluster, (1, 2, 3), 1, 0.6)):
+            await seen_last.observe(node)
+
+    with tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
+        plant, seen_last = Plant(Path(scratch), 0.1), floor.Floor()
+        played(seed, 3, serve, script)
+        coats, shipped = list(map(plant.coats, WAFERS)), seen_last.stages["shipped"]
+    demand(set(coats) == {1} and shipped == len(WAFERS), f"the wafers have {coats} coats, and {shipped} are booked")
+    return seen + Counter(wafers=shipped)

@@ -1,0 +1,43 @@
+"""The trials by name, and one run of one of them.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Callable
+from functools import partial
+from typing import Final
+
+from vsync.dev.tools import applications, live, trials
+from vsync.examples.nodes import STEPS
+
+TRIALS: Final[dict[str, Callable[[int], Counter[str]]]] = {
+    "cohorts": trials.cohorts,
+    "semaphores": trials.semaphores,
+    "bank": trials.bank,
+    "fab": applications.fab,
+    **{f"twenty{step}": partial(applications.twenty, step) for step in STEPS},
+}
+LIVE: Final = {f"live{step}": partial(live.twenty, step) for step in STEPS}
+"""Twenty questions on real processes."""
+
+
+def tried(run: tuple[str, int]) -> tuple[str, int, Counter[str], str]:
+    """The name and the seed of a run, what has happened in it, and what is wrong. So is any error that a node logs."""
+    errors: list[str] = []
+
+    def note(record: logging.LogRecord) -> bool:
+        if record.levelno >= logging.ERROR or getattr(record, "event", "") == "an entry has failed":
+            errors.append(record.getMessage())
+        return False
+
+    logging.getLogger("vsync").addFilter(note)
+    try:
+        return *run, (TRIALS | LIVE)[run[0]](run[1]), "".join(errors[:1])
+    except Exception as error:
+        return *run, Counter(), "".join(errors[:1]) or repr(error)
+    finally:
+        logging.getLogger("vsync").removeFilter(note)

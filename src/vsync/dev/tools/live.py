@@ -1,0 +1,118 @@
+"""The tools on real processes of this machine: twenty questions under SIGKILL, and rates on four nodes.
+
+`python -m vsync.dev.tools.live` is a node that is measured.
+
+Spec: none. Paper: Birman and Joseph 1987, sections 5 and 7.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import tempfile
+import time
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable
+from random import Random
+from typing import Final
+
+from vsync import tools
+from vsync.dev.live.member import end_with_the_parent
+from vsync.dev.tools.applications import survives
+from vsync.dev.tools.stage import SECONDS_MAX, has_members
+from vsync.examples.nodes import STEPS
+from vsync.examples.twenty import front_end, relation
+from vsync.node import Node, run
+from vsync.node.local import LocalCluster
+from vsync.node.settings import Settings
+from vsync.tools.beside import beside
+from vsync.tools.boards import Table
+
+EXAMPLE: Final = ("-m", "vsync.examples.nodes")
+NODES: Final = 4
+AT_ONCE: Final = 32
+
+
+@contextlib.asynccontextmanager
+async def running(servers: int, *arguments: str) -> AsyncIterator[tuple[Node, LocalCluster]]:
+    """So many processes of `python ARGUMENTS`, each a node with a directory; and a last node in this process."""
+    with tempfile.TemporaryDirectory(prefix="vsync-tools-") as scratch:
+        async with LocalCluster(arguments, servers + 1, directory=scratch + "/{number}") as cluster:
+            await cluster.start(*range(1, servers + 1))
+            nodes = tuple(cluster.addresses.values())
+            async with Node(Settings(address=nodes[-1], cluster=nodes, directory=scratch)) as node:
+                async with asyncio.timeout(SECONDS_MAX), beside(cluster.line):
+                    await node.ready()
+                yield node, cluster
+
+
+def twenty(step: int, seed: int) -> Counter[str]:
+    """The trial of one step, with SIGKILL."""
+
+    async def trial() -> Counter[str]:
+        async with running(STEPS[step].nodes, *EXAMPLE, "twenty", str(step)) as (node, cluster):
+            return await asyncio.wait_for(survives(step, node, Random(seed), cluster.kill, cluster.start), SECONDS_MAX)
+
+    return asyncio.run(trial())
+
+
+class Measured:
+    """The services of each of the four nodes."""
+
+    def __init__(self, node: Node) -> None:
+        self.node = node
+        self.plain, self.durable = tools.Service(node, "plain"), tools.Service(node, "durable")
+        self.plain.entry(lambda request: request.rank, name="rank")
+        self.doors = tools.Semaphores(self.plain)
+        self.item, self.logged = (tools.Replicated(each, "table", Table) for each in (self.plain, self.durable))
+        tools.Recovery(self.durable)
+
+    async def serve(self) -> None:
+        """Be a member of both, and of twenty questions."""
+        async with self.plain, self.durable:
+            await STEPS[5].main(self.node)
+
+    def calls(self) -> dict[str, Callable[[], Awaitable[object]]]:
+        """What is measured."""
+
+        async def hold() -> None:
+            async with self.doors.hold("door"):
+                pass
+
+        rows, row = tools.Item(tools.Client(self.node, relation.NAME), "relation"), relation.read_file()[0]
+        return {
+            "RPC with all replies": lambda: self.plain.ask("rank"),
+            "updates of replicated data": lambda: self.item.update({"key": bytes(64)}),
+            "the same, logged": lambda: self.logged.update({"key": bytes(64)}),
+            "P and V of one semaphore": hold,
+            "queries of twenty questions (the paper: 30)": lambda: front_end.ask(
+                self.node, relation.Query("*price >9000")
+            ),
+            "its updates (the paper: 5)": lambda: rows.update(row),
+        }
+
+
+async def rates(seconds: float) -> dict[str, list[float]]:
+    """How many calls of each kind one of four nodes completes a second: one at a time, and ``AT_ONCE``."""
+    async with running(NODES - 1, "-m", __name__) as (node, _), beside((measured := Measured(node)).serve):
+        async with asyncio.timeout(SECONDS_MAX):
+            for name, number in (("durable", NODES), (relation.NAME, STEPS[5].nodes)):
+                await has_members(node, name, number)
+        return {name: [await _rate(call, n, seconds) for n in (1, AT_ONCE)] for name, call in measured.calls().items()}
+
+
+async def _rate(call: Callable[[], Awaitable[object]], at_once: int, seconds: float) -> float:
+    async def repeat() -> int:
+        times = 0
+        while not times or time.monotonic() < began + seconds:
+            await call()
+            times += 1
+        return times
+
+    began = time.monotonic()
+    return sum(await asyncio.gather(*(repeat() for _ in range(at_once)))) / (time.monotonic() - began)
+
+
+if __name__ == "__main__":
+    end_with_the_parent()
+    run(lambda node: Measured(node).serve())

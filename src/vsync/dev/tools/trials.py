@@ -1,0 +1,175 @@
+"""Trials of the tools: each is a run under faults drawn from a seed, which raises if a guarantee is broken.
+
+It returns what has happened in it, so that a campaign can show that it was not idle.
+
+Spec: CoordinatorCohort, Semaphores, Recovery. Paper: Birman and Joseph 1987, sections 3 and 6.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter, defaultdict
+from random import Random
+
+from vsync import tools
+from vsync.dev.tools.stage import crash_some, demand, has_members, played, until
+from vsync.node import Node
+from vsync.testing import Cluster
+from vsync.tools import Client, Request, Service
+from vsync.tools.beside import beside
+from vsync.types import Address
+
+THREE = (1, 2, 3)
+
+
+def cohorts(seed: int) -> Counter[str]:
+    """A caller gets one result, or an error if all participants have failed. They act in the paper's order."""
+    chance, seen = Random(seed), Counter[str]()
+    lines: dict[int, list[Address]] = {}
+    results: dict[int, set[str]] = defaultdict(set)
+
+    async def serve(node: Node) -> None:
+        def participants(request: Request[int]) -> list[Address]:
+            listed = list(request.members[request.body % 2 :])
+            lines[request.body] = [listed[(request.sender.site + k) % len(listed)] for k in range(len(listed))]
+            return listed
+
+        def got_reply(request: Request[int], result: str) -> None:
+            copies.append((service.me, request.body, result))
+
+        service = Service(node, "s")
+
+        @tools.coordinated(service, participants=participants, got_reply=got_reply)
+        async def act(request: Request[int]) -> str:
+            first = next(each for each in lines[request.body] if each in service.members)
+            seen["out of turn" if first != service.me else "take-overs"] += service.me != lines[request.body][0]
+            await asyncio.sleep(0.04 * chance.random())
+            return str(service.me)
+
+        await service.serve()
+
+    async def script(node: Node, cluster: Cluster) -> None:
+        async def call(number: int) -> None:
+            await asyncio.sleep(0.15 * chance.random())
+            try:
+                results[number].add(await Client(node, "s").call("act", number))
+                seen["results"] += 1
+            except tools.Unanswered:
+                demand(
+                    set(await node.lookup("s")).isdisjoint(lines.get(number, ())), "an error, but a participant runs"
+                )
+                seen["errors"] += 1
+
+        await has_members(node, "s", 3)
+        await asyncio.gather(crash_some(cluster, THREE, 2, 0.08), *map(call, range(8)))
+        await node.gbcast(await node.ready(), None)
+        await node.flush()
+        left = await node.lookup("s")
+        demand(all(results[k] == {each} for who, k, each in copies if who in left), f"two results: {results}, {copies}")
+
+    copies: list[tuple[Address, int, str]] = []
+    played(seed, 3, serve, script)
+    demand(not seen.pop("out of turn", 0), "a participant has acted although one before it runs")
+    return seen
+
+
+def semaphores(seed: int) -> Counter[str]:
+    """No more hold a semaphore than it has permits, in the order in which they asked; and all who stay get it."""
+    chance, seen, permits = Random(seed), Counter[str](), 1 + seed % 2
+    holders: set[Address] = set()
+    waiting: list[Address] = []  # whose P has arrived everywhere
+    done: set[Node] = set()
+
+    async def serve(node: Node) -> None:
+        async def note_arrival() -> None:
+            await service.group.flush()
+            waiting.append(service.me)
+
+        doors = tools.Semaphores(service := Service(node, "s"))
+        async with service:
+            for _ in range(3):
+                before = {each: seen[f"{each}"] for each in waiting}
+                try:
+                    async with beside(note_arrival):
+                        await doors.acquire("door", permits=permits)
+                finally:
+                    waiting[:] = [each for each in waiting if each != service.me]
+                    seen[f"{service.me}"] += 1
+                passed = [each for each, turns in before.items() if seen[f"{each}"] == turns]
+                demand(
+                    len(passed) + len(holders) < permits, f"{service.me} enters; {holders} hold, {passed} came first"
+                )
+                holders.add(service.me)
+                seen.update(["grants", "holders crashed"])
+                try:
+                    await asyncio.sleep(0.08 * chance.random())
+                finally:
+                    holders.remove(service.me)
+                seen["holders crashed"] -= 1
+                doors.release("door")
+            done.add(node)
+            await service.serve()
+
+    async def script(node: Node, cluster: Cluster) -> None:
+        await until(lambda: holders)
+        await crash_some(cluster, THREE, 1, 0.25)
+        await until(lambda: all(cluster.nodes[number] in done for number in THREE))
+
+    played(seed, 3, serve, script)
+    return Counter({name: seen[name] for name in ("grants", "holders crashed")})
+
+
+def bank(seed: int) -> Counter[str]:
+    """Nested transactions keep the sum of the accounts. None is lost that has committed, even if all members fail."""
+    chance, seen = Random(seed), Counter[str]()
+
+    async def serve(node: Node) -> None:
+        accounts = tools.Store(service := Service(node, "s"), "accounts", int)
+        tools.Recovery(service, nodes=node.cluster[:3], log_bytes=100)
+        tools.check_joins(service, lambda process, credentials: True)
+
+        async def add(parent: tools.Transaction[int], account: str, amount: int) -> None:
+            async with parent.nested() as child:
+                await child.put(account, (await child.get(account) or 0) + amount)
+
+        @tools.coordinated(service)
+        async def transfer(request: Request[tuple[str, str, str]]) -> None:
+            name, source, target = request.body
+            while True:
+                with contextlib.suppress(tools.Deadlock):
+                    async with accounts.transaction() as transaction:
+                        if not await transaction.get(name, for_update=True):
+                            await add(transaction, source, -1)
+                            await add(transaction, target, 1)
+                            await transaction.put(name, 1)
+                    return
+                seen["deadlocks"] += 1
+                await asyncio.sleep(0.2 * chance.random())
+
+        service.entry(
+            lambda request: {k: accounts.decode(v) for k, v in accounts.table.data.values.items()}, name="all"
+        )
+        await service.serve()
+
+    async def script(node: Node, cluster: Cluster) -> None:
+        async def transfer(name: str) -> None:
+            source, target = chance.sample("abc", 2)
+            expected.update({name: 1, source: -1, target: 1})
+            await asyncio.sleep(0.3 * chance.random())
+            while True:
+                with contextlib.suppress(tools.Unanswered):
+                    await Client(node, "s").call("transfer", (name, source, target))
+                    return
+                await asyncio.sleep(0.2)
+
+        await has_members(node, "s", 3)
+        await asyncio.gather(crash_some(cluster, THREE, 2, 0.4), *map(transfer, "1234"))
+        await cluster.ready()
+        await has_members(node, "s", 3)
+        copies = (await Client(node, "s").ask("all")).bodies
+        demand(copies == [dict(expected)] * 3, f"expected {expected} three times; {copies} came")
+
+    expected = Counter[str]()
+    played(seed, 3, serve, script)
+    return seen + Counter(commits=4)

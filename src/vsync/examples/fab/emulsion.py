@@ -1,0 +1,33 @@
+"""The emulsion service coats wafers: one at a time, and none twice."""
+
+import contextlib
+
+import vsync
+from vsync.tools import Clock, Configuration, News, Request, Semaphores, Service, external
+
+from .plant import Plant
+
+
+async def main(plant: Plant, node: vsync.Node) -> None:
+    service = Service(node, "emulsion")
+    baths, clock = Semaphores(service), Clock(service)
+    microns = Configuration(service, "microns", int, 3)
+
+    @service.entry
+    async def thicken(request: Request[int]) -> None:
+        if request.rank == 0:
+            await microns.set(request.body)
+
+    @external(service, outcome=lambda request: plant.coats(request.body) or None)
+    async def coat(request: Request[str]) -> int:
+        async with baths.hold("bath"):
+            began = await clock.now()
+            if not plant.coats(request.body):  # a scheduler that takes over asks again
+                await plant.coat(request.body, microns.value)
+        with contextlib.suppress(vsync.NoGroup):
+            await News(node, "floor").post(
+                f"node {node.number} coats {request.body} in {await clock.now() - began:.1f} s"
+            )
+        return plant.coats(request.body)
+
+    await service.serve()

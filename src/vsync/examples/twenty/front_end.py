@@ -1,0 +1,37 @@
+"""The front end: asks the service, and plays the game. It is the same for all steps."""
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable
+
+import vsync
+from vsync.tools import ALL, Client, EntryFailed, Unanswered
+
+from .relation import CATEGORIES, NAME, Query
+
+
+async def ask(node: vsync.Node, query: Query) -> list[str]:
+    """The answers, by the numbers of the members. While one is missing, this asks again."""
+    while True:
+        with contextlib.suppress(Unanswered):
+            replies = await Client(node, NAME).ask(
+                "query", query, wants=ALL if query.is_horizontal else 1, returns=tuple[int, int, str]
+            )
+            if replies and len(replies) == replies[0].body[1]:
+                return [answer for _, _, answer in sorted(replies.bodies)]
+        await asyncio.sleep(0.1)
+
+
+async def play(node: vsync.Node, secret: int, hear: Callable[[], Awaitable[str]], say: Callable[[str], None]) -> None:
+    """Twenty questions, and a guess."""
+    say("I think of a kind of thing. Ask up to twenty questions, like color =red or *price >9000. One word is a guess.")
+    asked, category = 0, CATEGORIES[secret % len(CATEGORIES)]
+    while line := await hear():
+        if line.strip().isalpha() or asked == 20:
+            say("Right." if line.strip().lower().removesuffix("s") == category else f"No: {category}s.")
+            return
+        try:
+            say(f"{asked + 1}. {', '.join(await ask(node, Query(line, secret)))}" + " Now guess." * (asked == 19))
+            asked += 1
+        except EntryFailed as error:
+            say(min(error.replies.errors.values()))

@@ -1,0 +1,73 @@
+"""Bulletin boards: values by topic, which each member posts and reads in its own copy.
+
+Spec: none; a board is replicated data.
+Paper: Birman and Joseph 1987, section 3.11.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, Generic
+
+from vsync.node import Refused
+from vsync.node.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.client import ANY, T
+from vsync.tools.envelopes import raw
+from vsync.tools.replicated import Replicated
+from vsync.tools.service import Service
+
+
+class Table:
+    """Encoded values by key. An update sets several at once; None takes one away."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, bytes] = {}
+
+    def update(self, change: dict[str, bytes | None]) -> None:
+        for key, value in change.items():
+            if value is None:
+                self.values.pop(key, None)
+            else:
+                self.values[key] = value
+
+    def checkpoint(self) -> Iterable[bytes]:
+        return map(encoded, self.values.items())
+
+    def restore(self, chunks: list[bytes]) -> None:
+        self.values = dict(map(decoder_of(tuple[str, bytes]), chunks))
+
+
+def stored(key: str, value: object, decode: Callable[[bytes], Any]) -> bytes | None:
+    """What a table has for a value.  Errors: ``Refused`` if its readers could not decode it."""
+    if not isinstance(key, str):
+        raise Refused(f"expected a text as the key; {key!r} came")
+    if value is None:
+        return None
+    try:
+        decode(data := bytes(raw(value)))
+    except UNREADABLE as error:
+        raise Refused(f"expected a value of another type for {key!r}: {error}") from None
+    return data
+
+
+class Board(Generic[T]):
+    """The board with this name, whose values have this type. Reading takes no multicast."""
+
+    def __init__(self, service: Service, name: str, values: type[T] = ANY) -> None:
+        self._item = Replicated(service, name, Table)
+        self._decode: Callable[[bytes], T] = decoder_of(values)
+
+    async def post(self, topic: str, value: T | None) -> None:
+        """Replace what stands under a topic, and go on. None takes it down."""
+        await self._item.send({topic: stored(topic, value, self._decode)})
+
+    async def read(self, prefix: str = "") -> dict[str, T]:
+        """The topics that begin so."""
+        values = (await self._item.current()).values
+        return {topic: self._decode(data) for topic, data in values.items() if topic.startswith(prefix)}
+
+    async def wait_for(self, topic: str) -> T:
+        """The value under a topic, as soon as one stands there."""
+        await self._item.current()
+        await self._item.service.until(lambda: topic in self._item.data.values)
+        return self._decode(self._item.data.values[topic])

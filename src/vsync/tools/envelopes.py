@@ -1,0 +1,58 @@
+"""Envelopes: the bodies of the messages that tools send. Each is an array that begins with its tag.
+
+Spec: none.
+Paper: Birman and Joseph 1987, section 4 (entry points, session ids).
+"""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from msgspec import Raw, Struct
+
+from vsync.messages import Primitive
+from vsync.node.bodies import encoded
+from vsync.node.events import Refused
+from vsync.types import Address
+
+OWN: Final = "vsync."
+"""The beginning of the tags, and of the names of entries and groups that the tools have for themselves."""
+ENTRIES: Final = OWN + "entries"
+NOTHING: Final = Raw(encoded(None))
+
+
+class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
+    """The request with this number of its sender."""
+
+    number: int
+    entry: str
+    kind: Primitive
+    wants_replies: bool
+    body: Raw
+
+
+class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer"):
+    """What a member says to a request. The body of an error is its text."""
+
+    caller: Address
+    number: int
+    what: Literal["reply", "null", "error"]
+    body: Raw = NOTHING
+    quorum: int = 0
+    is_last: bool = False  # it is that of a coordinator: no other member will reply
+
+
+Envelope = Ask | Answer
+
+
+def is_envelope(body: bytes) -> bool:
+    """Whether these bytes begin as an envelope does."""
+    return body[0] >> 4 == 9 and body.startswith(b"vsync.", 2)
+
+
+def raw(body: object) -> Raw:
+    """The encoding of a body.  Errors: ``Refused``."""
+    try:
+        return Raw(encoded(body))
+    except (TypeError, ValueError, OverflowError, RecursionError) as error:
+        raise Refused(f"this message cannot be sent: {error}") from None

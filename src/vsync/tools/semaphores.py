@@ -1,0 +1,208 @@
+"""Semaphores: replicated, first come first served, and told of deadlocks and of holders that fail.
+
+Whoever uses them is a member, and applies each P and V in the order of all. So a P needs no replies. It is uniform: no
+member believes in a claim that the survivors do not know.
+
+Spec: Semaphores.
+Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterable, Mapping
+from itertools import count
+from typing import TypeVar
+from weakref import WeakKeyDictionary
+
+from msgspec import Struct, field
+
+from vsync.node import Excluded, Refused
+from vsync.tools.request import Request
+from vsync.tools.service import Kept, Service
+from vsync.types import Address
+
+H = TypeVar("H", bound=Hashable)
+
+
+class Deadlock(Refused):
+    """This call would wait for ever, for others that wait for it. It waits no longer; what it holds, it keeps."""
+
+
+class Abandoned(Refused):
+    """A holder of the semaphore has failed, and had asked that it stay taken."""
+
+
+class Claim(Struct, array_like=True):
+    """One P: the request with this ``number`` of a ``process``. ``token`` is its place among all."""
+
+    process: Address
+    number: int
+    task: int
+    permits: int
+    frees: bool
+    token: int = 0
+    holds: bool = False
+    is_abandoned: bool = False
+
+    @property
+    def owner(self) -> tuple[Address, int]:
+        """The task that holds or waits."""
+        return self.process, self.task
+
+
+Outcomes = list[tuple[Claim, Refused | None]]
+
+
+def behind(waits_for: Mapping[H, Iterable[H]], one: H) -> set[H]:
+    """All for whom one waits, directly or through others.  Spec: Semaphores!Behind."""
+    found, new = set[H](), {one}
+    while new := {other for each in new for other in waits_for.get(each, ())} - found:
+        found |= new
+    return found
+
+
+class SemaphoresMachine(Struct):
+    """The lines of all semaphores. Each input returns the claims that are granted or refused by it."""
+
+    lines: dict[str, list[Claim]] = field(default_factory=dict)
+    tokens: int = 0
+
+    def p(self, name: str, claim: Claim) -> Outcomes:
+        """Spec: Semaphores!P."""
+        line = self.lines.setdefault(name, [])
+        if line and line[0].permits != claim.permits:
+            return [(claim, Refused(f"expected permits={line[0].permits} for {name!r}; {claim.permits} came"))]
+        claim.token = self.tokens = self.tokens + 1
+        line.append(claim)
+        return self._settle([name])
+
+    def v(self, name: str, process: Address, number: int) -> Outcomes:
+        """Spec: Semaphores!V."""
+        self._drop(name, lambda claim: claim.number == number and claim.process == process)
+        return self._settle([name])
+
+    def free(self, name: str) -> Outcomes:
+        """End the abandoned claims.  Spec: Semaphores!V."""
+        self._drop(name, lambda claim: claim.is_abandoned)
+        return self._settle([name])
+
+    def fail(self, members: Collection[Address]) -> Outcomes:
+        """Go on with these members.  Spec: Semaphores!Fail."""
+        for name, line in list(self.lines.items()):
+            for claim in line:
+                claim.is_abandoned |= claim.process not in members
+            self._drop(name, lambda claim: claim.is_abandoned and (claim.frees or not claim.holds))
+        return self._settle(list(self.lines))
+
+    def deadlocked(self) -> set[tuple[Address, int]]:
+        """Spec: Semaphores!Deadlocked."""
+        holders = {name: {claim.owner for claim in line[: line[0].permits]} for name, line in self.lines.items()}
+        waits = {claim.owner: holders[name] for name, line in self.lines.items() for claim in line[line[0].permits :]}
+        far = {owner: behind(waits, owner) for each in holders.values() for owner in each if owner in waits}
+        return {owner for owner, others in far.items() if owner in others and others <= waits.keys()}
+
+    def _settle(self, names: list[str]) -> Outcomes:
+        """Spec: Semaphores!Settle."""
+        outcomes: Outcomes = []
+        for name in [name for name in names if name in self.lines]:
+            holders = self.lines[name][: self.lines[name][0].permits]
+            outcomes += [(claim, None) for claim in holders if not claim.holds]
+            for claim in holders:
+                claim.holds = True
+            for claim in holders:
+                if claim.is_abandoned:
+                    reason = f"{claim.process} has failed while it held {name!r}: mend what it has left, and call free"
+                    outcomes += [(each, Abandoned(reason)) for each in self._drop(name, lambda each: not each.holds)]
+        if stuck := self.deadlocked():
+            among = ", ".join(sorted({str(process) for process, _ in stuck}))
+            for name in list(self.lines):
+                reason = f"to wait for {name!r} is a deadlock of {among}: release what you hold, and try again"
+                dropped = self._drop(name, lambda claim: not claim.holds and claim.owner in stuck)
+                outcomes += [(claim, Deadlock(reason)) for claim in dropped]
+        return outcomes
+
+    def _drop(self, name: str, goes: Callable[[Claim], bool]) -> list[Claim]:
+        line = self.lines.pop(name, [])
+        if staying := [claim for claim in line if not goes(claim)]:
+            self.lines[name] = staying
+        return list(filter(goes, line))
+
+
+class Semaphores:
+    """The semaphores of a service, by their names. Each is held by a task."""
+
+    def __init__(self, service: Service) -> None:
+        self.service = service
+        self.machine = SemaphoresMachine()
+        self._outcomes: dict[int, Refused | int | None] = {}  # of this member's claims that wait
+        self._held: dict[tuple[int, str], list[int]] = {}  # the numbers of claims, by task and semaphore
+        self._tasks: WeakKeyDictionary[object, int] = WeakKeyDictionary()
+        self._numbers = count()
+        self._send_p = service.among_members("P", self._p, "uniform")
+        self._send_v = service.among_members("V", self._v)
+        service.states["semaphores"] = Kept(self, "machine", SemaphoresMachine)
+        service.on_view(lambda view: self._tell(self.machine.fail(service.group.view.members)))
+
+    @contextlib.asynccontextmanager
+    async def hold(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> AsyncIterator[int]:
+        """P, the block, V."""
+        token = await self.acquire(name, permits=permits, free_on_failure=free_on_failure)
+        try:
+            yield token
+        finally:
+            if self.service.is_open:
+                self.release(name)
+
+    async def acquire(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> int:
+        """P: wait for one of the permits, and return a token that is greater than those of all earlier holders.
+
+        If this is cancelled, nothing is held.  Errors: ``Deadlock``, ``Abandoned``.
+        """
+        if not isinstance(name, str) or type(permits) is not int or permits < 1:
+            raise Refused(f"expected a text as the name, and one or more permits; {name!r} and {permits!r} came")
+        number = self._send_p((name, self._task(), permits, bool(free_on_failure)))
+        self._outcomes[number] = None
+        try:
+            await self.service.until(lambda: self._outcomes[number])
+        except asyncio.CancelledError:
+            with contextlib.suppress(Refused, Excluded):
+                self._send_v((name, number))
+            raise
+        finally:
+            outcome = self._outcomes.pop(number)
+        if isinstance(outcome, Refused):
+            raise outcome
+        assert outcome is not None
+        self._held.setdefault((self._task(), name), []).append(number)
+        return outcome
+
+    def release(self, name: str) -> None:
+        """V. It does not wait.  Errors: ``Refused`` unless this task holds the semaphore."""
+        if not (numbers := self._held.pop(key := (self._task(), name), None)):
+            raise Refused(f"expected a holder of {name!r}, but this task has not acquired it")
+        if numbers[1:]:
+            self._held[key] = numbers[1:]
+        with contextlib.suppress(Excluded):
+            self._send_v((name, numbers[0]))
+
+    def free(self, name: str) -> None:
+        """Give back what failed holders have left taken."""
+        self._send_v((name, None))
+
+    def _task(self) -> int:
+        return self._tasks.setdefault(asyncio.current_task(), next(self._numbers))
+
+    def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
+        name, task, permits, frees = request.body
+        self._tell(self.machine.p(name, Claim(request.sender, request.ask.number, task, permits, frees)))
+
+    def _v(self, request: Request[tuple[str, int | None]]) -> None:
+        name, number = request.body
+        self._tell(self.machine.free(name) if number is None else self.machine.v(name, request.sender, number))
+
+    def _tell(self, outcomes: Outcomes) -> None:
+        for claim, refusal in outcomes:
+            if claim.process == self.service.me and claim.number in self._outcomes:
+                self._outcomes[claim.number] = refusal or claim.token
