@@ -239,6 +239,7 @@ class Service(Client):
             self._take(event)
             if self.entries.has_started:
                 self.entries.has_started = False
+                self.group.process.outbox.expects_more = self.group.behind > 0  # so that replies travel together
                 await asyncio.sleep(0)
 
     def _take(self, event: Event) -> None:

@@ -15,9 +15,12 @@ from random import Random
 from vsync import tools
 from vsync.dev.tools.stage import crash_some, demand, has_members, played, until
 from vsync.node import Node
+from vsync.node.bodies import decoder_of
 from vsync.testing import Cluster
 from vsync.tools import Client, Request, Service
 from vsync.tools.beside import beside
+from vsync.tools.caller import Caller
+from vsync.tools.envelopes import Envelope
 from vsync.types import Address
 
 THREE = (1, 2, 3)
@@ -27,6 +30,7 @@ def cohorts(seed: int) -> Counter[str]:
     """A caller gets one result, or an error if all participants have failed. They act in the paper's order."""
     chance, seen = Random(seed), Counter[str]()
     lines: dict[int, list[Address]] = {}
+    repliers: dict[int, set[Address]] = defaultdict(set)
     results: dict[int, set[str]] = defaultdict(set)
 
     async def serve(node: Node) -> None:
@@ -62,9 +66,19 @@ def cohorts(seed: int) -> Counter[str]:
                 seen["errors"] += 1
 
         await has_members(node, "s", 3)
+        caller = Caller.of(await node.process())
+        takes = caller.takes
+
+        def overhear(sender: Address, body: bytes) -> bool:
+            if isinstance(said := decoder_of(Envelope)(body), tools.Answer) and said.is_last:
+                repliers[said.number].add(sender)
+            return takes(sender, body)
+
+        caller.takes = overhear  # type: ignore[method-assign]  # it discards a second reply, but none may come
         await asyncio.gather(crash_some(cluster, THREE, 2, 0.08), *map(call, range(8)))
         await node.gbcast(await node.ready(), None)
         await node.flush()
+        demand(all(len(each) == 1 for each in repliers.values()), f"two results have come: {repliers}")
         left = await node.lookup("s")
         demand(all(results[k] == {each} for who, k, each in copies if who in left), f"two results: {results}, {copies}")
 

@@ -22,8 +22,9 @@ async def main(plant: Plant, node: vsync.Node) -> None:
     async def coat(request: Request[str]) -> int:
         async with baths.hold("bath"):
             began = await clock.now()
-            if not plant.coats(request.body):  # a scheduler that takes over asks again
-                await plant.coat(request.body, microns.value)
+            if plant.coats(request.body):  # a scheduler that takes over asks again
+                return plant.coats(request.body)
+            await plant.coat(request.body, microns.value)
         with contextlib.suppress(vsync.NoGroup):
             await News(node, "floor").post(
                 f"node {node.number} coats {request.body} in {await clock.now() - began:.1f} s"

@@ -34,6 +34,7 @@ class Outbox:
 
     def __init__(self, line: calls.Line) -> None:
         self.parcels = 0
+        self.expects_more = False  # whether the open parcel waits for one more turn
         self._turn_ends = 0.0  # when the application has to let the site work
         self._line = line
         self._route: Route | None = None
@@ -68,7 +69,7 @@ class Outbox:
         return data
 
     def begin(self, route: Route, data: bytes) -> None:
-        """Begin the next parcel. It goes at the end of this turn at the latest."""
+        """Begin the next parcel. It goes at the end of this turn."""
         self.send()
         self.parcels += 1
         self._route, self._bodies, self._size = route, [data], len(data) + BODY_BYTES
@@ -94,5 +95,9 @@ class Outbox:
         self._route = None
 
     def _turn_over(self) -> None:
+        waits, self.expects_more = self.expects_more, False
+        if waits and not self.has_had_its_turn():
+            self._loop.call_soon(self._turn_over)
+            return
         self._will_send = False
         self.send(at_once=True)

@@ -1,0 +1,83 @@
+"""Planted bugs of the tools, each with the trial that finds it, and the words with which that does.
+
+Spec: the planted bugs of CoordinatorCohort, Semaphores and Recovery. Paper: none.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from vsync.dev.mutants.planting import Mutant, Patch, Planting
+from vsync.tools import cohorts, locks, recovery, replies, semaphores, service
+from vsync.tools.log import Batch, LogFile
+
+MUTANTS: dict[str, Mutant] = {}
+
+
+def _mutant(machine: str, trial: str, words: str) -> Callable[[Patch], Patch]:
+    def register(patch: Patch) -> Patch:
+        name, broken = patch.__name__, patch.__doc__ or ""
+        MUTANTS[name] = Mutant(name=name, machine=machine, broken=broken, search=trial, killer=words, patch=patch)
+        return patch
+
+    return register
+
+
+@_mutant("CoordinatorCohort", "cohorts", "one before it runs")
+def the_oldest_coordinates(plant: Planting) -> None:
+    """The caller's site plays no part in the choice."""
+    plant.setattr(cohorts, "line_of", lambda participants, *_: list(participants))
+
+
+@_mutant("CoordinatorCohort", "cohorts", "two results")
+def ignores_the_copy(plant: Planting) -> None:
+    """A cohort goes on watching a coordinator that has replied."""
+    plant.setattr(cohorts._Cohort, "copied", lambda self, answer: None)
+
+
+@_mutant("CoordinatorCohort", "cohorts", "a participant runs")
+def gives_up_at_the_first_failure(plant: Planting) -> None:
+    """A caller does not wait for the cohorts."""
+    plant.setattr(replies.CallMachine, "gone", lambda self, member: self.awaited and self.awaited.clear())
+
+
+@_mutant("Semaphores", "semaphores", "came first")
+def last_come_first_served(plant: Planting) -> None:
+    """A claim goes before those that wait."""
+    p = semaphores.SemaphoresMachine.p
+
+    def pushing(self: Any, name: str, claim: semaphores.Claim) -> semaphores.Outcomes:
+        outcomes, line = p(self, name, claim), self.lines[name]
+        line.insert(claim.permits, line.pop())
+        return outcomes
+
+    plant.setattr(semaphores.SemaphoresMachine, "p", pushing)
+
+
+@_mutant("Semaphores", "semaphores", "hold")
+def joiners_know_of_no_holder(plant: Planting) -> None:
+    """The lines are not part of the state."""
+    plant.setattr(service.Kept, "load", lambda self, data: None)
+
+
+@_mutant("Recovery", "bank", "three times")
+def logs_no_updates(plant: Planting) -> None:
+    """Only checkpoints reach the disk."""
+    write = LogFile.write
+    plant.setattr(LogFile, "write", lambda self, batch: write(self, Batch(batch.mark, batch.checkpoint)))
+
+
+@_mutant("Recovery", "twenty6", "is lost")
+def restarts_without_the_log(plant: Planting) -> None:
+    """Who restarts the group begins anew."""
+    plant.setattr(recovery.Recovery, "_reload", lambda self, stored: None)
+
+
+@_mutant("", "bank", "three times")
+def a_child_frees_its_locks(plant: Planting) -> None:
+    """The parent inherits nothing."""
+    end = locks.LocksMachine.end
+    plant.setattr(
+        locks.LocksMachine, "end", lambda self, process, path, commits: end(self, process, path, commits=False)
+    )
