@@ -114,6 +114,8 @@ async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
         assert (await client.next("refusal"))["id"] == 5
         client.call(type="multicast", to=client.to, kind="abcast", bodies=b"\x92\xc1\xc1")
         await until(lambda: type(a.events[-1]) is vsync.Unreadable)
+        client.writer.write(b"".join(framed({"type": each, "id": 6, "group": "g"}) for each in ("join", "leave")))
+        assert "member already" in (await client.next("refusal"))["reason"]
     await until(lambda: a.size == 1)
 
 

@@ -317,6 +317,34 @@ async def test_bodies_in_one_parcel_are_read_one_by_one(live: Live) -> None:
         assert [one.machine_of(each) for each in (group.me, await three.ready())] == ["a", "b"]
 
 
+@story(4, worlds=BOTH_WAYS)
+async def test_who_joins_with_others_gives_them_its_state(live: Live) -> None:
+    """The founder leaves without saving, so the oldest joiner is asked before it knows that it has joined."""
+    first, *others = await live.start()
+    for name in "abcd":
+        async with first.join(name, state=Log()) as group:
+            await asyncio.sleep(1)
+            await group.gbcast(0)
+            await asyncio.sleep(0.001)
+            joiners = [Member(node, name) for node in others]
+            await asyncio.sleep(1)
+        await until(lambda joiners=joiners: all(each.size == 3 for each in joiners))
+
+
+@story(worlds=BOTH_WAYS)
+async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) -> None:
+    """The leave is behind a call that needs the joiner."""
+    one, two, _ = await live.start()
+    async with one.join("h") as other, two.join("h"):
+        async with one.join("g", state=Log()):
+            joiner = Member(two)
+            await asyncio.sleep(1)
+            await other.abcast(1)
+            configuring = asyncio.create_task(other.configure("key", "value"))
+            await asyncio.sleep(0.1)
+        await until(lambda: configuring.done() and joiner.size)
+
+
 @story(1)
 async def test_one_node_is_a_cluster(live: Live) -> None:
     """It needs nobody."""

@@ -20,7 +20,7 @@ from vsync.testing import Cluster
 from vsync.tools import Client, Request, Service
 from vsync.tools.beside import beside
 from vsync.tools.caller import Caller
-from vsync.tools.envelopes import Envelope
+from vsync.tools.envelopes import Envelope, is_envelope
 from vsync.types import Address
 
 THREE = (1, 2, 3)
@@ -70,7 +70,7 @@ def cohorts(seed: int) -> Counter[str]:
         takes = caller.takes
 
         def overhear(sender: Address, body: bytes) -> bool:
-            if isinstance(said := decoder_of(Envelope)(body), tools.Answer) and said.is_last:
+            if is_envelope(body) and isinstance(said := decoder_of(Envelope)(body), tools.Answer) and said.is_last:
                 repliers[said.number].add(sender)
             return takes(sender, body)
 
