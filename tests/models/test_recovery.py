@@ -117,8 +117,8 @@ async def test_all_nodes_are_killed_under_load(live: Live) -> None:
 def numbers_in(path) -> list[int]:
     with contextlib.closing(LogFile(path)) as file:
         batch = file.read()
-    changes = [vsync.node.bodies.decoder_of(int)(change) for _, change in batch.changes]
-    numbers = [*map(int, (batch.checkpoint or {}).get("numbers", ())), *changes]
+    changes = [vsync.node.bodies.decoder_of(int)(change[1:]) for _, change in batch.changes]
+    numbers = [*map(int, (batch.checkpoint or {}).get("numbers", ())[1:]), *changes]
     assert len(numbers) == batch.mark.updates
     return numbers
 
@@ -224,3 +224,24 @@ def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
         sql.execute(damage)
     with pytest.raises(tools.StorageError, match="move the file away"):
         update_alone(tmp_path, 3, [])
+
+
+def test_a_changed_application_reads_its_log_or_leaves_it_alone(tmp_path) -> None:
+    """It has a mistake in its update, or in its checkpoint; then it has a right one. Nobody waits for the update."""
+
+    def run(**routines) -> list:
+        async def main(node: vsync.Node) -> list:
+            item = tools.Replicated(service := tools.Service(node, "s"), "n", type("Data", (list,), routines))
+            tools.Recovery(service, tmp_path)
+            async with service:
+                await item.send(7)
+            return item.data
+
+        return simulate(main, nodes=1).results[1]
+
+    assert [run(update=Numbers.update), run(update=Numbers.update)] == [[7], [7, 7]]
+    with pytest.raises(tools.StorageError, match="ZeroDivision"):
+        run(update=lambda self, number: number / 0)
+    with pytest.raises(vsync.Refused, match="chunks of bytes"):
+        run(update=Numbers.update, checkpoint=lambda self: b"77", restore=Numbers.restore)
+    assert run(update=Numbers.update, checkpoint=Numbers.checkpoint, restore=Numbers.restore) == [7, 7, 7]

@@ -224,3 +224,37 @@ async def test_only_registered_programs_are_started(live: Live) -> None:
         await until(lambda: len(set(runs)) == 3 and file.exists() and file.read_text())
     with pytest.raises(ProcessLookupError):
         os.kill(int(file.read_text()), 0)
+
+
+@story(worlds=("virtual",))
+async def test_what_would_hang_or_get_past_a_lock_is_refused(live: Live) -> None:
+    """And a semaphore can be released whose task has ended."""
+    (a,), client = await services(live, lambda s: (tools.Store(s, "x"), tools.Store(s, "y"), tools.Semaphores(s)), 1)
+    x, y, doors = a.tool
+    async with x.transaction() as outer, outer.nested():
+        for call in (x.transaction().__aenter__(), y.transaction(outer).__aenter__(), outer.get("k"), a.__aenter__()):
+            with pytest.raises(vsync.Refused, match="expected"):
+                await call
+    with pytest.raises(tools.EntryFailed, match="filter"):
+        await tools.Item(client, "x").update({})
+    await asyncio.create_task(doors.acquire("door"))
+    doors.release("door")
+    await doors.acquire("door")
+
+
+@story(worlds=("virtual",))
+async def test_one_successor_takes_the_place_and_the_time(live: Live) -> None:
+    """Another that wants the same place is refused."""
+
+    def build(service: Service) -> tools.Migration:
+        service.clock = tools.Clock(service, local=lambda: 1000 * service.me.site + asyncio.get_running_loop().time())
+        return tools.Migration(service)
+
+    async def succeed(node: vsync.Node) -> float:
+        async with build(Service(node, "s")).replacing(a.me) as new:
+            await asyncio.sleep(3)
+            return await new.clock.now() // 1000
+
+    (a,), _ = await services(live, build, 1)
+    outcomes = await asyncio.gather(succeed(live.nodes[2]), succeed(live.nodes[3]), return_exceptions=True)
+    assert [each for each in outcomes if not isinstance(each, vsync.Refused | tools.EntryFailed)] == [1]

@@ -46,6 +46,7 @@ class Clock:
         self._latest = -math.inf
         service.entry(lambda request: None if request.rank else self._local() + self._offset, name=TIME)
         service.chores.append(self._keep_correcting)
+        service.warm_ups.append(self.now)
 
     async def now(self) -> float:
         """The time, once it is known. It never goes back."""

@@ -24,17 +24,21 @@ class Configuration(Generic[T]):
         self.service = service
         self.value = first
         self._decode = decoder_of(kind)
+        self._encoded(first)
         self._send = service.among_members(f"configure {name}", self._changed, "gbcast")
         service.states[f"configuration {name}"] = Kept(self, "value", kind)
 
     async def set(self, value: T) -> None:
         """Change the value, and wait until this member has it.  Errors: ``Refused`` for another type."""
+        self._send(self._encoded(value))
+        await self.service.caught_up()
+
+    def _encoded(self, value: T) -> bytes:
         try:
             self._decode(data := bytes(raw(value)))
         except UNREADABLE as error:
             raise Refused(f"expected a value of the configuration's type: {error}") from None
-        self._send(data)
-        await self.service.caught_up()
+        return data
 
     def _changed(self, request: Request[bytes]) -> None:
         self.value = self._decode(request.body)

@@ -13,7 +13,7 @@ import asyncio
 import inspect
 import traceback
 from collections.abc import Awaitable, Callable
-from typing import Any, Final, get_args, get_type_hints
+from typing import Any, Final, get_args, get_origin, get_type_hints
 
 from attrs import frozen
 
@@ -47,13 +47,17 @@ def type_of_first(routine: Callable[..., Any]) -> Any:
     try:
         first = next(iter(inspect.signature(routine).parameters))
         return get_type_hints(routine).get(first, Any) if inspect.isroutine(routine) else Any
-    except (StopIteration, NameError, TypeError, ValueError) as error:
+    except StopIteration:
+        raise Refused(f"expected a routine with a parameter; {routine} has none") from None
+    except (NameError, TypeError, ValueError) as error:
         raise Refused(f"expected a routine with a parameter, of a type that its module knows: {error!r}") from None
 
 
 def body_of(routine: Routine) -> Any:
     """The type T of a routine whose parameter is a ``Request[T]``; else any."""
-    return next(iter(get_args(type_of_first(routine))), Any)
+    if (get_origin(hint := type_of_first(routine)) or hint) not in (Any, Request):
+        raise Refused(f"expected an entry that takes a Request; one for {hint} came: read request.body")
+    return next(iter(get_args(hint)), Any)
 
 
 class Entries:

@@ -66,6 +66,10 @@ class Migration:
         """Be a member while the block lasts, in the place of this one, whose ``serve`` returns."""
         await self.service.ask("migrate", old)
         async with self.service as service:
+            if old in service.group.view.members and self.roster.successors.get(old) != service.me:
+                raise Refused(f"expected to succeed {old}, but another process does")
+            for warm_up in service.warm_ups:
+                await warm_up()
             self._send_hand_over(old)
             await service.caught_up()
             yield service

@@ -19,9 +19,9 @@ from urllib.parse import quote
 from msgspec.structs import replace
 
 from vsync.node import Refused, View
-from vsync.node.bodies import UNREADABLE
 from vsync.node.database import StorageError
 from vsync.node.events import NoGroup, StateLost
+from vsync.node.node import LEAVE_SECONDS
 from vsync.tools.beside import beside
 from vsync.tools.envelopes import OWN
 from vsync.tools.log import Batch, LogFile, Mark
@@ -106,6 +106,7 @@ class Recovery:
                     async with beside(lambda: self._keep_writing(file)):
                         await service.until(lambda: self._written)
                         yield
+                        await self._write_the_rest()
                     return
 
     async def _restarts(self, mark: Mark) -> bool:
@@ -132,8 +133,10 @@ class Recovery:
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 self._items[name].restore(chunks, [change for item, change in stored.changes if item == name])
-            except (KeyError, *UNREADABLE) as error:
-                raise StorageError(f"{self.path}: expected a service that reads its item {name!r}: {error!r}") from None
+            except Exception as error:
+                raise StorageError(
+                    f"{self.path}: expected a service that reads its item {name!r}: {error!r}"
+                ) from error
 
     async def _may_write(self) -> None:
         """Wait until an older member has logged a view with this one.  Spec: Recovery!MayWrite."""
@@ -160,6 +163,16 @@ class Recovery:
         if not request.body or request.sender in members[members.index(self.service.me) + 1 :]:
             request.defer()
             self._replies.append(lambda: request.finish(True))
+
+    async def _write_the_rest(self) -> None:
+        """Wait until the log has the updates for which nobody has waited; but not long, for that needs a majority."""
+        try:
+            async with asyncio.timeout(LEAVE_SECONDS):
+                await self.service.caught_up()
+                updates = self.mark.updates
+                await self.service.until(lambda: self._written and self._written.updates >= updates)
+        except TimeoutError:
+            self.service.log.warning("the last updates may not be logged", group=self.service.name)
 
     async def _keep_writing(self, file: LogFile) -> None:
         """Write all that has come meanwhile at once, after a flush; then reply.  Spec: Recovery!Write."""

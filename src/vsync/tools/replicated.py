@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 from vsync.messages import Primitive
+from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.tools.client import ANY, Client, T
 from vsync.tools.cohorts import coordinated
@@ -22,6 +23,10 @@ from vsync.tools.service import Service, plain
 
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all that came before."""
+
+#: The first chunk says what the others are; the first byte of a change that is kept, how it has gone.
+CHECKPOINT, CHANGES = b"checkpoint", b"changes"
+APPLIED, RAISED = b"+", b"!"
 
 
 class Data(Protocol):
@@ -82,6 +87,8 @@ class Replicated(Item, Generic[D]):
         self.service = service
         self.data = new()
         self.on_update: Callable[[str, bytes, Callable[[], None]], None] | None = None  # the log, which replies
+        if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
+            raise Refused(f"expected the data of {name!r} to have checkpoint() and restore(chunks), or neither")
         self._new = new
         self._reads = reads
         self._changes: list[bytes] | None = None if hasattr(self.data, "checkpoint") else []
@@ -108,19 +115,24 @@ class Replicated(Item, Generic[D]):
     def chunks(self) -> list[bytes]:
         """A checkpoint; without a routine for that, all changes so far."""
         data: Any = self.data
-        return list(map(bytes, data.checkpoint()) if self._changes is None else self._changes)
+        if self._changes is not None:
+            return [CHANGES, *self._changes]
+        chunks = list(data.checkpoint())
+        if not all(isinstance(chunk, bytes | bytearray | memoryview) for chunk in chunks):
+            raise Refused(f"expected chunks of bytes from checkpoint() of {self.name!r}: return a list of them")
+        return [CHECKPOINT, *map(bytes, chunks)]
 
     def restore(self, chunks: list[bytes], changes: Iterable[bytes] = ()) -> None:
-        """Make the copy anew. A change that raises has done so the first time, too."""
+        """Make the copy anew.  Errors: what its routines raise, unless a change has raised the first time, too."""
         self.data = self._new()
         data: Any = self.data
-        if self._changes is None:
-            data.restore(chunks)
-        else:
-            self._changes = changes = [*chunks, *changes]
-        for change in map(decoder_of(self._change), changes):
-            with contextlib.suppress(Exception):
-                data.update(change)
+        if chunks[0] == CHECKPOINT:
+            data.restore(chunks[1:])
+        changes = [*(chunks[1:] if chunks[0] == CHANGES else ()), *changes]
+        self._changes = None if self._changes is None else changes
+        for change in changes:
+            with contextlib.suppress(Exception) if change.startswith(RAISED) else contextlib.nullcontext():
+                data.update(decoder_of(self._change)(change[1:]))
 
     def save(self) -> bytes:
         return encoded(self.chunks())
@@ -138,14 +150,15 @@ class Replicated(Item, Generic[D]):
         def reply() -> None:
             self.service.entries.run(lambda request: result, request, None)
 
-        if self._changes is not None:
-            self._changes.append(change)
+        how = RAISED
         try:
-            result = self.data.update(request.body)
+            result, how = self.data.update(request.body), APPLIED
             result = raw(result) if request.wants_replies else None
         finally:
+            if self._changes is not None:
+                self._changes.append(how + change)
             if self.on_update:
-                self.on_update(self.name, change, reply)
+                self.on_update(self.name, how + change, reply)
         if self.on_update:
             request.defer()
         else:

@@ -110,9 +110,10 @@ class CallMachine:
             return replies
         for member, reason in replies.errors.items():
             raise EntryFailed(f"{name} at {member}: {reason}", replies)
+        advice = "ask again if the request bears that" if replies.failed else "None is no reply; want fewer, or ALL"
         raise Unanswered(
             f"{name} wants {self.wants} of {len(replies.members)} members to reply; {len(replies)} did, "
-            f"{len(replies.passed)} passed, {len(replies.failed)} failed: ask again if the request bears that",
+            f"{len(replies.passed)} passed, {len(replies.failed)} failed: {advice}",
             replies,
         )
 

@@ -138,7 +138,7 @@ class Semaphores:
         self.machine = SemaphoresMachine()
         self._outcomes: dict[int, Refused | int | None] = {}  # of this member's claims that wait
         self._held: dict[tuple[int, str], list[int]] = {}  # the numbers of claims, by task and semaphore
-        self._tasks: WeakKeyDictionary[object, int] = WeakKeyDictionary()
+        self._tasks: WeakKeyDictionary[asyncio.Task[object] | None, int] = WeakKeyDictionary()
         self._numbers = count()
         self._send_p = service.among_members("P", self._p, "uniform")
         self._send_v = service.among_members("V", self._v)
@@ -179,8 +179,11 @@ class Semaphores:
         return outcome
 
     def release(self, name: str) -> None:
-        """V. It does not wait.  Errors: ``Refused`` unless this task holds the semaphore."""
-        if not (numbers := self._held.pop(key := (self._task(), name), None)):
+        """V. It does not wait.  Errors: ``Refused`` unless this task holds the semaphore, or one that has ended."""
+        if (key := (self._task(), name)) not in self._held:
+            running = {number for task, number in self._tasks.items() if task and not task.done()}
+            key = next((each for each in self._held if each[1] == name and each[0] not in running), key)
+        if not (numbers := self._held.pop(key, None)):
             raise Refused(f"expected a holder of {name!r}, but this task has not acquired it")
         if numbers[1:]:
             self._held[key] = numbers[1:]

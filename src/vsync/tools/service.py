@@ -54,6 +54,7 @@ class Service(Client):
         self.entries = Entries(self.log)
         self.states: dict[str, State] = {} if state is None else {"the application": state}
         self.chores: list[Work] = []  # they run while it is a member
+        self.warm_ups: list[Work] = []  # a successor waits for them before it takes its place
         self.on_copies: list[Callable[[Answer], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
         self.way_in: Callable[[], AbstractAsyncContextManager[object]] = self.member
@@ -122,6 +123,8 @@ class Service(Client):
     # -- As a member ----------------------------------------------------------------------------
 
     async def __aenter__(self) -> Self:
+        if hasattr(self, "group"):
+            raise Refused(f"expected a new Service to join {self.name!r}; this one has the state of an earlier time")
         await self._block.enter_async_context(self.way_in())
         return self
 
@@ -131,6 +134,8 @@ class Service(Client):
     @property
     def me(self) -> Address:
         """The address of this member."""
+        if not hasattr(self, "group"):
+            self.must_be_open()
         return self.group.me
 
     @property

@@ -8,6 +8,7 @@ Paper: Birman and Joseph 1987, section 3.11.
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 from collections import ChainMap
 from collections.abc import AsyncIterator, Callable
@@ -19,7 +20,7 @@ from vsync.node.bodies import decoder_of
 from vsync.tools.boards import Table, stored
 from vsync.tools.client import ANY, T
 from vsync.tools.locks import Lock, LocksMachine, Outcomes, Path
-from vsync.tools.replicated import Replicated
+from vsync.tools.replicated import LOGGED, Replicated
 from vsync.tools.request import Request
 from vsync.tools.semaphores import Deadlock
 from vsync.tools.service import Kept, Service
@@ -34,6 +35,10 @@ class Store(Generic[T]):
         self.locks = LocksMachine()
         self.decode: Callable[[bytes], T] = decoder_of(values)
         self._granted: dict[int, bool | None] = {}
+        self.running: dict[Transaction[T], object] = {}  # of this member, with their tasks
+        service.filter(
+            lambda request: request.entry != f"update {name}" or request.sender in service.group.view.members
+        )
         self._numbers = count(1)
         self._send_lock = service.among_members(f"lock {name}", self._lock)
         self._send_end = service.among_members(f"end {name}", self._end)
@@ -43,19 +48,25 @@ class Store(Generic[T]):
     @contextlib.asynccontextmanager
     async def transaction(self, parent: Transaction[T] | None = None) -> AsyncIterator[Transaction[T]]:
         """Begin; commit at the end of the block, or abort if it raises. Several may run at once, also in one parent."""
+        if parent and parent not in self.running:
+            raise Refused("expected a parent of this store that runs; another came")
+        if parent is None and asyncio.current_task() in self.running.values():
+            raise Refused("expected one transaction in a task, for a second could wait for it: use nested()")
         path = (*parent.path, next(self._numbers)) if parent else (next(self._numbers),)
         transaction, commits = Transaction(self, path, parent), False
+        self.running[transaction] = asyncio.current_task()
         try:
             yield transaction
             transaction.must_run()
             transaction.has_ended, writes = True, transaction.writes.maps[0]
             if parent:
                 parent.writes.update(writes)
-            elif writes:
+            elif writes or LOGGED in self.service.entries.required:  # what it has read may not be logged yet
                 await self.table.update(writes)
             commits = True
         finally:
             transaction.has_ended = True
+            del self.running[transaction]
             with contextlib.suppress(Refused, Excluded):
                 self._send_end((path, commits))
 
@@ -99,9 +110,11 @@ class Transaction(Generic[T]):
         return not self.has_ended and (self._parent is None or self._parent.runs)
 
     def must_run(self) -> None:
-        """Raise ``Refused`` unless it runs."""
+        """Raise ``Refused`` unless it runs, and no child does."""
         if not self.runs:
             raise Refused("expected a transaction that runs, but its block has ended, or that of its parent")
+        if any(each.path[:-1] == self.path for each in self._store.running):
+            raise Refused("expected a transaction without a child that runs: use the child, or wait for its end")
 
     def nested(self) -> contextlib.AbstractAsyncContextManager[Transaction[T]]:
         """A subtransaction, which can abort alone."""
