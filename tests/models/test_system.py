@@ -457,4 +457,5 @@ def test_every_action_is_reached() -> None:
     reached = {name.removeprefix("action ") for name in counts if name.startswith("action ")}
     modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}
-    assert reached == running - OVERRIDDEN | ENVIRONMENT_ACTIONS.keys()
+    of_nodes = {"SiteViews!Summon", "SiteViews!Testify", "SiteViews!Overrule"}  # see test_witnesses and test_rescue
+    assert reached == running - OVERRIDDEN - of_nodes | ENVIRONMENT_ACTIONS.keys()

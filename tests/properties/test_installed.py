@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -25,7 +26,7 @@ for words in json.loads(sys.argv[1]):
     assert code == violated, code
 """
 """Runs commands; only those that are about traces with violations may find any."""
-SLOW = {"verify", "models", "dev", "status", "--spec", "--storm-ms", "--minimise"}
+SLOW = {"verify", "models", "dev", "status", "node", "go-on", "--live", "--spec", "--storm-ms", "--minimise"}
 """Words of commands that take longer than a test may, or need a node that runs."""
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),
@@ -59,7 +60,7 @@ def documented() -> list[tuple[str, ...]]:
     """The commands that pages and help texts have people type, without the slow ones; first those that write traces."""
     typed = [words for page in PAGES for words, complete in commands(page.read_text(encoding="utf-8")) if complete]
     for name in EVERYDAY:
-        typed += [each.split()[1:] for each in getattr(import_module(module_of(name)), "EXAMPLES", ())]
+        typed += [shlex.split(each)[1:] for each in getattr(import_module(module_of(name)), "EXAMPLES", ())]
     quick = dict.fromkeys(tuple(words) for words in typed if not SLOW & {*words})
     return sorted(quick, key=lambda words: words[0] != "simulate")
 

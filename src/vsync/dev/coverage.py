@@ -20,7 +20,8 @@ from typing import Any
 import attrs
 from attrs import field, frozen
 
-import vsync.protocols.cbcast  # noqa: F401 (sites do not run it: it registers its actions)
+import vsync.protocols.cbcast
+import vsync.protocols.witness  # noqa: F401 (the same)
 from vsync.actions import ACTIONS
 from vsync.dev.reached import Reached, Statement
 from vsync.engines.exercised import Exercised, Expression

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from vsync import Refused
+from vsync.node import Refused
 
 NAME = "twenty"
 NMEMBERS = 5
