@@ -95,3 +95,9 @@ def test_the_page_of_the_floor_is_live() -> None:
             pass
         assert "6 wafers are shipped" in demo.stdout.read()
     assert demo.returncode == 0
+
+
+@pytest.mark.parametrize("seed", [237, 345, 409])
+def test_the_oldest_site_crashes_right_after_a_grant(seed: int) -> None:
+    """No view has the site that was granted and has never begun."""
+    assert not tried(("cohorts", seed))[3]

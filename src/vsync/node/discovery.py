@@ -82,6 +82,12 @@ class DiscoveryMachine:
         life, incarnation = self.grants.get(hello.number, ("", 0))
         return not hello.system and life != hello.life and incarnation <= view.id < SITE_MAX
 
+    def given_up(self, heard: Heard, view: SiteView) -> list[Address]:
+        """The sites granted in this view whose nodes seek again. The caller asks for their joins, for a next view."""
+        granted = {number: life for number, (life, incarnation) in self.grants.items() if incarnation == view.id + 1}
+        again = [n for n, hello in heard.items() if not hello.system and granted.get(n, hello.life) != hello.life]
+        return [Address.of_site(number, view.id + 1) for number in again]
+
     # -- Actions --------------------------------------------------------------------------------
 
     def seek(self, heard: Heard) -> None:
@@ -105,7 +111,7 @@ class DiscoveryMachine:
     def grant(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Address]:
         """As the oldest site of this view, give those who seek their sites, and return these.
 
-        The caller asks for their joins. So there is a next view, and a next grant, even if they never ask themselves.
+        They ask for their joins themselves: so no view counts on a site that has not begun, and has left no witness.
         Nobody gets a site while no majority is left to admit it: it would have given up long before it is in a view.
         Spec: Discovery!Grant.
         """

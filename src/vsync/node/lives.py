@@ -287,5 +287,6 @@ class Lives:
 
     def _admit(self, driver: Driver) -> None:
         if view := driver.site.views.view:
-            for site in self.discovery.grant(self.peers.heard_lately(), view, driver.site.views.suspects):
+            self.discovery.grant(self.peers.heard_lately(), view, driver.site.views.suspects)
+            for site in self.discovery.given_up(self.peers.heard, view):
                 driver.do(driver.site.received(site, JoinRequest(), driver.now_ms()))
