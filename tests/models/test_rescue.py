@@ -57,7 +57,7 @@ async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
 
 @story(remember=True, worlds=VIRTUAL)
 async def test_of_two_that_ask_one_witness_one_goes_on(live: Live) -> None:
-    """They do not reach each other. Their questions take equally long, and would outbid each other for ever."""
+    """They do not reach each other."""
     a, b, _ = await live.members()
     live.wires.delay_seconds = 0.04, 0.04
     live.crash(3)
