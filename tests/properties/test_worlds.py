@@ -13,6 +13,10 @@ import pytest
 from vsync.effects import Deliver, ToProcess
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Packet
+from vsync.protocols.failure_detector import FailureDetectorMachine
+from vsync.protocols.heartbeats import Heartbeats
+from vsync.protocols.site_views import SiteViewsMachine
+from vsync.protocols.state_member import MemberMachine
 from vsync.sim import campaign, moves
 from vsync.sim.campaign import judged_run, written_run
 from vsync.sim.nodes import storm
@@ -42,7 +46,7 @@ def test_a_calm_run_keeps_every_guarantee() -> None:
     assert run.settled
     assert {each.guarantee for each in run.progress} == PROGRESS.keys()
     tested = {each.guarantee for each in run.progress if each.cases}
-    assert tested == PROGRESS.keys() - {"NoWrongExclusion", "CleanRefusal"}
+    assert tested == PROGRESS.keys() - {"TimelyExclusion", "NoWrongExclusion", "CleanRefusal"}
 
 
 @pytest.mark.parametrize("sites", [3, 5])
@@ -215,3 +219,27 @@ def test_a_new_machine_counts_when_there_was_time_to_admit_it(after_ms: int, goe
     fates.starts(5, 0)
     fates.fails([2, 4], after_ms)
     assert fates.majority_goes_on == goes_on
+
+
+def keeps_the_blocks(member: MemberMachine) -> list:
+    member.transfer += member.donor is not None
+    member.donor = member.sources[0]
+    return member._asks()
+
+
+@pytest.mark.parametrize(("ordeal", "sites", "mend", "broken"), [
+    ("upgrade_during_a_join", 4, (SiteViewsMachine, "asks_in_vain", lambda *_: False), "MembershipPrecision"),
+    ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
+    ("deafness", 3, (Heartbeats, "doubt", lambda *_: None), "TimelyExclusion"),
+    ("crash_after_an_outage", 3, (FailureDetectorMachine, "all_silent_with", lambda *_: False), "TimelyExclusion"),
+    ("failing_switch", 3, (SiteViewsMachine, "overtaken", lambda *_: False), "Exclusion|Precision"),
+    ("crash_of_a_donor", 3, (MemberMachine, "ask", keeps_the_blocks), "StateAtJoin|CallTermination"),
+])  # fmt: skip
+def test_an_ordeal_finds_the_fault_that_it_is_for(ordeal, sites, mend, broken, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The same run holds with the mend."""
+    world = attrs.evolve(CALM, sites=sites, ordeal=ordeal, own_cuts=1)
+    with monkeypatch.context() as planted:
+        planted.setattr(*mend)
+        seed, failure = next((s, f) for s in range(100) if (f := judged_run(world, s, recording=False).failure))
+    assert any(name in failure for name in broken.split("|")), failure
+    assert not judged_run(world, seed, recording=False).failure

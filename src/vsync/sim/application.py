@@ -49,19 +49,26 @@ class State(Protocol):
 class Applications:
     """Makes the states of the processes. This class makes ``ReplicatedState`` objects; others may derive from it.
 
-    ``state_bytes`` is the size of a block of zeros that is a part of each state, and makes it large.
+    ``state_bytes`` is the size of a block of zeros that is a part of each state, and makes it large. With
+    ``own_cuts``, the sizes of the blocks depend on the machine of the member.
     """
 
-    def __init__(self, state_bytes: int = 0) -> None:
+    def __init__(self, state_bytes: int = 0, *, own_cuts: bool = False) -> None:
+        self.own_cuts = own_cuts
         self.state_bytes = state_bytes
 
     def begin(self, process: Address, group: Address, origin: int = 0) -> State:
         """Return the initial state of a new group."""
-        return ReplicatedState(origin=origin, zeros=self.state_bytes)
+        return self._of(process, ReplicatedState(origin=origin, zeros=self.state_bytes))
 
     def restore(self, process: Address, group: Address, blocks: Blocks, origin: int) -> State:
         """Return the state of a joiner, from the blocks of the group's state."""
-        return ReplicatedState.of(blocks, origin)
+        return self._of(process, ReplicatedState.of(blocks, origin))
+
+    def _of(self, process: Address, state: ReplicatedState) -> State:
+        if self.own_cuts:
+            state.sizes = (process.site, *SIZES)
+        return state
 
 
 class ReplicatedState:
@@ -74,6 +81,7 @@ class ReplicatedState:
         self.delivered = set(delivered)
         self.origin = origin
         self.zeros = zeros
+        self.sizes: tuple[int, ...] = SIZES
 
     def installed(self, view: View) -> None:
         """Ignore the view: it does not change the state."""
@@ -83,10 +91,10 @@ class ReplicatedState:
         self.delivered.add(str(message.id))
 
     def blocks(self) -> Blocks:
-        """The state, cut into blocks; equal states give equal blocks."""
+        """The state, cut into blocks."""
         left = sorted(self.delivered)
         blocks = []
-        for size in cycle(SIZES):
+        for size in cycle(self.sizes):
             if not left:
                 break
             blocks.append("\n".join(left[:size]).encode())

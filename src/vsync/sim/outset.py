@@ -29,6 +29,8 @@ def world_of(
         pace=Pace() if configuration.get("detector") else None,
         links=bool(configuration.get("links")),
         limits=limits_of(configuration),
-        applications=Applications(state_bytes=int(configuration.get("state_bytes", 0))),
+        applications=Applications(
+            state_bytes=int(configuration.get("state_bytes", 0)), own_cuts=bool(configuration.get("own_cuts"))
+        ),
         goes_on=bool(configuration.get("nodes")),
     )

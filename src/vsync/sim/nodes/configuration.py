@@ -18,6 +18,16 @@ from vsync.sim.configuration import COUNT, Configuration
 
 #: The greatest size of a message that the worlds multicast, in bytes.
 MESSAGE_BYTES_MAX = 1_200_000
+#: What may befall a system that has recovered: the methods of ``Ordeals``.
+ORDEALS = (
+    "upgrade",
+    "upgrade_during_a_join",
+    "lasting_cut",
+    "deafness",
+    "crash_after_an_outage",
+    "failing_switch",
+    "crash_of_a_donor",
+)
 _BYTES = validators.and_(validators.instance_of(int), validators.ge(0))
 
 
@@ -39,6 +49,8 @@ class NodeConfiguration(Configuration):
     - ``calm_abcasts``: how many ABCASTs a member makes after the faults, before the sites are measured;
     - ``tireless``: whether a member configures its group again and again, until all others are done (0 or 1);
     - ``upgrades``: whether, after the faults, all machines restart in turn while one is cut off (0 or 1);
+    - ``ordeal``: one of ``ORDEALS``, which comes at the end; or none;
+    - ``own_cuts``: whether each member cuts its state into blocks in a way of its own (0 or 1);
     - ``steadfast``: whether more than half of the machines never fail and are never cut off.
     """
 
@@ -59,6 +71,8 @@ class NodeConfiguration(Configuration):
     calm_abcasts: int = field(default=0, validator=COUNT)
     tireless: int = field(default=0, validator=COUNT)
     upgrades: int = field(default=0, validator=COUNT)
+    ordeal: str = field(default="", validator=validators.in_(("", *ORDEALS)))
+    own_cuts: int = field(default=0, validator=COUNT)
     steadfast: bool = field(default=True, validator=validators.instance_of(bool))
 
 
@@ -126,6 +140,8 @@ def node_configuration_for(seed: int) -> NodeConfiguration:
         "calm_abcasts": seldom(1, 0.1) * 100,
         "steadfast": chance.random() < 0.8,
         "tireless": seldom(1, 0.1),
-        "upgrades": seldom(1, 0.05),
+        "upgrades": seldom(1, 0.03),
+        "ordeal": chance.choice(ORDEALS[1:]) if chance.random() < 0.2 else "",
+        "own_cuts": 1,
     }
     return NodeConfiguration(**drawn)

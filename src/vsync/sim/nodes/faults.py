@@ -9,14 +9,14 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from functools import partial
 
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
 from vsync.sim.faults import Faults
 from vsync.sim.nodes.configuration import NodeConfiguration
-from vsync.sim.nodes.premises import VIEW_MS, Fates
+from vsync.sim.nodes.premises import Fates
 from vsync.types import Address
 
 #: After how many milliseconds a machine comes back.
@@ -154,23 +154,3 @@ class NodeFaults(Faults):
         if rounds > 1:
             again = partial(self.crash_again, machine, rounds - 1)
             self.agenda.at(self.agenda.now_ms + self.chance.randint(100, 3000), again)
-
-    def upgrade(self, go_on: Callable[[int], None]) -> None:
-        """Cut a site off, restart all other machines in turn, and end the cut: nobody is left who knew that site.
-
-        ``go_on`` lets time pass: after each failure, enough for a new view.
-        """
-        go_on(VIEW_MS)
-        self.agenda.counts["upgrade"] += 1
-        left, *others = self.chance.sample(sorted(self.world.sites), len(self.world.sites))
-        ends = [Address.of_site(site.site, site.incarnation + later) for site in others for later in (0, 1)]
-        channels = [channel for end in ends for channel in ((left, end), (end, left))]
-        for source, destination in channels:
-            self.agenda.make(moves.Cut(source=source, destination=destination))
-        self._fail([left])
-        go_on(VIEW_MS)
-        for site in others:
-            if site in self.world.sites:
-                self.agenda.make(moves.CrashSite(site=site))
-                go_on(VIEW_MS + max(AWAY_MS))
-        self._heal(channels)

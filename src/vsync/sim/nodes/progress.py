@@ -44,6 +44,10 @@ PROGRESS: Final = {
         "What was multicast has been delivered to each destination that is still there.",
         "a majority goes on, and the sender still runs",
     ),
+    "TimelyExclusion": Promise(
+        "A site that is down or deaf is excluded in time; so is one of two sites that stay cut off from each other.",
+        "a majority goes on",
+    ),
     "NoWrongExclusion": Promise("A site that was never down, cut off or too slow is never excluded.", "always"),
     "BoundedMemory": Promise(
         "What a site keeps is bounded by what is there: sites, groups and processes.", "nothing is under way"
@@ -200,6 +204,13 @@ class Progress:
         """Judge the exclusion of a site that works."""
         if self.fates.steady(Address.parse(name).site):
             self._break("NoWrongExclusion", f"{name} works and was always reached, but at {self.now_ms} ms {how}")
+
+    def excluded_in_time(self, sentence: str) -> None:
+        """Note that a site had to be excluded by now; a sentence says so if it was not."""
+        if self.fates.majority_goes_on:
+            self.cases["TimelyExclusion"] += 1
+            if sentence:
+                self._break("TimelyExclusion", sentence)
 
     def _break(self, guarantee: str, sentence: str) -> None:
         self.broken.setdefault(guarantee, sentence)

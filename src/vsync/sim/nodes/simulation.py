@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
+from functools import partial
 from random import Random
 
 from vsync.sim import rest
@@ -20,6 +21,7 @@ from vsync.sim.moves import Move, acting_site
 from vsync.sim.network import Channel
 from vsync.sim.nodes.configuration import NodeConfiguration
 from vsync.sim.nodes.faults import NodeFaults
+from vsync.sim.nodes.ordeals import Ordeals
 from vsync.sim.nodes.premises import RECOVERY_MS, Fates
 from vsync.sim.nodes.progress import Progress, Verdict
 from vsync.sim.nodes.storm import NodeStorm
@@ -129,13 +131,15 @@ class NodeSimulation(Simulation):
             self.go_on()
         unfinished = self._recovered()
         self.storm.tireless = None
-        if self.storm.nodes.upgrades and not unfinished and not self.fates.rushed and len(self.world.sites) > 3:
-            self.node_faults.upgrade(self.go_on)
-            ended_ms, unfinished = self.agenda.now_ms, self._recovered()
-        for further in (self.storm.work_calmly, self.storm.call_the_roll):
+        undergo = Ordeals(self.storm, self.progress, self.go_on).undergo
+        steps: list[Callable[[], None]] = [partial(undergo, "upgrade")] * self.storm.nodes.upgrades
+        steps += [self.storm.work_calmly, self.storm.call_the_roll]
+        if ordeal := self.storm.nodes.ordeal:
+            steps += [partial(undergo, ordeal), self.storm.call_the_roll]
+        for further in steps:
             if not unfinished:
                 further()
-                unfinished = self._recovered()
+                ended_ms, unfinished = max(ended_ms, self.fates.changed_ms), self._recovered()
             if not unfinished:
                 self._quieten()
                 self.progress.measure()

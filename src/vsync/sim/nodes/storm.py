@@ -39,6 +39,7 @@ class NodeStorm(Storm):
         self.node_faults = faults
         self.fates = faults.fates
         self.tireless: tuple[Address, Address] | None = None  # a member and its group
+        self.scrapped: set[int] = set()  # the machines that never come back
 
     # -- Machines that start --------------------------------------------------------------------
 
@@ -66,9 +67,10 @@ class NodeStorm(Storm):
             self.fates.starts(site.site, self.agenda.now_ms)
         for number in range(self.nodes.processes + self.nodes.clients):
             if site == sites[number % len(sites)] and site in self.world.sites:
-                self._start_process(site, member=number < self.nodes.processes)
+                self.start_process(site, member=number < self.nodes.processes)
 
-    def _start_process(self, site: Address, *, member: bool = True) -> Address:
+    def start_process(self, site: Address, *, member: bool = True) -> Address:
+        """Start a process; a member joins some groups."""
         process = self._next_process(site)
         self.agenda.make(moves.StartProcess(process=process))
         if member:
@@ -82,7 +84,7 @@ class NodeStorm(Storm):
             self.agenda.at(self.agenda.now_ms + away_ms, partial(self._come_back, site.site))
 
     def _come_back(self, machine: int) -> None:
-        if any(site.site == machine for site in self.world.sites):
+        if machine in self.scrapped or any(site.site == machine for site in self.world.sites):
             return
         if self.agenda.now_ms < self.node_faults.back_ms:
             self.agenda.at(self.node_faults.back_ms, partial(self._come_back, machine))
@@ -101,7 +103,7 @@ class NodeStorm(Storm):
     def _work_again(self, site: Address) -> None:
         """Start a process when the site is in a view, and does not pause."""
         if site in self.agenda.operational():
-            self._start_process(site)
+            self.start_process(site)
         elif site in self.world.sites:
             self.agenda.at(self.agenda.now_ms + 200, partial(self._work_again, site))
 
@@ -219,7 +221,7 @@ class NodeStorm(Storm):
             payload = f"m{self.payloads}"
             self._make_if_there(moves.Multicast(process=process, to=(group,), payload=payload, kind="abcast"))
         for site in self.agenda.operational():
-            process = self._start_process(site, member=False)
+            process = self.start_process(site, member=False)
             self._make_if_there(moves.JoinGroup(process=process, name=ROLL, credentials=CREDENTIALS))
             self.tickets += 1
             self._make_if_there(moves.CallFlush(process=process, ticket=self.tickets))
