@@ -78,9 +78,9 @@ V(o, s) ==
     /\ UNCHANGED failed
     /\ Settle(Without(lines, LAMBDA t, i : t = s /\ lines[t][i].owner = o))
 
-Fail(o) ==
-    /\ failed' = failed \cup {o}
-    /\ Settle(Without(lines, LAMBDA s, i : lines[s][i].owner = o /\ EndsWith(s, i)))
+Fail(Q) ==
+    /\ failed' = failed \cup Q
+    /\ Settle(Without(lines, LAMBDA s, i : lines[s][i].owner \in Q /\ EndsWith(s, i)))
 
 (****************************************************************************)
 (* Guarantees                                                               *)

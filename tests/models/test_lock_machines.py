@@ -1,4 +1,4 @@
-"""The machines of semaphores and of locks alone, judged by what they tell their callers.
+"""The machines of semaphores, locks and migration alone, judged by what they tell their callers.
 
 Spec: Semaphores (FifoProp, KeptProp, NoVainWaitInv).
 """
@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from vsync.tools.locks import Lock, LocksMachine
+from vsync.tools.migration import Roster
 from vsync.tools.semaphores import Claim, Deadlock, SemaphoresMachine
 from vsync.types import Address
 
@@ -123,3 +124,13 @@ class LocksSearch(RuleBasedStateMachine):
 
 TestSemaphores = SemaphoresSearch.TestCase
 TestLocks = LocksSearch.TestCase
+
+
+def test_a_process_succeeds_one_member_only() -> None:
+    """It has given up its first migration. Spec: Migration (OnePlaceInv)."""
+    one, two, new = (Address.of_site(number).process(1) for number in (1, 2, 3))
+    roster = Roster()
+    roster.ranked((one, two))
+    roster.announce(one, new)
+    roster.announce(two, new)
+    assert roster.ranked((new,)) == (new,)

@@ -14,7 +14,7 @@ import pytest
 from test_pages import ROOT, run_blocks, text_of
 
 from vsync.cli import main
-from vsync.dev.tools.campaign import TRIALS, tried
+from vsync.dev.tools.campaign import TRIALS, forbidden, tried, tried_with_steps
 from vsync.dev.tools.mutants import MUTANTS
 from vsync.locate import examples_directory, spec_file
 
@@ -101,3 +101,27 @@ def test_the_page_of_the_floor_is_live() -> None:
 def test_the_oldest_site_crashes_right_after_a_grant(seed: int) -> None:
     """No view has the site that was granted and has never begun."""
     assert not tried(("cohorts", seed))[3]
+
+
+def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypatch) -> None:
+    """Each action of TraceTools is taken."""
+
+    def steps_of(*trials: str) -> set[str]:
+        return {step for trial in trials for seed in range(4) for step in tried_with_steps((trial, seed))[-1]}
+
+    right, wrong = steps_of("cohorts", "semaphores", "bank", "migration"), []
+    known = set(re.findall(r'"(\w+!\w+)"', spec_file("TraceTools.tla").read_text()))
+    assert {json.loads(step)["action"] for step in right} == known
+    for name in [
+        "gives_up_at_the_first_failure",
+        "last_come_first_served",
+        "a_child_frees_its_locks",
+        "a_successor_joins_as_usual",
+    ]:
+        with MUTANTS[name].applied():
+            wrong.append(steps_of(MUTANTS[name].search))
+    monkeypatch.setattr("vsync.tools.recovery.last_to_fail", lambda marks, nodes: (max(marks), []))
+    wrong.append(tried_with_steps(("twenty6", 0))[-1])
+    refused = set(forbidden(right.union(*wrong)))
+    assert not refused & right
+    assert [bool(refused & each) for each in wrong] == [True] * 5

@@ -10,7 +10,7 @@ Counting == <<2, 1>>
 
 Next ==
     \/ \E o \in Owner, s \in Name : P(o, s, TRUE) \/ V(o, s)
-    \/ P(1, 1, FALSE) \/ Fail(1)
+    \/ P(1, 1, FALSE) \/ Fail({1})
 
 Spec == SemaphoresInit /\ [][Next]_vars
 

@@ -31,6 +31,7 @@ from vsync.engines.recorded.groups import TRACE_GROUPS
 from vsync.engines.recorded.link import TRACE_LINK
 from vsync.engines.recorded.site_views import TRACE_SITE_VIEWS
 from vsync.engines.recorded.state_transfer import TRACE_STATE_TRANSFER
+from vsync.engines.recorded.tools import TRACE_TOOLS
 from vsync.engines.recorded.writing import Line, Steps, Writer
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.engines.tlc_output import Evaluated, reason_of_failure
@@ -39,7 +40,7 @@ from vsync.locate import module_folders, spec_file
 
 OnEvaluated = Callable[[Sequence[Evaluated]], None]
 
-#: The writers, one for each Trace module.
+#: The writers, one for each Trace module of the protocols; the tools have one more.
 WRITERS: Final = (
     TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_GROUPS, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
     TRACE_FAILURE_DETECTOR,
@@ -82,9 +83,10 @@ def judge_protocol_with_tlc(
     slower); ``cores``, the number of modules that may judge at the same time.
     Errors: ``InputError`` if a line cannot be read, ``EngineError`` if TLC gives no complete verdict.
     """
-    written = [(_actions(trace), [part for writer in WRITERS for part in _parts(writer, trace)]) for trace in traces]
+    writers = (*WRITERS, TRACE_TOOLS)
+    written = [(_actions(trace), [part for writer in writers for part in _parts(writer, trace)]) for trace in traces]
     of_writers = [
-        [part for _, parts in written for part in parts if part.writer is writer and part.lines] for writer in WRITERS
+        [part for _, parts in written for part in parts if part.writer is writer and part.lines] for writer in writers
     ]
     with ThreadPoolExecutor(max_workers=cores) as pool:
         running = [pool.submit(_judge_in_batches, parts, timeout_seconds, stop, on_evaluated) for parts in of_writers]

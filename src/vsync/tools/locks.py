@@ -3,7 +3,7 @@
 A transaction is a path: its process, its number, and those of its subtransactions. It may have a lock that only its
 ancestors hold. When it commits, its parent inherits its locks; those of the outermost end then (Moss 1981).
 
-Spec: none.
+Spec: Transactions.
 Paper: Birman and Joseph 1987, section 3.11.
 """
 

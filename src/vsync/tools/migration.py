@@ -4,7 +4,7 @@ The successor announces itself, and joins with the state; so far, it is none of 
 it in the place of the old one, which ends its tasks and leaves. If the old one fails before, the successor has its
 place from that view on. Whoever is in the group without a place runs the entries, and its replies are null replies.
 
-Spec: none.
+Spec: Migration.
 Paper: Birman and Joseph 1987, section 3.8.
 """
 
@@ -29,10 +29,10 @@ class Roster(Struct):
     view: tuple[Address, ...] = ()
 
     def announce(self, old: Address, new: Address) -> None:
-        """Note a successor; it replaces one that has not joined.  Errors: ``Refused``."""
+        """Note a successor; it replaces one that has not joined, and succeeds nobody else.  Errors: ``Refused``."""
         if old not in self.places or new in self.view or self.successors.get(old) in self.view:
             raise Refused(f"expected a member that has no successor yet, and a newcomer; {old} and {new} came")
-        self.successors[old] = new
+        self.successors = {of: each for of, each in self.successors.items() if each != new} | {old: new}
 
     def hand_over(self, old: Address) -> None:
         """Give a place to the successor, if that has joined."""

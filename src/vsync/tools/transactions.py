@@ -2,7 +2,7 @@
 
 A transaction keeps what it writes to itself. Its commit is one update of the table; its locks end after that.
 
-Spec: none.
+Spec: Transactions.
 Paper: Birman and Joseph 1987, section 3.11.
 """
 

@@ -5,19 +5,22 @@ Spec: none. Paper: none.
 
 from __future__ import annotations
 
+import json
 import logging
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 from typing import Final
 
-from vsync.dev.tools import applications, live, trials
+from vsync.dev.tools import applications, live, steps, trials
+from vsync.engines.protocol import judge_protocol_with_tlc
 from vsync.examples.nodes import STEPS
 
 TRIALS: Final[dict[str, Callable[[int], Counter[str]]]] = {
     "cohorts": trials.cohorts,
     "semaphores": trials.semaphores,
     "bank": trials.bank,
+    "migration": trials.migration,
     "fab": applications.fab,
     **{f"twenty{step}": partial(applications.twenty, step) for step in STEPS},
 }
@@ -41,3 +44,15 @@ def tried(run: tuple[str, int]) -> tuple[str, int, Counter[str], str]:
         return *run, Counter(), "".join(errors[:1]) or repr(error)
     finally:
         logging.getLogger("vsync").removeFilter(note)
+
+
+def tried_with_steps(run: tuple[str, int]) -> tuple[str, int, Counter[str], str, set[str]]:
+    """The same, and the different steps that the machines of the tools have taken."""
+    with steps.recorded() as taken:
+        return *tried(run), taken
+
+
+def forbidden(taken: Collection[str]) -> list[str]:
+    """Those of these steps that the specification does not allow."""
+    verdicts = judge_protocol_with_tlc([json.loads(step)] for step in taken)
+    return [step for step, verdict in zip(taken, verdicts, strict=True) if not (verdict.accepted and verdict.steps)]

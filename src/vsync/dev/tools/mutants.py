@@ -1,6 +1,6 @@
 """Planted bugs of the tools, each with the trial that finds it, and the words with which that does.
 
-Spec: the planted bugs of CoordinatorCohort, Semaphores and Recovery. Paper: none.
+Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration. Paper: none.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vsync.dev.mutants.planting import Mutant, Patch, Planting
-from vsync.tools import cohorts, locks, recovery, replies, semaphores, service
+from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, service
 from vsync.tools.log import Batch, LogFile
 
 MUTANTS: dict[str, Mutant] = {}
@@ -74,10 +74,21 @@ def restarts_without_the_log(plant: Planting) -> None:
     plant.setattr(recovery.Recovery, "_reload", lambda self, stored: None)
 
 
-@_mutant("", "bank", "three times")
+@_mutant("Transactions", "bank", "three times")
 def a_child_frees_its_locks(plant: Planting) -> None:
     """The parent inherits nothing."""
     end = locks.LocksMachine.end
     plant.setattr(
         locks.LocksMachine, "end", lambda self, process, path, commits: end(self, process, path, commits=False)
     )
+
+
+@_mutant("Migration", "migration", "beside")
+def a_successor_joins_as_usual(plant: Planting) -> None:
+    """The announcement is forgotten."""
+
+    def ranked(self: migration.Roster, view: Any) -> Any:
+        self.view, self.places = view, list(view)
+        return view
+
+    plant.setattr(migration.Roster, "ranked", ranked)

@@ -2,7 +2,8 @@
 
 It returns what has happened in it, so that a campaign can show that it was not idle.
 
-Spec: CoordinatorCohort, Semaphores, Recovery. Paper: Birman and Joseph 1987, sections 3 and 6.
+Spec: CoordinatorCohort, Semaphores, Recovery, Transactions, Migration.
+Paper: Birman and Joseph 1987, sections 3 and 6.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from vsync import tools
 from vsync.dev.tools.stage import crash_some, demand, has_members, played, until
 from vsync.node import Node
 from vsync.node.bodies import decoder_of
+from vsync.node.events import StateLost
 from vsync.testing import Cluster
 from vsync.tools import Client, Request, Service
 from vsync.tools.beside import beside
@@ -187,3 +189,37 @@ def bank(seed: int) -> Counter[str]:
     expected = Counter[str]()
     played(seed, 3, serve, script)
     return seen + Counter(commits=4)
+
+
+def migration(seed: int) -> Counter[str]:
+    """Members move to the script's node while their own nodes crash. No member sees a successor beside its old one."""
+    chance, seen = Random(seed), Counter[str]()
+    pairs: list[set[Address]] = []
+
+    def member(node: Node) -> tools.Migration:
+        def look(view: object) -> None:
+            seen["both"] += any(pair <= set(service.members) for pair in pairs)
+
+        service = Service(node, "s")
+        service.on_view(look)
+        service.entry(lambda request: [*map(str, service.members)], name="places", requires="gbcast")
+        return tools.Migration(service)
+
+    async def script(node: Node, cluster: Cluster) -> None:
+        await has_members(node, "s", 3)
+        old = chance.choice(await node.lookup("s"))
+        pairs.append({old, await node.ready()})
+        crashing = asyncio.ensure_future(crash_some(cluster, THREE, 1, 0.12))
+        with contextlib.suppress(tools.CallFailed, StateLost):
+            async with member(node).replacing(old) as service:
+                demand(service.me in service.members, "the successor has no place")
+                await crashing
+                await cluster.ready()
+                places = (await service.ask("places")).bodies
+                demand(all(each == places[0] for each in places), f"the members differ on the places: {places}")
+                seen["migrations"] += 1
+        await crashing
+
+    played(seed, 3, lambda node: member(node).service.serve(), script)
+    demand(not seen.pop("both"), "a successor has a place beside its old member")
+    return seen

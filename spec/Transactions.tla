@@ -1,0 +1,107 @@
+---------------------------- MODULE Transactions -----------------------------
+(****************************************************************************)
+(* The locks of nested transactions. Requests, ends and failures come to    *)
+(* all members in one order, so this is the state that each of them goes    *)
+(* through.                                                                 *)
+(*                                                                          *)
+(* A transaction is a sequence: its parent, and one more name. It may have  *)
+(* a lock that only its ancestors hold. When it commits, its parent         *)
+(* inherits its locks. So the locks of an outermost transaction end all at  *)
+(* once, after its one update of the table. Such transactions are           *)
+(* serialisable.                                                            *)
+(*                                                                          *)
+(* Source: Birman and Joseph 1987, section 3.11; Moss 1981.                 *)
+(* Python: src/vsync/tools/locks.py, transactions.py                        *)
+(****************************************************************************)
+EXTENDS Integers, Sequences
+
+VARIABLES
+    held,          \* a set of locks, each with its transaction, key and mode
+    waiting        \* the requests for locks, oldest first
+
+vars == <<held, waiting>>
+
+Lock(t, key, writes) == [of |-> t, key |-> key, writes |-> writes]
+Within(t, a)   == Len(a) <= Len(t) /\ SubSeq(t, 1, Len(a)) = a
+Parent(t)      == SubSeq(t, 1, Len(t) - 1)
+Without(W, i)  == SubSeq(W, 1, i - 1) \o SubSeq(W, i + 1, Len(W))
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+Conflict(x, y) == x.writes \/ y.writes
+
+(* What a request waits for: locks; and earlier requests, unless its family *)
+(* has the key already.                                                     *)
+InTheWay(H, W, i) ==
+    LET x == W[i]
+        earlier == IF \E y \in H : y.key = x.key /\ y.of[1] = x.of[1]
+                   THEN {} ELSE {W[j] : j \in 1..(i - 1)}
+    IN  {y \in H \cup earlier : y.key = x.key /\ Conflict(x, y) /\ ~ Within(x.of, y.of)}
+
+(* The transaction that has to end before a lock of u ends, or passes to an *)
+(* ancestor of t.                                                           *)
+Branch(t, u) ==
+    CHOOSE b \in {SubSeq(u, 1, n) : n \in DOMAIN u} : ~ Within(t, b) /\ Within(t, Parent(b))
+
+WaitsFor(H, W, i) ==
+    {j \in DOMAIN W : \E y \in InTheWay(H, W, i) : Within(W[j].of, Branch(W[i].of, y.of))}
+
+Deadlocked(H, W) ==
+    {i \in DOMAIN W :
+        LET Far[n \in Nat] ==
+                IF n = 0 THEN WaitsFor(H, W, i)
+                ELSE UNION {{j} \cup WaitsFor(H, W, j) : j \in Far[n - 1]}
+        IN  i \in Far[Len(W)]}
+
+(* The oldest free request is granted; if there is none, the youngest one   *)
+(* in a deadlock is refused; and so on.                                     *)
+RECURSIVE Settled(_, _)
+Settled(H, W) ==
+    LET free   == {i \in DOMAIN W : InTheWay(H, W, i) = {}}
+        first  == CHOOSE i \in free : \A j \in free : i <= j
+        victim == CHOOSE i \in Deadlocked(H, W) : \A j \in Deadlocked(H, W) : j <= i
+        next   == IF free # {} THEN <<H \cup {W[first]}, Without(W, first)>>
+                  ELSE <<H, Without(W, victim)>>
+    IN  IF free = {} /\ Deadlocked(H, W) = {} THEN <<H, W>>
+        ELSE CHOOSE s \in {Settled(n[1], n[2]) : n \in {next}} : TRUE
+
+Inherited(t) ==
+    {[x EXCEPT !.of = Parent(t)] : x \in {y \in held : y.of = t /\ Len(t) > 1}}
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+TransactionsInit == held = {} /\ waiting = <<>>
+
+Settle(H, W) ==
+    \E n \in {<<H, W>>} : \E s \in {Settled(n[1], n[2])} : held' = s[1] /\ waiting' = s[2]
+
+Keep(H, Stays(_)) == Settle({x \in H : Stays(x)}, SelectSeq(waiting, Stays))
+
+Ask(x)    == Settle(held, Append(waiting, x))
+Commit(t) == Keep(held \cup Inherited(t), LAMBDA x : ~ Within(x.of, t))
+Abort(t)  == Keep(held, LAMBDA x : ~ Within(x.of, t))
+
+(* A process fails, with the outermost transactions of these names.         *)
+Fail(names) == Keep(held, LAMBDA x : x.of[1] \notin names)
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* Isolation. Who may write a key shares it only with its ancestors and     *)
+(* descendants.                                                             *)
+IsolationInv ==
+    \A x, y \in held : x.key = y.key /\ x.writes => Within(x.of, y.of) \/ Within(y.of, x.of)
+
+(* Two Phases. A family loses no lock by the commit of a subtransaction.    *)
+KeepsLocks(t) ==
+    Len(t) > 1 =>
+        \A x \in held : x.of = t =>
+            \E y \in held' : y.of[1] = t[1] /\ y.key = x.key /\ y.writes = x.writes
+
+(* No Deadlock. While somebody waits, some holder can end.                  *)
+NoDeadlockInv ==
+    waiting # <<>> => \E x \in held : \A i \in DOMAIN waiting : ~ Within(waiting[i].of, x.of)
+=============================================================================

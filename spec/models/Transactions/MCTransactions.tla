@@ -1,0 +1,29 @@
+--------------------------- MODULE MCTransactions ----------------------------
+(****************************************************************************)
+(* Two outermost transactions; the first has two children. One key is read  *)
+(* and written, the other is only written.                                  *)
+(****************************************************************************)
+EXTENDS Transactions, TLC
+
+Askers == {<<1, 1>>, <<1, 2>>, <<2>>}
+All    == Askers \cup {<<1>>}
+Idle(t) == \A i \in DOMAIN waiting : ~ Within(waiting[i].of, t)
+OneKey == {<<"x", FALSE>>, <<"x", TRUE>>}
+Modes  == OneKey \cup {<<"y", TRUE>>}
+
+VARIABLE committed      \* the transaction that the last step has committed
+
+Next ==
+    \/ \E t \in All : Idle(t) /\ Commit(t) /\ committed' = t
+    \/ /\ committed' = <<>>
+       /\ \/ \E t \in Askers, m \in Modes : Idle(t) /\ Ask(Lock(t, m[1], m[2]))
+          \/ \E t \in Askers : Abort(t)
+          \/ Fail({1})
+
+Spec == TransactionsInit /\ committed = <<>> /\ [][Next]_<<vars, committed>>
+
+TwoPhasesProp == [][KeepsLocks(committed')]_vars
+
+SometimesTwoWaitInv   == Len(waiting) < 2
+SometimesInheritedInv == \A x \in held : x.of # <<1>>
+=============================================================================

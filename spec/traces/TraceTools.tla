@@ -1,0 +1,75 @@
+----------------------------- MODULE TraceTools ------------------------------
+(****************************************************************************)
+(* Judges the recorded steps of the tools.                                  *)
+(*                                                                          *)
+(* A member that joins begins with the state of another one. So each step   *)
+(* is recorded with the variables before it, and is judged by itself: it    *)
+(* has to be an action of its module from those to the variables after it.  *)
+(* Sets are recorded as sequences.                                          *)
+(*                                                                          *)
+(* CoordinatorCohort and Recovery speak of all processes at once. Here      *)
+(* their variables are what one process knows, and its decisions are        *)
+(* judged: to act or to wait, to end a call, to restart a group.            *)
+(*                                                                          *)
+(* Python: src/vsync/engines/recorded/tools.py,                             *)
+(* src/vsync/dev/tools/steps.py                                             *)
+(****************************************************************************)
+EXTENDS RecordedTraces, TLC
+
+CONSTANT Telling   \* whether each accepted step is printed
+
+VARIABLES
+    trace,         \* the number of the trace that is judged
+    place,         \* twice the number of accepted steps; one more when the next is set up
+    state          \* the variables of the tool
+
+Set(s) == {s[i] : i \in DOMAIN s}
+
+S(a) == INSTANCE Semaphores WITH
+    Owner <- Set(a.owners), Permits <- a.permits,
+    lines <- state.lines, failed <- Set(state.failed), told <- Set(state.told)
+T == INSTANCE Transactions WITH held <- Set(state.held), waiting <- state.waiting
+M == INSTANCE Migration WITH
+    view <- state.view, places <- state.places, successors <- Set(state.successors)
+C(a) == INSTANCE CoordinatorCohort WITH
+    Member <- Set(a.members), Line <- a.line, Caller <- 0,
+    events <- [i \in DOMAIN state.events |->
+                [kind |-> state.events[i][1], by |-> state.events[i][2], to |-> {a.p}]],
+    read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {}
+R(a) == INSTANCE Recovery WITH
+    Node <- DOMAIN a.nodes, history <- state.history, logged <- state.logged,
+    joined <- <<>>, acknowledged <- {}
+
+Allowed(action, a) ==
+    CASE action = "Semaphores!P"        -> S(a)!P(a.o, a.s, a.frees)
+      [] action = "Semaphores!V"        -> S(a)!V(a.o, a.s)
+      [] action = "Semaphores!Fail"     -> S(a)!Fail(Set(a.Q))
+      [] action = "Transactions!Ask"    -> T!Ask(a.x)
+      [] action = "Transactions!Commit" -> T!Commit(a.t)
+      [] action = "Transactions!Abort"  -> T!Abort(a.t)
+      [] action = "Transactions!Fail"   -> T!Fail(Set(a.names))
+      [] action = "Migration!Announce"  -> M!Announce(a.old, a.new)
+      [] action = "Migration!HandOver"  -> M!HandOver(a.old)
+      [] action = "Migration!Install"   -> M!Install(a.v)
+      [] action = "CoordinatorCohort!Coordinates" -> a.does = C(a)!Coordinates(a.p)
+      [] action = "CoordinatorCohort!Unanswered"  -> a.does = C(a)!Unanswered
+      [] action = "Recovery!Restarts" ->
+            Set(a.who) = {n \in Set(a.Q) : R(a)!Restarts(n, Set(a.Q))}
+      [] OTHER -> FALSE
+
+Position == <<trace, place>>
+
+TraceNext ==
+    /\ place < 2 * Len(Traces[trace].lines)
+    /\ place' = place + 1 /\ UNCHANGED trace
+    /\ \E step \in {Traces[trace].lines[(place \div 2) + 1]} :
+        IF place % 2 = 0 THEN state' = step.before
+        ELSE /\ state' = step.variables
+             /\ Allowed(step.action, step.arguments) = TRUE
+             /\ Telling => PrintT(<<"passed", trace, place' \div 2>>)
+             /\ place' = 2 * Len(Traces[trace].lines) => PrintT(<<"accepted", trace>>)
+
+TraceSpec ==
+    /\ trace \in DOMAIN Traces /\ place = 0 /\ state = <<>>
+    /\ [][TraceNext]_<<trace, place, state>>
+=============================================================================

@@ -1,0 +1,42 @@
+"""Writes the steps of the tools for TraceTools. They are recorded in the shape of the specification.
+
+Spec: TraceTools.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from vsync.engines.recorded.writing import Line, Steps, Writer, actions, record, truth, word
+from vsync.errors import InputError
+
+MODULES: Final = ("CoordinatorCohort", "Semaphores", "Recovery", "Transactions", "Migration")
+
+
+def _steps(trace: Sequence[Line]) -> Steps:
+    steps = []
+    for number, line in actions(trace, MODULES, "process"):
+        try:
+            steps.append((number, _value({key: line[key] for key in ("action", "arguments", "before", "variables")})))
+        except (KeyError, TypeError, ValueError) as error:
+            raise InputError(f"line {number} is no step of a tool: {error!r} is missing or wrong") from error
+    return Steps(prologue='of |-> "tools"', processes=1, steps=steps)
+
+
+def _value(value: Any) -> str:
+    match value:
+        case bool():
+            return truth(value)
+        case int() if 0 <= value < 1 << 31:
+            return str(value)
+        case str():
+            return f'"{"!".join(map(word, value.split("!")))}"'
+        case list() | tuple():
+            return f"<<{', '.join(map(_value, value))}>>"
+        case dict() if value:
+            return record({word(key): _value(each) for key, each in value.items()})
+    raise ValueError(value)
+
+
+TRACE_TOOLS: Final = Writer(module="TraceTools", steps=_steps, constants={}, view="Position")
