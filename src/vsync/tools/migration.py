@@ -15,7 +15,7 @@ from collections.abc import AsyncIterator
 
 from msgspec import Struct, field
 
-from vsync.node import Refused
+from vsync.node import Refused, StateLost
 from vsync.tools.request import Request
 from vsync.tools.service import Kept, Service
 from vsync.types import Address
@@ -66,6 +66,10 @@ class Migration:
         """Be a member while the block lasts, in the place of this one, whose ``serve`` returns."""
         await self.service.ask("migrate", old)
         async with self.service as service:
+            if old in service.members and old not in self.roster.successors:
+                raise StateLost(
+                    f"expected the state of {service.name!r}, but all who had it have failed: start it anew"
+                )
             if old in service.group.view.members and self.roster.successors.get(old) != service.me:
                 raise Refused(f"expected to succeed {old}, but another process does")
             for warm_up in service.warm_ups:

@@ -61,6 +61,7 @@ class Ordeals:
         """Two sites do not hear each other, or one does not hear the other, until one of them has gone."""
         one, other = sites[:2]
         self.fates.estranged.update((one.site, other.site))
+        self.fates.fails([other.site], self.agenda.now_ms)  # or the first: one of the two has to go
         self._cut([(one, other), (other, one)][: self.chance.randint(1, 2)])
         self._one_goes({one, other}, f"the link from {one} to {other} was cut", RECOVERY_MS + 1000 * len(sites))
 
