@@ -77,6 +77,7 @@ Message(id, view, to, time) ==
 Packet(type, view, messages, time) ==
     [type |-> type, view |-> view, messages |-> messages, time |-> time]
 
+\* @type: ($message, Set($message)) => $packet;
 DataPacket(m, carried)   == Packet("data",  m.view, {m} \cup carried, <<>>)
 FlushPacket(k, unstable) == Packet("flush", k,      unstable, <<>>)
 ReadyPacket(k)           == Packet("ready", k,      {},       <<>>)
@@ -172,6 +173,7 @@ SendTo(p, Q, packet) == net' = Send(net, p, (Q \ {p}) \ crashed, <<packet>>)
 
 (* p multicasts m in its view; `carried` is what it sends along, and `seen` *)
 (* its history with what it sees of this itself.                            *)
+\* @type: (PROCESS, $message, Set($message), Seq($event)) => Bool;
 Disseminate(p, m, carried, seen) ==
     /\ p \notin crashed
     /\ ~ Blocked(p)
@@ -187,6 +189,7 @@ Disseminate(p, m, carried, seen) ==
 AtOnce(p, m) == Append(Multicasted(p, m), Event("deliver", CurrentView(p), m, {}))
 
 (* p multicasts m to its whole view.                                        *)
+\* @type: (PROCESS, $message) => Bool;
 DisseminateToAll(p, m) == Disseminate(p, m, {}, AtOnce(p, m.id))
 
 (* A packet of this type, from q, arrives at p, which still listens to q.   *)

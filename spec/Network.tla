@@ -50,7 +50,7 @@ Removed(s, i) == SubSeq(s, 1, i - 1) \o SubSeq(s, i + 1, Len(s))
 
 (* The network after the packet at place i of that channel has gone.        *)
 \* @type: (a -> (a -> Seq(b)), a, a, Int) => (a -> (a -> Seq(b)));
-Take(net, p, q, i) == [net EXCEPT ![p][q] = Removed(@, i)]
+Take(net, p, q, i) == [net EXCEPT ![p] = [@ EXCEPT ![q] = Removed(@, i)]]
 
 (* The networks that one fault of the network itself may lead to: a packet  *)
 (* is lost, or comes once more.                                             *)
@@ -59,7 +59,7 @@ Faulty(net) ==
     LET E == DOMAIN net
     IN  IF Guarantee # "lossy" THEN {}
         ELSE UNION {UNION {{Take(net, c[1], c[2], i),
-                           [net EXCEPT ![c[1]][c[2]] = Append(@, @[i])]} :
+                           [net EXCEPT ![c[1]] = [@ EXCEPT ![c[2]] = Append(@, @[i])]]} :
                                 i \in DOMAIN net[c[1]][c[2]]} : c \in E \X E}
 
 (* The network after the crash of p: what was under way to p is of no use   *)
@@ -70,5 +70,5 @@ Deafened(net, p) == [q \in DOMAIN net |-> [net[q] EXCEPT ![p] = <<>>]]
 (* And of each channel from p a part at the end may be lost, one packet     *)
 (* after the other.                                                         *)
 \* @type: (a -> (a -> Seq(b)), a, a) => (a -> (a -> Seq(b)));
-Shortened(net, p, q) == [net EXCEPT ![p][q] = SubSeq(@, 1, Len(@) - 1)]
+Shortened(net, p, q) == [net EXCEPT ![p] = [@ EXCEPT ![q] = SubSeq(@, 1, Len(@) - 1)]]
 =============================================================================

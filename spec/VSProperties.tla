@@ -52,6 +52,7 @@ VARIABLE
 (*              multicast                                                   *)
 (*   sender     for a delivery: the process that is told to be its sender,  *)
 (*              as a set, for it may not be told                            *)
+(*              for an install: who is told to have come with the process   *)
 (*   state      for "state": <<number of a view, state of the group in it>> *)
 (****************************************************************************)
 (* @typeAlias: event = {
@@ -69,6 +70,7 @@ Event(event, view, message, past) ==
      primitive |-> "cbcast", sender |-> {}, state |-> NoState]
 
 (* An event of another primitive than CBCAST.                               *)
+\* @type: ($event, Str) => $event;
 OfPrimitive(event, primitive) == [event EXCEPT !.primitive = primitive]
 
 (* Both kinds of ABCAST.                                                    *)
@@ -84,6 +86,7 @@ CurrentView(p) ==
 Places(p, kind) == {i \in DOMAIN history[p] : history[p][i].event = kind}
 
 (* Everything that happened, as pairs of process and place.                 *)
+\* @type: Str => Set(<<PROCESS, Int>>);
 Happened(kind) == UNION {{p} \X Places(p, kind) : p \in Process}
 
 \* @type: <<PROCESS, Int>> => $event;
@@ -133,12 +136,16 @@ Stated(p, id, state) ==
 (* or leaves.                                                               *)
 Ends(p) == Places(p, "install") \cup Places(p, "crash") \cup Places(p, "leave")
 
+(* The places between two others.                                           *)
+Between(p, i, j) == (i + 1)..(j - 1)
+
 (* The places of two installs at p, one right after the other, of which the *)
 (* second ends the view of the first: p has not left between them.          *)
+\* @type: PROCESS => Set(<<Int, Int>>);
 Transitions(p) ==
     {<<i, j>> \in Places(p, "install") \X Places(p, "install") :
         /\ i < j
-        /\ \A k \in (i + 1)..(j - 1) : history[p][k].event \notin {"install", "leave"}}
+        /\ \A k \in Between(p, i, j) : history[p][k].event \notin {"install", "leave"}}
 
 (* The messages that p delivered between its events i and j.                *)
 DeliveredBetween(p, i, j) ==
@@ -150,8 +157,14 @@ Moves ==
     UNION {{[process   |-> p,
              from      |-> history[p][t[1]].view,
              to        |-> history[p][t[2]].view,
+             told      |-> history[p][t[2]].sender,
              delivered |-> DeliveredBetween(p, t[1], t[2])] : t \in Transitions(p)} :
            p \in Process}
+
+(* What is equal for processes that go together. Two sides of a partition   *)
+(* may give their views one number: these are two views.                    *)
+\* @type: ($view, $view) => <<Int, Set(PROCESS), Int, Set(PROCESS)>>;
+Way(v, w) == <<v.id, Members(v), w.id, Members(w)>>
 
 (* The views that have been installed by someone.                           *)
 InstalledViews == {At(e).view : e \in Happened("install")}
@@ -301,16 +314,22 @@ SameViewDelivery ==
 (* have delivered the same messages in the first.                           *)
 VirtualSynchrony ==
     \A s, t \in Moves :
-        s.from.id = t.from.id /\ s.to.id = t.to.id => s.delivered = t.delivered
+        s.delivered = t.delivered \/ Way(s.from, s.to) # Way(t.from, t.to)
 
 (* Transitional Set.  When p goes from one view to another, then each       *)
 (* member of the first that goes to the second came from the first too: so  *)
 (* the members that two successive views share are the transitional set,    *)
 (* and no process needs to be told it.  (A lemma here; where components may *)
 (* part and merge, it is a guarantee of its own.)                           *)
+(* There, a process is told the set, and it has to be right. If it is not   *)
+(* told, nothing is said of one that comes from a view between the two,     *)
+(* without it.                                                              *)
 TransitionalSet ==
     \A s, t \in Moves :
-        s.to.id = t.to.id /\ t.process \in Members(s.from) => s.from.id = t.from.id
+        s.to.id = t.to.id =>
+            IF s.told # {} THEN (t.process \in s.told) <=> (s.from.id = t.from.id)
+            ELSE \/ t.process \in Members(s.from) => s.from.id = t.from.id
+                 \/ s.from.id < t.from.id /\ t.from.id < t.to.id /\ s.process \notin Members(t.from)
 
 (* Clean Failure.  What a member multicast is not delivered in a later view *)
 (* that has excluded it: once a process has been seen to fail, nothing more *)
@@ -492,8 +511,7 @@ Successive(p, i, j, primitives) ==
 (* The transitions of all processes, with the order in which they delivered *)
 (* ABCASTs in the view that they went from.                                 *)
 OrderedMoves ==
-    UNION {{[from  |-> history[p][t[1]].view.id,
-             to    |-> history[p][t[2]].view.id,
+    UNION {{[way   |-> Way(history[p][t[1]].view, history[p][t[2]].view),
              order |-> Successive(p, t[1], t[2], Abcasts)] : t \in Transitions(p)} :
            p \in Process}
 
@@ -525,8 +543,8 @@ WithoutCircle(order) ==
 (* (It says nothing of those who crash or are excluded, nor of those who    *)
 (* are in no view.)                                                         *)
 WeakTotalOrder ==
-    \A moves \in {OrderedMoves} : \A ends \in {<<t.from, t.to>> : t \in moves} :
-        \A order \in {UNION {t.order : t \in {t \in moves : <<t.from, t.to>> = ends}}} :
+    \A moves \in {OrderedMoves} : \A ends \in {t.way : t \in moves} :
+        \A order \in {UNION {t.order : t \in {t \in moves : t.way = ends}}} :
             WithoutCircle(order)
 
 (* ABCAST Order.  There is one order of all ABCASTs, to whichever groups    *)

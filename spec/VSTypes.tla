@@ -37,12 +37,15 @@ Orders(S) == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
 \* @type: (Int, Seq(PROCESS)) => $view;
 View(id, members) == [id |-> id, members |-> members]
 NoView == View(0, <<>>)
+\* @type: { members: Seq(PROCESS), b } => Set(PROCESS);
 Members(view) == Range(view.members)
 
 (* The rank of a member: 1 is the oldest.                                   *)
+\* @type: ($view, PROCESS) => Int;
 Rank(view, p) == CHOOSE i \in DOMAIN view.members : view.members[i] = p
 
 (* More than half of the set S.                                             *)
+\* @type: (Set(a), Set(a)) => Bool;
 Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
 
 (* View w may follow view v: those who stay keep their order, and those who *)

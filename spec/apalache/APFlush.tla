@@ -12,6 +12,7 @@
 EXTENDS FlushEnvironment
 
 ProcessValue  == {"p1_OF_PROCESS", "p2_OF_PROCESS", "p3_OF_PROCESS"}
+\* @type: Seq(PROCESS);
 FoundersValue == <<"p1_OF_PROCESS", "p2_OF_PROCESS", "p3_OF_PROCESS">>
 TalkersValue  == {"p1_OF_PROCESS"}
 \* @type: Set(PROCESS);
@@ -34,6 +35,14 @@ CInit ==
 OVERRIDE_NoMessage == <<"none_OF_PROCESS", 0>>
 \* @type: <<Int, Str>>;
 OVERRIDE_NoState == <<0, "none">>
+
+(* Apalache takes only ranges with constant bounds.                         *)
+\* @type: (PROCESS, Int, Int) => Set(Int);
+OVERRIDE_Between(p, i, j) == {k \in DOMAIN history[p] : i < k /\ k < j}
+\* @type: PROCESS => Bool;
+OVERRIDE_MayInstall(p) ==
+    \E k \in {j \in DOMAIN views : current[p] < j /\ j <= known[p]} :
+        p \in Members(views[k]) /\ HasReadies(p, k)
 
 (* A function on 1..n is no sequence, for the types; here at most one joins. *)
 \* @type: Set(PROCESS) => Set(Seq(PROCESS));

@@ -23,9 +23,11 @@ VARIABLE
     suspicions         \* how often one has done so
 
 ProcessValue  == {"s1_OF_PROCESS", "s2_OF_PROCESS", "s3_OF_PROCESS"}
+\* @type: Seq(PROCESS);
 FoundersValue == <<"s1_OF_PROCESS", "s2_OF_PROCESS", "s3_OF_PROCESS">>
 SiteOfValue   == [x \in {"x_OF_PROCESS"} |-> "s3_OF_PROCESS"]
-Doubts == {<<"s1_OF_PROCESS", "s2_OF_PROCESS">>, <<"s2_OF_PROCESS", "s1_OF_PROCESS">>}
+\* @type: Set(<<PROCESS, PROCESS>>);
+Doubts == {d \in ProcessValue \X ProcessValue : {d[1], d[2]} = {"s1_OF_PROCESS", "s2_OF_PROCESS"}}
 
 CInit ==
     /\ Process = ProcessValue

@@ -18,11 +18,12 @@
 (* (src/vsync/traces/merge.py) and writes them down, in place of the module  *)
 (* RecordedTraces, as Traces: a trace is a record of                        *)
 (*   groups     the groups, as numbers that are not those of processes      *)
+(*   unsent     the messages whose multicasts may be in a gap of a log      *)
 (*   views      the views, as a sequence                                    *)
 (*   addresses  a sequence of <<group or NoGroup, primitive, destinations>> *)
 (*   events     a sequence of the events, which name views and addresses by *)
 (*              their places in these:                                      *)
-(*     <<"install", p, group, view>>          <<"leave", p, group>>         *)
+(*     <<"install", p, group, view, told>>    <<"leave", p, group>>         *)
 (*     <<"multicast", p, address, m>>         <<"safe", p, address, m>>     *)
 (*     <<"deliver", p, address, m, sender, or Untold>>                      *)
 (*     <<"state", p, group, number of a view, state>>         <<"crash", p, leaving>> *)
@@ -33,7 +34,7 @@ EXTENDS VSGroups, RecordedTraces, TLC
 
 VARIABLES
     trace,         \* the number of the trace that is judged
-    sent,          \* the messages that have been multicast so far
+    sent,          \* the messages that have been multicast so far, or in a gap
     scopes,        \* its groups, and NoGroup for all of them together
     scope,         \* the one that is judged now
     phase,         \* "read", "evaluate", "search" or "done"
@@ -98,12 +99,12 @@ Untold == 0
 
 (* The event e of a trace, with its view or address in it; the sender is a  *)
 (* set:                                                                     *)
-(*     <<"install", p, group, view>>                                        *)
+(*     <<"install", p, group, view, told>>                                  *)
 (*     <<"multicast", p, group, m, primitive, to>>        and so "safe"     *)
 (*     <<"deliver", p, group, m, primitive, to, sender>>                    *)
 (*     <<"crash", p, NoGroup>>                            others as above   *)
 Unfolded(traced, e) ==
-    CASE e[1] = "install" -> <<e[1], e[2], e[3], traced.views[e[4]]>>
+    CASE e[1] = "install" -> <<e[1], e[2], e[3], traced.views[e[4]], e[5]>>
       [] e[1] \in {"multicast", "deliver", "safe"} ->
             <<e[1], e[2], traced.addresses[e[3]][1], e[4],
               traced.addresses[e[3]][2], traced.addresses[e[3]][3]>>
@@ -118,7 +119,7 @@ Events == Traces[trace].events
 
 (* The history of the process of an event, grown by that event.             *)
 Grown(e) ==
-    CASE e[1] = "install"   -> Installed(e[2], e[4])
+    CASE e[1] = "install"   -> [Installed(e[2], e[4]) EXCEPT ![Len(history[e[2]]) + 1].sender = e[5]]
       [] e[1] = "multicast" -> MulticastedAs(e[2], e[4], e[5])
       [] e[1] = "deliver"   -> DeliveredFrom(e[2], e[4], e[5], e[7])
       [] e[1] = "safe"      -> ToldSafe(e[2], e[4])
@@ -146,7 +147,7 @@ Prefix(n, group) ==
 Init ==
     /\ trace \in DOMAIN Traces
     /\ scopes = {NoGroup} \cup Traces[trace].groups
-    /\ sent = {}
+    /\ sent = Traces[trace].unsent
     /\ scope = NoGroup
     /\ phase = "read"
     /\ length = 0

@@ -1,6 +1,7 @@
 """Virtual synchrony: the protocols of the ISIS toolkit, specified in TLA+, implemented, simulated and judged.
 
-The names here are those of ``vsync.node``, for applications on real nodes. They are imported when they are first used.
+The names here are those of ``vsync.node``, for applications on real nodes, and the ``Recorder`` of traces.
+They are imported when they are first used.
 """
 
 from importlib import import_module
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
         WrongCredentials,
         run,
     )
+    from vsync.traces.recorder import Recorder
 
 __all__ = [
     "Configured",
@@ -31,6 +33,7 @@ __all__ = [
     "Message",
     "NoGroup",
     "Node",
+    "Recorder",
     "Refused",
     "StateLost",
     "Unreadable",
@@ -45,4 +48,4 @@ moved.install()
 def __getattr__(name: str) -> object:
     if name not in __all__:
         raise AttributeError(f"module 'vsync' has no attribute {name!r}")
-    return getattr(import_module("vsync.node"), name)
+    return getattr(import_module("vsync.traces.recorder" if name == "Recorder" else "vsync.node"), name)

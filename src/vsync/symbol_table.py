@@ -300,7 +300,17 @@ class SymbolTable:
             case _:
                 return {f"{each.name}:{each.type}": _value_as_json(each.value) for each in self.fields}
 
-    def __getitem__(self, name: str) -> Value:
+    @property
+    def text(self) -> str:
+        """The text of a message that was sent as one."""
+        return self.look_up(TEXT, str)
+
+    @property
+    def data(self) -> bytes:
+        """The bytes of a message that was sent as bytes."""
+        return self.look_up(DATA, bytes)
+
+    def __getitem__(self, name: str) -> Any:
         return self._field(name).value
 
     def __contains__(self, name: str) -> bool:

@@ -90,7 +90,7 @@ def test_updates_by_cbcast_are_found_out(tmp_path: Path) -> None:
     """
     with pytest.raises((ReplicasDiffer, GuaranteeViolated), match="has the state") as found:
         run_state_machine_as_test(HastyCarsMachine, settings=HUNT)
-    assert "vsync show .hypothesis/vsync/HastyCarsMachine.jsonl" in "".join(found.value.__notes__)
+    assert "vsync show .hypothesis/vsync/HastyCarsMachine-" in "".join(found.value.__notes__)
     judgement = judge_file(tmp_path / ".hypothesis" / "vsync" / "HastyCarsMachine.jsonl")
     assert {violation.guarantee for violation in judgement.violations} <= {"StateAtJoin"}
 

@@ -267,14 +267,22 @@ def same_view_delivery(h: History) -> bool:
     )
 
 
+def way(*views: View) -> tuple:
+    return tuple((view.id, frozenset(view.members)) for view in views)
+
+
 def virtual_synchrony(h: History) -> bool:
     moves = list(h.transitions())
-    return all(s[3] == t[3] for s, t in product(moves, repeat=2) if s[1].id == t[1].id and s[2].id == t[2].id)
+    return all(s[3] == t[3] for s, t in product(moves, repeat=2) if way(*s[1:3]) == way(*t[1:3]))
 
 
 def transitional_set(h: History) -> bool:
     moves = list(h.transitions())
-    return all(s[1].id == t[1].id for s, t in product(moves, repeat=2) if s[2].id == t[2].id and t[0] in s[1].members)
+    return all(
+        s[1].id == t[1].id or (s[1].id < t[1].id < t[2].id and s[0] not in t[1].members)
+        for s, t in product(moves, repeat=2)
+        if s[2].id == t[2].id and t[0] in s[1].members
+    )
 
 
 Pairs = list[tuple[Entry, Entry]]
@@ -386,7 +394,7 @@ def delivery_order(h: History, p: str, i: int, j: int, primitives: set[str]) -> 
 
 
 def weak_total_order(h: History) -> bool:
-    moves = [(h.of[p][i].view.id, h.of[p][j].view.id, delivery_order(h, p, i, j, ABCASTS)) for p, i, j in h.steps()]
+    moves = [(*way(h.of[p][i].view, h.of[p][j].view), delivery_order(h, p, i, j, ABCASTS)) for p, i, j in h.steps()]
     return all(without_circle({c for t in moves if t[:2] == ends for c in t[2]}) for ends in {t[:2] for t in moves})
 
 

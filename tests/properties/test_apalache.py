@@ -16,7 +16,9 @@ from vsync.cli import main
 from vsync.engines.apalache import EngineMissing, find_apalache
 from vsync.engines.itf import ItfMap, read_itf, service_events
 from vsync.engines.models import load_models
+from vsync.engines.pruned import definitions_in, pruned
 from vsync.engines.symbolic_models import load_symbolic_models, run_symbolic_models, write_counterexample
+from vsync.engines.tlc import Verdict, find_java, run_tlc
 from vsync.errors import EngineError, InputError
 from vsync.locate import spec_directory, spec_file
 
@@ -147,7 +149,7 @@ def test_where_it_is_not_installed_nothing_is_judged(
     told = json.loads(capsys.readouterr().out)
     assert told["verdict"] == "not judged"
     assert "VSYNC_APALACHE" in told["error"]
-    assert len(told["models"]) == len(load_symbolic_models(spec_file("apalache.toml")))
+    assert len(told["models"]) == 3, "the inductive ones"
     assert all(model["not_run"] and model["verdict"] is None for model in told["models"])
     with pytest.raises(EngineMissing, match="apalache-mc on the PATH"):
         find_apalache({"PATH": str(tmp_path)})
@@ -346,3 +348,63 @@ def test_every_module_for_apalache_is_looked_at() -> None:
 def test_what_apalache_refuses_is_seen(text: str, objection: str) -> None:
     """The check finds each refused construct in an example."""
     assert objection in objections(text)
+
+
+# ------------------------------------------------------------------------------- what the real one has refused
+
+REFUSED = {
+    "a replacement that comes after the check of types": r"OVERRIDE_|^\w+ == <<>>$",
+    "a parameter without a type that is used as a record or function":
+        r"\A\w+\((?:\w+, )*(\w+)[,)](?s:.*)(?<![.\w])\1(?:\.\w|\[| EXCEPT)",
+    "two indices in EXCEPT": r"!\[[^=]*\]\[",
+    "a range with a bound that changes": r"\)\.\.|\.\.\(|\.\.\w+[\[(]",
+}  # fmt: skip
+
+
+def refusals(texts: dict[str, str]) -> set[tuple[str, str]]:
+    found = (item for text in texts.values() for item in definitions_in(text).items())
+    return {(why, name) for name, text in found for why, form in REFUSED.items() if re.search(form, text, re.MULTILINE)}
+
+
+@pytest.mark.parametrize("name", ["APFlush", "APSiteViews"])
+def test_what_apalache_gets_has_none_of_the_known_faults_and_means_the_same(name: str, tmp_path: Path) -> None:
+    """TLC finds the pinned number of states in it."""
+    (model,) = models(name)
+    (twin,) = (each for each in load_models(spec_directory()) if each.name == model.tlc)
+    files = {path.stem: path for path in spec_directory().rglob("*.tla")}
+    assert not refusals(pruned(name, files, [model.questions[0].invariant]))
+    settings = re.sub(r".*OVERRIDE_.*\n", "", spec_file(f"{model.tlc}.cfg").read_text(encoding="utf-8"))
+    (tmp_path / "twin.cfg").write_text(settings, encoding="utf-8")
+    for module, text in pruned(name, files, [settings]).items():
+        (tmp_path / f"{module}.tla").write_text(text, encoding="utf-8")
+    result = run_tlc(tmp_path / f"{name}.tla", tmp_path / "twin.cfg")
+    assert (result.verdict, result.distinct) == (Verdict.HOLDS, twin.states), result.message
+
+
+def test_its_launcher_gets_our_java_and_its_marked_error_is_shown(fake) -> None:
+    """A later line speaks of an error, too."""
+    fake('echo "wrong $(command -v java)   E@10:00:00.000"; echo "It took an error 0 s   I@10:00:00.000"; exit 120')
+    assert f"wrong {find_java()};" in failure()
+
+
+def test_each_known_fault_is_seen() -> None:
+    """These are the forms that the specification had."""
+    text = "None == <<>>\nOf(a, e) == e.id\nTake == [n EXCEPT ![p][q] = 1]\nMay == (c[p] + 1)..k[p]\n"
+    assert refusals({"M": text}) == {*zip(REFUSED, ("None", "Of", "Take", "May"), strict=True)}
+
+
+def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
+    """Each site has a column with its variables."""
+    sample = Path(__file__).parent / "apalache" / "agreement_minority.itf.json"
+    assert main(["show", str(sample), "-o", str(tmp_path / "a.svg")]) == 0
+    assert ">accepted = {&lt;&lt;" in (tmp_path / "a.svg").read_text(encoding="utf-8")
+
+
+def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_path: Path) -> None:
+    """Its counterexamples are drawn."""
+    try:
+        find_apalache()
+    except EngineMissing as missing:
+        pytest.skip(str(missing))
+    assert main(["models", "--engine", "apalache", "--counterexamples", str(tmp_path)]) == 0
+    assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 0

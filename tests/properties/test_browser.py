@@ -28,14 +28,14 @@ def test_a_run_is_made_judged_and_drawn_as_in_a_browser():
     assert ElementTree.fromstring(done.stdout).tag.endswith("svg")
 
 
-def test_judges_and_pictures_need_attrs_alone():
-    """Whoever only judges and draws traces loads no other package; protocols need msgspec for what they send."""
+def test_judges_and_pictures_need_attrs_and_msgspec_alone():
+    """Whoever only judges and draws traces loads no other package."""
     program = "import sys, vsync.check.judge, vsync.check.explain, vsync.show.page, vsync.show.svg\n"
     program += "print({name.partition('.')[0] for name in sys.modules} - sys.stdlib_module_names)"
     environment = {"PYTHONPATH": str(SOURCE.parent)}
     words = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]
     done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", check=True)
-    assert eval(done.stdout) <= {"vsync", "attr", "attrs", "__main__"}
+    assert eval(done.stdout) <= {"vsync", "attr", "attrs", "msgspec", "typing_extensions", "__main__"}
 
 
 @pytest.mark.parametrize(

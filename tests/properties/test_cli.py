@@ -48,7 +48,7 @@ def test_an_unknown_command_is_told_with_the_nearest(vsync: Spoken) -> None:
     assert vsync("chekc", "x") == 2
     assert vsync.err == "vsync: expected a command, came 'chekc': did you mean check?\n"
     assert vsync("dance") == 2
-    assert "choose from demo, key, node, status, go-on, check, explain" in vsync.err
+    assert "choose from demo, key, node, status, go-on, check, import" in vsync.err
     assert vsync("check", "--dance", "x") == 2
     assert vsync("models", "--cores", "0") == 2
     assert "expected a number of at least 1 for --cores, came '0'" in vsync.err
@@ -100,7 +100,7 @@ def test_with_json_a_mistake_is_an_object_too(vsync: Spoken, words: tuple[str, .
 
 def test_with_json_a_defect_is_an_object_too(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
     """Whoever reads the answer by program gets one, whatever goes wrong."""
-    monkeypatch.setattr("vsync.cli.explain.record_of", lambda path: 1 // 0)
+    monkeypatch.setattr("vsync.cli.explain.Examination", lambda *_: 1 // 0)
     assert vsync("explain", "run.jsonl", "--json") == 2
     assert vsync.json["verdict"] == "not judged"
     assert "ZeroDivisionError" in vsync.json["error"]

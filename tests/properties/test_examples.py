@@ -85,3 +85,10 @@ def test_who_has_no_sample_traces_is_told_how_to_get_them(
     monkeypatch.chdir(tmp_path)
     assert vsync(*words) == 2
     assert ("vsync examples . writes it here" in vsync.out + vsync.err) == ("service" in words[1])
+
+
+def test_the_worked_applications_hold_and_their_mistakes_are_found(folder: Path) -> None:
+    """They run in the folder that they are written to."""
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_worked.py"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert "3 passed, 3 xfailed" in done.stdout, done.stdout

@@ -59,10 +59,10 @@ def test_lines_count_through_all_files(tmp_path: Path) -> None:
 
 
 def test_logs_of_one_run_are_judged_as_one_trace(vsync: Spoken, tmp_path: Path) -> None:
-    """Alone, the logs of one run break guarantees; the answer says that they belong together, and then they hold."""
+    """Alone, a log accuses nobody of what the others have; the answer says that they belong together."""
     files = [str(path) for path in logs(tmp_path, run="monday")]
     ended = vsync("check", *files)
-    assert ended == 1
+    assert ended == 0
     assert "are logs of one run: --merge judges them as one trace" in vsync.out
     ended = vsync("check", "--merge", *files)
     assert ended == 0, vsync.out

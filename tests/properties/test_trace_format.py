@@ -141,7 +141,7 @@ REFUSED = {
     "a message of truth": (event(event="multicast", message=True), 'for "message"'),
     "an empty group": (event(event="leave", group=""), 'for "group"'),
     "no view": (event(event="install"), 'for "view", but came none'),
-    "no number of a view": (event(event="install", view={"members": ["p"]}), 'an integer for "id"'),
+    "a text as its number": (event(event="install", view={"id": "one", "members": ["p"]}), 'an integer for "id"'),
     "a true number": (event(event="install", view={"id": True, "members": ["p"]}), 'an integer for "id"'),
     "view zero": (event(event="install", view={"id": 0, "members": ["p"]}), 'an "id" of at least 1'),
     "a view of nobody": (event(event="install", view={"id": 1, "members": []}), "at least one name"),

@@ -165,6 +165,8 @@ def _state_at_join(story: Story) -> Argument:
 
 
 def _transitional_set(story: Story) -> Argument:
+    if any(install.came_with is not None for install in story.of(Installed)):
+        raise LookupError("the judge's sentence says what the process is told")
     one, two = first(
         (one, two)
         for one in story.moves()

@@ -20,6 +20,7 @@ from vsync.check.judge import judge_events
 from vsync.check.judgement import Judgement
 from vsync.check.minimise import Breaks, Progress, reduced, smallest_start, unheard
 from vsync.check.orders import circle_of_deliveries, circle_of_logs, shortest_chain
+from vsync.check.origins import origin_of
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
@@ -83,10 +84,17 @@ def explanation(record: Record, violation: Violation, on_step: Progress = unhear
         guarantee=violation.guarantee,
         group=violation.group,
         rule=" ".join((GUARANTEES[violation.guarantee].__doc__ or "").partition("\n\n")[0].split()),
-        events=tuple(Told(line=e.line, process=e.process, sentence=story.told(e)) for e in story.events),
+        events=tuple(
+            Told(line=e.line, process=e.process, sentence=story.told(e) + _origin(record, e)) for e in story.events
+        ),
         because=tuple(because),
         however=however,
     )
+
+
+def _origin(record: Record, event: ServiceEvent) -> str:
+    origin = origin_of(record.fields.get(event.line, {}))
+    return f" [{origin}]" if origin else ""
 
 
 def _in_order(events: list[ServiceEvent]) -> list[ServiceEvent]:

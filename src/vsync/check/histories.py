@@ -35,6 +35,7 @@ from vsync.traces.format import (
     ServiceEvent,
     Stated,
     ToldSafe,
+    Unsent,
     View,
 )
 from vsync.traces.groups import MessageKey
@@ -128,6 +129,11 @@ class Move:
     delivered: dict[MessageKey, Delivery]
     abcasts: list[Delivery]
     """Its deliveries of ABCASTs in the first view, of all groups, in order."""
+
+    @property
+    def way(self) -> object:
+        """What is equal for processes that go together.  Spec: VSProperties!Way."""
+        return tuple((each.view.id, frozenset(each.view.members)) for each in (self.source, self.target))
 
 
 @attrs.define(kw_only=True, eq=False)
@@ -354,7 +360,7 @@ class Histories:
             process.abcasts.append(delivery)
         for multicast in message.multicasts:
             _include(process, multicast)
-        if not message.multicasts:
+        if not message.multicasts and not isinstance(delivery.event, Unsent):
             process.unsent += 1
             self._mark(message, (process.name, True), process.unsent)
             process.past[process.name, True] = process.news[process.name, True] = process.unsent

@@ -1,8 +1,8 @@
 """The streaming judge: it judges every guarantee, in every group of a trace, event by event.
 
-On a file: `judge_file(path)` reads, merges and judges a trace in one pass. As long as the trace is regular
-(`vsync.check.regular`), it forgets what it no longer needs. If the trace is irregular, it is judged again by `Judge`,
-which keeps everything.
+On a file: `judge_file(path)` examines it (`vsync.check.examination`). Events go to the judge of regular traces
+first (`vsync.check.regular`), which is quick and forgets what it no longer needs. If they are irregular, they are
+judged again by `Judge`, which keeps everything.
 
 Live, in a test or a simulator: call `Judge.observe(event)` for each service event as it happens. It returns the
 guarantees that the event breaks. The events may come in any order in which a multicast precedes its deliveries.
@@ -14,8 +14,11 @@ which events belong to it. A crash belongs to all groups in which the process ha
 Spec: VSProperties, VSGroups. Paper: 2.4.
 """
 
+import contextlib
+import math
+import os
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice
 from pathlib import Path
 from typing import Final
@@ -35,8 +38,9 @@ from vsync.check.judgement import (
     selected,
     unbroken,
 )
-from vsync.check.open_views import Irregular
+from vsync.check.open_views import Irregular, must
 from vsync.check.own import own_violation
+from vsync.check.profiles import Terms
 from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.check.regular import RegularJudge
 from vsync.traces.format import (
@@ -50,8 +54,12 @@ from vsync.traces.format import (
     open_trace,
 )
 from vsync.traces.groups import Groups, Placed, named_groups
-from vsync.traces.merge import merge
+from vsync.traces.merge import Merger, merge
+from vsync.traces.saved import rereadable
 
+HUGE_BYTES = 1 << 30
+WAITING_MAX: Final = 100_000
+"""If more events of a huge trace wait for their multicasts, a ledger takes less memory."""
 BATCH_EVENTS: Final = 256
 """How many events are read at once, before they are judged."""
 
@@ -64,25 +72,65 @@ class GuaranteeViolated(AssertionError):
         self.violations = violations
 
 
-def judge_file(path: Path | str, guarantees: Iterable[str] | None = None) -> Judgement:
+def judge_file(
+    path: Path | str,
+    guarantees: Iterable[str] | None = None,
+    *,
+    profile: str | None = None,
+    without: Iterable[str] = (),
+) -> Judgement:
     """Judges the trace in file `path` ("-" is standard input) and returns the verdict.
 
-    `guarantees` limits it to those names. Raises InputError if the trace cannot be used.
+    `guarantees` limits it to those names; `profile` takes the place of the header's; `without` leaves guarantees out.
+    Raises InputError if the trace cannot be used.
     """
+    from vsync.check.examination import Examination
+
+    terms = Terms(guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without))
+    with rereadable(path) as file:
+        return streamed(file, terms) or Examination(file, terms).judgement
+
+
+def streamed(path: Path, terms: Terms) -> Judgement | None:
+    """The verdict on a huge trace of whole logs that is regular, for which little memory is enough; else None."""
+    if os.path.isfile(path) and path.stat().st_size >= HUGE_BYTES and terms == Terms(guarantees=terms.guarantees):
+        with contextlib.suppress(Irregular):
+            return judge_regular_file(path, terms.guarantees, waiting_max=WAITING_MAX)
+    return None
+
+
+def judge_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> Judgement:
+    """Judges events by all guarantees but the excluded ones, which come with the reasons."""
+    asked = [name for name in GUARANTEES if name not in excluded]
     try:
-        return judge_regular_file(path, guarantees) if Path(path).is_file() else judge_irregular_file(path, guarantees)
+        judge = RegularJudge(asked)
+        for event in merge(events, judge.multicast):
+            judge.observe(event)
+        judgement = judge.judgement()
     except Irregular:
-        return judge_irregular_file(path, guarantees)
+        judgement = judge_events(events, asked)
+    findings = (
+        attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in judgement.findings
+    )
+    return attrs.evolve(judgement, findings=tuple(findings))
 
 
-def judge_regular_file(path: Path | str, guarantees: Iterable[str] | None = None) -> Judgement:
+def judge_regular_file(
+    path: Path | str, guarantees: Iterable[str] | None = None, *, waiting_max: float = math.inf
+) -> Judgement:
     """Judges the trace in file `path` as long as it is regular, and keeps only what it needs.
 
     Raises Irregular if the trace is not regular, and InputError if it cannot be used.
     """
     with open_trace(path) as reader:
         judge = RegularJudge(guarantees, reader.header.guarantees, reader.header.promises)
-        for event in merge(_in_batches(reader), judge.multicast):
+        must(not (reader.header.profile or reader.header.without or reader.header.incomplete), "it needs a reading")
+        merger, stream = Merger(judge.multicast), iter(reader)
+        while batch := list(islice(stream, BATCH_EVENTS)):
+            for event in merger.take(batch):
+                judge.observe(event)
+            must(merger.waiting <= waiting_max, "the logs are in order of time")
+        for event in merger.finish():
             judge.observe(event)
         return _with_facts(judge.judgement(), reader)
 
@@ -100,13 +148,6 @@ def judge_irregular_file(path: Path | str, guarantees: Iterable[str] | None = No
         for event in events:
             judge.observe(event)
         return _with_facts(judge.judgement(), reader)
-
-
-def _in_batches(events: Iterable[Event]) -> Iterator[Event]:
-    """Yields the events, reading many at once: that is a tenth faster than reading and judging them in turns."""
-    stream = iter(events)
-    while batch := list(islice(stream, BATCH_EVENTS)):
-        yield from batch
 
 
 def _with_facts(judgement: Judgement, reader: TraceReader) -> Judgement:

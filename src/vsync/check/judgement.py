@@ -17,6 +17,7 @@ Spec: VSProperties. Paper: none.
 """
 
 import enum
+import sys
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
@@ -49,7 +50,8 @@ class Finding:
     """The verdict on one guarantee in one group; for guarantees about messages alone, in all groups together.
 
     `reason` says why it is not judged, or from which other violation it follows. `cases` is how often it was put to the
-    test before it was violated, or in the whole trace.
+    test before it was violated, or in the whole trace; in a long trace, at least so often. `times` is how often it is
+    broken.
     """
 
     guarantee: str
@@ -58,6 +60,7 @@ class Finding:
     cases: int = 0
     violation: Violation | None = None
     reason: str = ""
+    times: int = 0
 
 
 @attrs.frozen(kw_only=True)
@@ -78,7 +81,8 @@ class Judgement:
     """The verdict on one trace.
 
     `source` and `run` are those of its header. `truncated` says that the last line was incomplete and left out;
-    `unknown` counts the events with unknown names, which were skipped.
+    `unknown` counts the events with unknown names, which were skipped. `notes` say what gaps in the logs hide.
+    `origins` has the original file, line and time of the lines that violations name.
     """
 
     findings: tuple[Finding, ...]
@@ -87,6 +91,9 @@ class Judgement:
     run: str | None = None
     truncated: bool = False
     unknown: Mapping[str, int] = attrs.field(factory=dict)
+    profile: str = "primary"
+    notes: tuple[str, ...] = ()
+    origins: Mapping[int, str] = attrs.field(factory=dict)
 
     @property
     def accepted(self) -> bool:
@@ -175,7 +182,7 @@ def unbroken(
     if not reason and cases == 0:
         reason = f"it was not put to the test: {GUARANTEES[name].question}"
     if reason:
-        return Finding(guarantee=name, group=group, status=Status.NOT_JUDGED, reason=reason)
+        return Finding(guarantee=name, group=group, status=Status.NOT_JUDGED, reason=sys.intern(reason))
     return Finding(guarantee=name, group=group, status=Status.HELD, cases=cases)
 
 

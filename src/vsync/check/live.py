@@ -9,7 +9,8 @@ from typing import Any
 from vsync.check.judge import Judge
 from vsync.check.judgement import Judgement
 from vsync.check.properties import Violation
-from vsync.traces.format import Header, TraceReader
+from vsync.errors import InputError
+from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 
@@ -21,6 +22,8 @@ class LiveJudge:
 
     def __init__(self, header: Header, name: str = "the running system") -> None:
         self._reader = TraceReader(io.BytesIO(encoded(header_fields(header))), name)
+        if header.profile not in (None, "primary") or header.without or header.incomplete:
+            raise InputError(f"{name}: expected whole logs of the usual profile: write a file, and call judge_file")
         self._judge = Judge(claimed=header.guarantees, promised=header.promises)
         self._line = 1
 
@@ -31,6 +34,8 @@ class LiveJudge:
         """
         self._line += 1
         event = self._reader.event(self._line, fields) if "event" in fields else None
+        if isinstance(event, Installed) and not event.view.id:
+            raise InputError(f'{self._reader.name}: line {self._line}: expected an "id" of the view: add it')
         return [] if event is None else self._judge.observe(event)
 
     def judgement(self) -> Judgement:

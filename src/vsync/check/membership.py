@@ -263,7 +263,7 @@ class AgreementOnSuccessors(Checker):
 
 @guarantee("VSProperties!TransitionalSet")
 class TransitionalSet(Checker):
-    """Members of one view that meet again in a later view come to it from the same view."""
+    """Members of a view that meet in a later one come from the same view, unless they have parted or are told so."""
 
     needs = ("install",)
     concerns = ("install",)
@@ -271,7 +271,8 @@ class TransitionalSet(Checker):
 
     def __init__(self) -> None:
         super().__init__()
-        self._moves_to: dict[int, dict[View, dict[str, Move]]] = {}
+        self._moves_to: dict[int, dict[View, dict[object, Move]]] = {}
+        self._told = False
 
     def check(self, now: Happening, histories: Histories) -> Violation | None:
         move = now.move
@@ -279,13 +280,28 @@ class TransitionalSet(Checker):
             return None
         by_source = self._moves_to.setdefault(move.target.view.id, {})
         self.cases += bool(by_source)
+        self._told |= move.target.came_with is not None
         for source, others in by_source.items():
-            if source.id != move.source.view.id:
-                for other in others.values():
-                    if move.process in source.members or other.process in move.source.view.members:
-                        return self._from_different_views(now, move, other)
-        by_source.setdefault(move.source.view, {}).setdefault(move.process, move)
+            for other in others.values() if self._told or source.id != move.source.view.id else ():
+                for one, two in ((move, other), (other, move)):
+                    if _is_misled(one, two):
+                        told = one.target.came_with is not None
+                        return self._mistold(now, one, two) if told else self._from_different_views(now, move, other)
+        by_source.setdefault(move.source.view, {})[move.process, move.target.came_with] = move
         return None
+
+    def _mistold(self, now: Happening, one: Move, two: Move) -> Violation:
+        has = "has" if one.source.view.id != two.source.view.id else "has not"
+        return self.violation(
+            f"{one.process} goes from view {one.source.view.id} ({at(one.source)}) to {one.target.view} and is told "
+            f"that {two.process} {has} come with it ({at(one.target)}), but {two.process} goes there "
+            f"({at(two.target)}) from view {two.source.view.id} ({at(two.source)})",
+            now.event,
+            one.source,
+            one.target,
+            two.source,
+            two.target,
+        )
 
     def _from_different_views(self, now: Happening, move: Move, other: Move) -> Violation:
         return self.violation(
@@ -298,6 +314,15 @@ class TransitionalSet(Checker):
             other.source,
             other.target,
         )
+
+
+def _is_misled(one: Move, two: Move) -> bool:
+    """Whether the first of two processes that go to one view is wrong about where the second comes from."""
+    here, there = one.source.view, two.source.view
+    if one.target.came_with is not None:
+        return (two.process in (one.process, *one.target.came_with)) != (here.id == there.id)
+    has_parted = here.id < there.id < two.target.view.id and one.process not in there.members
+    return two.process in here.members and here.id != there.id and not has_parted
 
 
 @guarantee("VSProperties!RankAgreement")

@@ -6,7 +6,7 @@ Specifications, ACM Computing Surveys 33(4), 2001.
 
 from vsync.check.histories import Delivery, Happening, Histories, Multicast
 from vsync.check.properties import Checker, Violation, at, guarantee
-from vsync.traces.format import Installed, Left, ServiceEvent, View
+from vsync.traces.format import Installed, Left, ServiceEvent, Unsent, View
 
 
 @guarantee("VSProperties!DeliveryIntegrity")
@@ -19,7 +19,7 @@ class DeliveryIntegrity(Checker):
     across_groups = True
 
     def check(self, now: Happening, histories: Histories) -> Violation | None:
-        if now.delivery is None:
+        if now.delivery is None or isinstance(now.event, Unsent):
             return None
         self.cases += 1
         if now.delivery.message.multicasts:

@@ -28,13 +28,13 @@ class VirtualSynchrony(Checker):
 
     def __init__(self) -> None:
         super().__init__()
-        self._moves: dict[tuple[int, int], Move] = {}
+        self._moves: dict[object, Move] = {}
 
     def check(self, now: Happening, histories: Histories) -> Violation | None:
         move = now.move
         if move is None:
             return None
-        other = self._moves.setdefault((move.source.view.id, move.target.view.id), move)
+        other = self._moves.setdefault(move.way, move)
         if other is move:
             return None
         self.cases += 1

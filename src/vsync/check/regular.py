@@ -46,6 +46,7 @@ from vsync.check.seen_failures import Failures
 from vsync.traces.format import (
     CBCAST,
     DEFAULT_GROUP,
+    GAP,
     GBCAST,
     KINDS,
     UNIFORM,
@@ -136,6 +137,8 @@ class RegularJudge:
         judging = self._judging.get(kind)
         if judging is not None:
             judging(event, process)
+        else:
+            must(getattr(event, "label", None) != GAP, "the logs are whole")
 
     def judgement(self) -> Judgement:
         """Returns the verdict on the whole trace, once all events have been observed: nothing is broken.
@@ -210,6 +213,7 @@ class RegularJudge:
         group.installs += 1
         group.cases["LocalMonotonicity"] += member.last_view > 0
         must(name in event.view.members, "SelfInclusion")
+        must(event.came_with is None, "TransitionalSet")
         must(member.last_view < event.view.id, "LocalMonotonicity")
         view = self._agreed_view(group, event.view)
         must(not self._failures.installed(event, process.multicasts + process.deliveries), "FailureOrder")
@@ -323,6 +327,7 @@ class RegularJudge:
     def _multicast(self, event: Multicasted, process: Process) -> None:
         key = (event.group, event.message)
         name = split(key)
+        must(type(event) is Multicasted, "a multicast belongs to its view")
         must(key not in self._kept and name not in self._forgotten, "NoDuplication")
         process.multicasts += 1
         number = process.multicasts

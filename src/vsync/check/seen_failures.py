@@ -179,7 +179,7 @@ class FailureOrder(Checker):
         self._failures = Failures()
 
     def check(self, now: Happening, histories: Histories) -> Violation | None:
-        circle = _noted(self._failures, now.event, len(now.process.deliveries) + len(now.process.multicasts))
+        circle = noted(self._failures, now.event, len(now.process.deliveries) + len(now.process.multicasts))
         self.cases = self._failures.cases
         if not circle:
             return None
@@ -189,7 +189,7 @@ class FailureOrder(Checker):
         return attrs.evolve(violation, others=tuple(sorted(lines - {now.event.line})))
 
 
-def _noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
+def noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
     """Notes an event of a process that has multicast and delivered `done` messages; returns a circle, if any."""
     match event:
         case Installed():
@@ -206,7 +206,7 @@ def circle_in(events: Iterable[ServiceEvent]) -> Sequence[Step]:
     failures, done = Failures(), Counter[str]()
     for event in events:
         done[event.process] += isinstance(event, Multicasted | Delivered)
-        circle = _noted(failures, event, done[event.process])
+        circle = noted(failures, event, done[event.process])
         if circle:
             return circle
     raise LookupError("there is no circle")

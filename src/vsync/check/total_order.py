@@ -56,13 +56,13 @@ class WeakTotalOrder(Checker):
 
     def __init__(self) -> None:
         super().__init__()
-        self._moves: defaultdict[tuple[int, int], _Together] = defaultdict(_Together)
+        self._moves: defaultdict[object, _Together] = defaultdict(_Together)
 
     def check(self, now: Happening, histories: Histories) -> Violation | None:
         move = now.move
         if move is None or len(move.abcasts) < 2:
             return None
-        together = self._moves[move.source.view.id, move.target.view.id]
+        together = self._moves[move.way]
         sequence = tuple(delivery.message.key for delivery in move.abcasts)
         self.cases += together.have_two_of(sequence)
         if sequence in together.moves:

@@ -1,13 +1,13 @@
 """`vsync check`: judges traces of this implementation or of any other group communication system.
 
-A file contains one or more traces, which are judged separately. A directory stands for all `.jsonl` and `.jsonl.gz`
-files in it, a pattern with `*` for the files that it matches, and `-` for standard input. The answer fits a screen
+A file contains one or more traces, which are judged separately. A directory stands for all `.jsonl` files in it,
+packed or not, a pattern with `*` for the files that it matches, and `-` for standard input. The answer fits a screen
 (`vsync.cli.checked`). With `--all`, a table of all guarantees for each file comes first.
 
 The streaming judge checks the guarantees. With `--spec`, TLC also checks them with the formulas of the specification,
-and checks protocol events against its actions. Both judges must agree. TLC is much slower, so `--prefix N` gives it
-only the first N lines of each trace. The streaming judge then judges the whole trace, and also the prefix, for
-comparison.
+and checks protocol events against its actions. Both judges must agree. TLC is much slower, so it gets a long trace in
+parts (`vsync.engines.parts`), or with `--prefix N` only its beginning. The streaming judge judges the whole trace, and
+also what TLC gets, for comparison.
 
 A guarantee for which a trace lacks the necessary events is not judged, and never counts as held. If nothing in a trace
 can be judged, the exit code is 2. An incomplete last line is ignored.
@@ -18,7 +18,8 @@ files, and `-o` writes the whole trace, so that the other commands can read it.
 JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
 null), `judgement` (of the streaming judge, see `Judgement.as_json`, or null), `spec` (of TLC, see
 `SpecJudgement.as_json`, or null), `prefix` (the number of lines that TLC has judged, if not all), `disagreement` (a
-sentence, or null) and `first_lines` (with `--merge`, the line at which each log begins); and `runs`, a list of the
+sentence, or null), `required_but_not_judged`, `views` (with `--views`), `events_for_tlc` and
+`first_lines` (with `--merge`, the line at which each log begins); and `runs`, a list of the
 files for each run of which several files are logs.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
@@ -29,37 +30,36 @@ import contextlib
 import glob
 import itertools
 import shutil
-import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import Any
 
 import attrs
 from rich.text import Text
 
+from vsync.check.examination import Examination
 from vsync.check.explain_words import listed
-from vsync.check.judge import judge_file
-from vsync.check.judgement import selected
-from vsync.cli.checked import STANDARD_INPUT, STYLES, Checked, of_many, of_one, said, table
+from vsync.check.judge import streamed
+from vsync.check.profiles import Terms
+from vsync.check.summary import summary_of
+from vsync.cli.checked import STANDARD_INPUT, STYLES, Checked, of_many, of_one, said, table, views_table
+from vsync.cli.junit import junit
 from vsync.cli.layout import counted
-from vsync.cli.options import positive, refuse_alone
+from vsync.cli.options import add_terms, positive, refuse_alone, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import judge_by_spec
+from vsync.engines.parts import parts_of, whole_of
 from vsync.errors import EngineError, InputError
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace
 from vsync.traces.joined import join
-from vsync.traces.saved import is_trace, opened
+from vsync.traces.saved import is_trace, opened, rereadable
 from vsync.traces.several import parted
-from vsync.traces.writer import whole_file
+from vsync.traces.writer import whole_file, write_whole
 
-DESCRIPTION = (
-    "Judge traces: which guarantees hold, and which events break the others. The traces may be those of any system; "
-    "their format is simple."
-)
+DESCRIPTION = "Judge traces of any system: which guarantees hold, and what breaks the others."
 EXAMPLES = (
-    "vsync check run.jsonl",
     "vsync check logs/ --guarantee VirtualSynchrony",
     "vsync check run.jsonl --spec --prefix 1000",
 )
@@ -83,6 +83,10 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         metavar="NAME",
         help="judge only this guarantee, or a function of your own, module:function (may be repeated)",
     )
+    add_terms(command)
+    command.add_argument("--require", action="append", metavar="NAME", help="exit with 2 if this one is not judged")
+    command.add_argument("--views", action="store_true", help="list what has happened in each view")
+    command.add_argument("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
     command.add_argument(
         "--spec", action="store_true", help="let TLC judge as well, also the steps of the protocols (slower)"
     )
@@ -92,18 +96,27 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
-    guarantees: list[str] | None = arguments.guarantee
-    selected(guarantees, None)
+    required = [name for names in arguments.require or () for name in names.split(",")]
+    terms = terms_of(arguments, arguments.guarantee, required)
     refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it is about TLC, which judges with --spec only")
     refuse_alone(arguments, "--merge", ("--output",), why="without it, each file is a trace of its own")
     with _files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
+        if arguments.junit and any(path.resolve() == arguments.junit.resolve() for _, path in files):
+            raise InputError(
+                f"{arguments.junit}: expected another file than the traces, which are kept: name a new one"
+            )
         if arguments.merge:
-            checked = [_judged_together(files, guarantees, Path(scratch), arguments.output)]
+            checked = [_judged_together(files, terms, Path(scratch), arguments.output)]
         else:
-            checked = _judged(files, guarantees, Path(scratch), terminal)
+            checked = _judged(files, terms, Path(scratch), terminal)
         if arguments.spec:
-            with _prefixes(checked, arguments.prefix, guarantees) as checked:
-                checked = _judged_by_spec(checked, guarantees, arguments.cores, terminal)
+            places = (Path(scratch) / f"part-{number}.jsonl" for number in itertools.count())
+            checked = [_for_tlc(each, arguments.prefix, next(places)) if each.judgement else each for each in checked]
+            checked = _judged_by_spec(checked, arguments.cores, terminal)
+        if arguments.views:
+            checked = [attrs.evolve(c, views=(*summary_of(c.examined()),)) if c.judgement else c for c in checked]
+        if arguments.junit:
+            write_whole(arguments.junit, junit(checked))
         runs = [] if arguments.merge else _logs_of_one_run(checked)
         if not terminal.json:
             _tell(checked, terminal, fully=arguments.all)
@@ -118,6 +131,9 @@ def _tell(checked: Sequence[Checked], terminal: Terminal, *, fully: bool) -> Non
     for each in checked if fully else ():
         if each.judgement is not None:
             terminal.show(Text(f"{each.file}: {said(each)}", style=STYLES[each.exit]), table(each.judgement), Text())
+    for each in checked:
+        if each.views:
+            terminal.show(views_table(each.views, each.file if checked[1:] else None), Text())
     columns = terminal.columns
     terminal.show(
         *(of_one(checked[0], columns) if len(checked) == 1 else of_many(checked, columns, whole=not terminal.is_screen))
@@ -133,8 +149,11 @@ def _together(checked: Sequence[Checked], runs: Sequence[Sequence[str]]) -> Iter
         named = listed(logs) if len(logs) <= LOGS_MAX else f"{', '.join(logs[:LOGS_MAX])} and others"
         yield Text(f"{named} are logs of one run: --merge judges them as one trace.")
     apart = [each for each in checked if each.judgement is not None and each.judgement.counts.processes == 1]
-    broken = {violation.guarantee for each in apart if each.judgement for violation in each.judgement.violations}
-    if not runs and len(apart) == len(checked) > 1 and "DeliveryIntegrity" in broken:
+    if (
+        not runs
+        and len(apart) == len(checked) > 1
+        and any(each.judgement and (each.judgement.notes or each.exit) for each in apart)
+    ):
         yield Text("Each file has one process. If they are logs of one run, --merge judges them as one trace.")
 
 
@@ -157,11 +176,10 @@ def _files(words: Sequence[str]) -> Iterator[list[tuple[str, Path]]]:
         files: dict[str, Path] = {}
         for word in words:
             if word == STANDARD_STREAM:
-                files[STANDARD_INPUT] = stack.enter_context(_kept(sys.stdin.buffer))
+                files[STANDARD_INPUT] = stack.enter_context(rereadable(word))
                 continue
             for path in _meant(word):
-                is_pipe = path.exists() and not path.is_file()
-                files[str(path)] = stack.enter_context(_kept(path)) if is_pipe else path
+                files[str(path)] = stack.enter_context(rereadable(path))
         yield list(files.items())
 
 
@@ -181,67 +199,41 @@ def _meant(word: str) -> list[Path]:
     return found
 
 
-@contextlib.contextmanager
-def _kept(pipe: BinaryIO | Path) -> Iterator[Path]:
-    """Gives what comes through standard input or another pipe as a file, which can be read twice."""
-    with tempfile.TemporaryDirectory(prefix="vsync-") as directory:
-        path = Path(directory) / "input.jsonl"
-        with (
-            path.open("wb") as copy,
-            pipe.open("rb") if isinstance(pipe, Path) else contextlib.nullcontext(pipe) as source,
-        ):
-            shutil.copyfileobj(source, copy)
-        yield path
-
-
-@contextlib.contextmanager
-def _prefixes(checked: list[Checked], lines: int | None, guarantees: list[str] | None) -> Iterator[list[Checked]]:
-    """Gives the same with the first lines of each file, after its header, as the part for TLC."""
-    if lines is None:
-        yield checked
-        return
-    with tempfile.TemporaryDirectory(prefix="vsync-") as directory:
-        shortened = []
-        for index, each in enumerate(checked):
-            if each.judgement is not None:
-                path = Path(directory) / f"{index}.jsonl"
-                with opened(each.path) as whole, path.open("wb") as copy:
-                    copy.writelines(itertools.islice(whole, lines + 1))
-                each = attrs.evolve(each, part=path, prefix=judge_file(path, guarantees), lines=lines)
-            shortened.append(each)
-        yield shortened
+def _for_tlc(each: Checked, lines: int | None, path: Path) -> Checked:
+    """Returns the same with what TLC is to judge. Its first lines, if only those count, are written to `path`."""
+    parts = parts_of(each.examined()) if lines is None else whole_of(each.examined(), lines)
+    if lines is not None:
+        with opened(each.path) as whole, path.open("wb") as copy:
+            copy.writelines(itertools.islice(whole, lines + 1))
+    return attrs.evolve(each, parts=parts, prefix=parts.streamed(), lines=lines, part=path if lines else None)
 
 
 # ----------------------------------------------------------------------------------------------- judging
 
 
-def _judged(
-    files: Sequence[tuple[str, Path]], guarantees: list[str] | None, scratch: Path, terminal: Terminal
-) -> list[Checked]:
+def _judged(files: Sequence[tuple[str, Path]], terms: Terms, scratch: Path, terminal: Terminal) -> list[Checked]:
     """Returns what the streaming judge says of the files; a file that cannot be used says so itself."""
     checked: list[Checked] = []
     with contextlib.ExitStack() as stack:
         meter = stack.enter_context(terminal.progress("files", len(files))) if len(files) >= MANY else None
         for name, path in files:
             try:
-                checked.append(_judged_alone(name, path, guarantees))
+                checked.append(_judged_alone(name, path, terms, is_only=not files[1:]))
             except AnotherTrace:
                 own = scratch / str(len(checked))
                 own.mkdir()
                 checked += [
-                    _judged_alone(f"{name} (from line {line})", part, guarantees) for line, part in parted(path, own)
+                    _judged_alone(f"{name} (from line {line})", part, terms) for line, part in parted(path, own)
                 ]
             if meter:
                 meter.advance()
     return checked
 
 
-def _judged_together(
-    files: Sequence[tuple[str, Path]], guarantees: list[str] | None, scratch: Path, output: str | None
-) -> Checked:
+def _judged_together(files: Sequence[tuple[str, Path]], terms: Terms, scratch: Path, output: str | None) -> Checked:
     """Returns what the streaming judge says of the logs of one run. With `output`, their trace is written there."""
     if output is None:
-        joined = join(files, path := scratch / "run.jsonl")
+        joined = join(files, path := scratch / "run.jsonl", origins=True)
     else:
         path = Path(output)
         if output == STANDARD_STREAM:
@@ -249,9 +241,9 @@ def _judged_together(
         if any(path.exists() and path.samefile(each) for _, each in files):
             raise InputError(f"{output}: expected another file than the logs, which are kept: name a new one")
         with whole_file(path) as aside:
-            joined = join(files, aside)
+            joined = join(files, aside, origins=True)
             shutil.copy(aside, path := scratch / "run.jsonl")
-    checked = _judged_alone(f"{counted(len(files), 'log')} of one run", path, guarantees)
+    checked = _judged_alone(f"{counted(len(files), 'log')} of one run", path, terms, is_only=True)
     if checked.judgement is not None and joined.truncated:
         checked = attrs.evolve(checked, judgement=attrs.evolve(checked.judgement, truncated=True))
     checked = attrs.evolve(checked, first_lines=joined.first_lines, cut=joined.truncated)
@@ -260,28 +252,30 @@ def _judged_together(
     return attrs.evolve(checked, file=str(Path(output)), path=Path(output))
 
 
-def _judged_alone(name: str, path: Path, guarantees: list[str] | None) -> Checked:
+def _judged_alone(name: str, path: Path, terms: Terms, *, is_only: bool = False) -> Checked:
     """Returns what the streaming judge says of a file with one trace. Raises AnotherTrace if it has several."""
     try:
-        return Checked(file=name, path=path, judgement=judge_file(path, guarantees))
+        if judgement := streamed(path, terms):
+            return Checked(file=name, path=path, terms=terms, judgement=judgement)
+        examination = Examination(path, terms)
+        kept = examination if is_only else None
+        return Checked(file=name, path=path, terms=terms, judgement=examination.judgement, examination=kept)
     except AnotherTrace:
         raise
     except InputError as error:
         return Checked(file=name, path=path, error=str(error).replace(str(path), name))
 
 
-def _judged_by_spec(
-    checked: list[Checked], guarantees: list[str] | None, cores: int | None, terminal: Terminal
-) -> list[Checked]:
+def _judged_by_spec(checked: list[Checked], cores: int | None, terminal: Terminal) -> list[Checked]:
     """Returns the same with what TLC says of the files that can be judged."""
     usable = [each for each in checked if each.judgement is not None]
     if not usable:
         return checked
     try:
         with terminal.progress("TLC", 2 * len(usable)) as meter:
-            said = judge_by_spec(
-                [each.part or each.path for each in usable], guarantees, cores=cores, on_done=meter.advance
-            )
+            chosen = {each.part or each.path: each.parts for each in usable if each.parts}
+            paths = [each.part or each.path for each in usable]
+            said = judge_by_spec(paths, cores=cores, on_done=meter.advance, chosen=chosen)
     except EngineError as error:
         return [each if each.error else attrs.evolve(each, error=str(error)) for each in checked]
     spec = dict(zip((each.file for each in usable), said, strict=True))
@@ -301,4 +295,7 @@ def _as_json(each: Checked) -> dict[str, Any]:
         "prefix": each.lines,
         "disagreement": each.disagreement or None,
         "first_lines": dict(each.first_lines),
+        "required_but_not_judged": each.unmet,
+        "views": [attrs.asdict(view) for view in each.views] or None,
+        "events_for_tlc": each.parts.events if each.parts else None,
     }

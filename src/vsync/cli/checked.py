@@ -8,7 +8,7 @@ Spec: none. Paper: none.
 """
 
 from bisect import bisect_right
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from pathlib import Path
@@ -17,18 +17,22 @@ import attrs
 from rich.table import Table
 from rich.text import Text
 
+from vsync.check.examination import Examination
 from vsync.check.explain_words import listed
-from vsync.check.judgement import Finding, Judgement, Status
+from vsync.check.judgement import Finding, Judgement, Status, TlcJudgement
+from vsync.check.profiles import PRIMARY, Terms
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.summary import ViewSummary
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
-from vsync.cli.options import own_guarantee
+from vsync.cli.options import again
 from vsync.cli.outcome import Exit
 from vsync.engines.agreement import SpecJudgement
+from vsync.engines.parts import Parts
 from vsync.traces.format import KINDS, Delivered, Installed, Multicasted
 from vsync.traces.saved import opened
 
 EXPLAINED_MAX = 100_000
-"""Traces with more events than this are not explained, because they would have to be read again."""
+"""If the judges have got more events than this, an explanation takes too long."""
 VIOLATIONS_MAX = 3
 """The largest number of violations that are explained, and named in the verdict."""
 BEGINNING = 1000
@@ -44,8 +48,8 @@ UNTESTED, UNASKED, LACKING = "it was not put to the test", "it was not asked for
 class Checked:
     """The verdicts on one file; `error` is the reason if something could not be judged.
 
-    If TLC judges only the first `lines` lines, which are in the file `part`, `prefix` is the streaming judge's verdict
-    on the same lines.
+    TLC judges the `parts`, and `prefix` is the streaming judge's verdict on the same. If it judges only the first
+    `lines` lines, these are in the file `part`.
     """
 
     file: str
@@ -53,13 +57,34 @@ class Checked:
     judgement: Judgement | None = None
     spec: SpecJudgement | None = None
     error: str = ""
-    prefix: Judgement | None = None
+    terms: Terms = attrs.field(factory=Terms)
+    examination: Examination | None = None
+    views: Sequence[ViewSummary] = ()
+    parts: Parts | None = None
+    prefix: Judgement | TlcJudgement | None = None
     lines: int | None = None
     part: Path | None = None
     first_lines: Mapping[str, int] = attrs.field(factory=dict)
     """For the logs of one run: where each begins, for the lines are counted through all of them."""
     cut: Sequence[str] = ()
     """Those logs that stop in the middle of a line."""
+
+    def examined(self) -> Examination:
+        """The examination of the file. That of one file among many is not kept, and is made again."""
+        return self.examination or Examination(self.path, self.terms)
+
+    @property
+    def unmet(self) -> dict[str, str]:
+        """The guarantees that are required and not judged, each with the reason."""
+        own = [f for f in self.judgement.findings if f.guarantee in self.terms.promises] if self.judgement else []
+        judged = {finding.guarantee for finding in own if finding.status is not Status.NOT_JUDGED}
+        return {finding.guarantee: finding.reason for finding in own if finding.guarantee not in judged}
+
+    @property
+    def options(self) -> tuple[str, ...]:
+        """The options with which another command judges the file alike."""
+        assert self.judgement is not None, "what could not be read has no verdict"
+        return again(self.terms, (each.guarantee for each in self.judgement.violations), self.judgement.profile)
 
     @property
     def disagreement(self) -> str:
@@ -86,11 +111,11 @@ class Checked:
     @property
     def exit(self) -> Exit:
         """The exit code for this file alone."""
-        if self.judgement is None or self.error:
+        if self.judgement is None or (self.error and self.judgement.accepted):
             return Exit.NOT_JUDGED
-        if not self.judgement.accepted or (self.spec is not None and not self.spec.accepted):
+        if not self.judgement.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
             return Exit.VIOLATED
-        if self.missing:
+        if self.missing or self.unmet:
             return Exit.NOT_JUDGED
         return Exit.HOLDS if self.judgement.with_status(Status.HELD) or self._steps else Exit.NOT_JUDGED
 
@@ -139,6 +164,8 @@ def verdict(each: Checked) -> str:
         return f"violated: {_broken(judgement)}{and_tlc}"
     if each.exit is Exit.VIOLATED and each.spec is not None:
         return f"violated: {each.spec.rejection or each.disagreement}"
+    if each.unmet:
+        return f"not judged: {'; '.join(f'{name} is required, but {why}' for name, why in each.unmet.items())}"
     if each.missing:
         return f"not judged: no event is called {each.missing}{and_tlc}"
     held, silent = len(judgement.with_status(Status.HELD)), sum(map(len, _reasons(judgement).values()))
@@ -158,6 +185,15 @@ def _notes(each: Checked) -> Iterator[Text]:
     judgement = each.judgement
     if judgement is None:
         return
+    times = Counter[str]()
+    for finding in judgement.findings:
+        times[finding.guarantee] += finding.times * (finding.status is Status.VIOLATED)
+    if max(times.values(), default=0) > 1:
+        yield Text(f"Violations: {', '.join(f'{count:,} of {name}' for name, count in (+times).most_common())}.")
+    if judgement.notes:
+        yield Text(" ".join(judgement.notes), style="yellow")
+    if judgement.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
+        yield Text("If the system may part, say so with --profile.", style="dim")
     if each.first_lines and judgement.violations:
         begin = ", ".join(f"{name} at {line}" for name, line in _concerned(each, judgement))
         yield Text(f"Lines are counted through all files: {begin}.")
@@ -198,6 +234,8 @@ def _said_by_tlc(each: Checked, spec: SpecJudgement) -> Text:
     if spec.rejection:
         told = f"; {spec.rejection}"
     where = f", judging the first {each.lines} lines" if each.lines else ""
+    if each.parts and not each.parts.is_whole:
+        where = f", judging {each.parts.events:,} events in {counted(len(each.parts.sequences), 'part')}"
     return Text(f"TLC says the same of the guarantees{where}{told}.", style="green" if spec.accepted else "red")
 
 
@@ -240,14 +278,13 @@ def _explained(each: Checked, columns: int, room: int) -> tuple[list[Text], bool
     """Returns explanations of violations, as far as there is room, and whether these are all."""
     assert each.judgement is not None, "only what was judged can be explained"
     violations = sorted(each.judgement.violations, key=lambda violation: len(violation.lines))
-    if each.judgement.counts.events > EXPLAINED_MAX:
+    if len((examined := each.examined()).events) > EXPLAINED_MAX:
         return [_fitting(columns, room, *_shorter(violations[0])), *_others(violations[1:])], False
 
     from vsync.check.explain import explanation
     from vsync.cli.explain import told
-    from vsync.traces.record import record_of
 
-    record = record_of(each.path)[1]
+    record = examined.record()
     found = [(explanation(record, one), one) for one in violations[:VIOLATIONS_MAX]]
     found.sort(key=lambda pair: len(pair[0].events))
     texts: list[Text] = []
@@ -288,12 +325,12 @@ def _next(each: Checked, columns: int, *, explained: bool) -> list[Text]:
     """Returns commands to type next; none if other commands cannot read the file."""
     if each.judgement is None or not each.stays:
         return []
-    own = own_guarantee(broken.guarantee for broken in each.judgement.violations)
+    own = each.options
     commands = {} if explained else {command("vsync", "explain", each.file, *own): "says why, event by event"}
     if each.judgement.counts.events:
         commands[command("vsync", "show", each.file, *own)] = "draws it"
         if each.judgement.accepted:
-            commands[command("vsync", "check", "--all", each.file)] = "lists all guarantees"
+            commands[command("vsync", "check", "--all", each.file, *own)] = "lists all guarantees"
     if each.judgement.accepted and each.spec is None and _has_protocol_events(each.path):
         commands[command("vsync", "check", "--spec", each.file)] = "judges protocol events, too"
     return [suggested(commands, columns)] if commands else []
@@ -371,8 +408,7 @@ def _next_of_many(failing: Sequence[Checked], columns: int) -> list[Text]:
     """Returns commands to type next, for the first file that breaks a guarantee."""
     for each in failing:
         if each.judgement is not None and not each.judgement.accepted and each.stays:
-            own = own_guarantee(broken.guarantee for broken in each.judgement.violations)
-            words = command("vsync", "explain", each.file, *own)
+            words = command("vsync", "explain", each.file, *each.options)
             return [Text(), suggested({words: "says why"}, columns)]
     return []
 
@@ -396,6 +432,17 @@ def table(judgement: Judgement) -> Table:
         tests = sum(finding.cases for finding in findings)
         cells = (name, *([groups] if several else []), status.value, str(tests or ""), sentence)
         result.add_row(*(Text(cell, style=OF_STATUS[status]) for cell in cells))
+    return result
+
+
+def views_table(views: Sequence[ViewSummary], title: str | None) -> Table:
+    """Returns a table with a row for each view. Deliveries stand in the order of the members."""
+    result = Table("View", "Line", "Members", "Multicasts", "Deliveries", "Violations", title=title and Text(title))
+    for each in views:
+        deliveries = " ".join(str(each.deliveries.get(name, "-")) for name in each.members)
+        broken = ", ".join(f"{count} of {name}" for name, count in each.violations.items())
+        cells = (f"{each.group} {each.view}".strip(), each.line, " ".join(each.members), each.multicasts, deliveries)
+        result.add_row(*(Text(str(cell)) for cell in (*cells, broken)), style="red" if broken else "")
     return result
 
 

@@ -17,6 +17,7 @@ EVERYDAY: Final = {
     "status": "ask a running node how it is",
     "go-on": "tell nodes to go on whose majority is lost for good",
     "check": "judge traces, of vsync or of any other system",
+    "import": "make a trace of the logs of Corosync, JGroups or Spread",
     "explain": "say why a trace breaks a guarantee",
     "show": "draw a trace as a space-time diagram",
     "simulate": "run the protocols once from a seed, and write the trace",
@@ -51,4 +52,5 @@ BEFORE_DEV: Final = tuple(name for name in DEV if name not in ("faults", "fuzz",
 
 def module_of(command: str) -> str:
     """Returns the name of a command's module."""
+    command = "import_logs" if command == "import" else command
     return f"vsync.cli.{'dev.' if command in DEV else ''}{command.replace('-', '_')}"

@@ -24,18 +24,19 @@ from typing import Any
 import attrs
 from rich.text import Text
 
+from vsync.check.examination import Examination
 from vsync.check.explain import Explanation, explanation, explanations
-from vsync.check.judge import judge_events
-from vsync.check.judgement import Judgement, Status, selected
+from vsync.check.judgement import Judgement, Status
 from vsync.check.minimise import Progress, minimised, write_minimised
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
-from vsync.cli.options import own_guarantee, refuse_beside
+from vsync.cli.options import add_terms, again, refuse_beside, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
 from vsync.traces.format import STANDARD_STREAM, Header
-from vsync.traces.record import Record, record_of
+from vsync.traces.record import Record
+from vsync.traces.saved import rereadable
 
 DESCRIPTION = "Say why a trace breaks a guarantee: the rule, the few events that break it, and the argument."
 EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o small.jsonl", "vsync explain --examples")
@@ -55,6 +56,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--minimise", action="store_true", help="also write the smallest part of the trace that breaks it"
     )
     parser.add_argument("-o", "--output", metavar="FILE", help="the file for the smaller trace (needs --minimise)")
+    add_terms(parser)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -70,9 +72,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.output == STANDARD_STREAM:
         terminal.results_to_messages()
     asked = None if arguments.guarantee is None else [arguments.guarantee]
-    selected(asked, None)
-    header, record = record_of(arguments.file)
-    judgement = judge_events(record.events, _claimed(asked, header))
+    terms = terms_of(arguments, asked)
+    with rereadable(arguments.file) as path:
+        examined = Examination(path, terms)
+        record, judgement = examined.record(), examined.judgement
+    header = attrs.evolve(examined.header, profile=terms.profile or examined.header.profile)
     with terminal.progress("asking the judge", None) as meter:
         found = explanations(record, judgement, _noted(meter, "explaining"))
     terminal.show(*_that_fit([told(each) for each in found], terminal, whole=arguments.all))
@@ -80,11 +84,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.minimise:
         violation = _first(judgement, arguments.file)
         small = _minimise(arguments.output, header, record, violation, found[0], terminal)
+    if judgement.notes:
+        terminal.show(Text(" ".join(judgement.notes), style="yellow"))
     if not found:
         terminal.show(Text(_nothing(judgement), style="green" if judgement.with_status(Status.HELD) else "yellow"))
     elif arguments.file != STANDARD_STREAM:
         file = small["file"] if small and small["file"] else arguments.file
-        show = command("vsync", "show", file, *own_guarantee(asked or ()))
+        show = command("vsync", "show", file, *again(terms, asked or (), judgement.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": small}
     return Outcome(exit=_exit(judgement), fields=fields)
@@ -129,11 +135,6 @@ def told(found: Explanation) -> Text:
         text.append(f"  - {step}.\n")
     text.append(f"  - However, {found.however}.", style="bold")
     return text
-
-
-def _claimed(asked: list[str] | None, header: Header) -> list[str]:
-    """Returns the guarantees to be judged: those that are asked for and that the header claims or promises."""
-    return sorted(GUARANTEES.keys() - selected(asked, header.guarantees, header.promises).keys())
 
 
 def _first(judgement: Judgement, name: str) -> Violation:

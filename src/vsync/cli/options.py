@@ -6,7 +6,8 @@ Spec: none. Paper: none.
 import argparse
 from collections.abc import Callable, Iterable
 
-from vsync.check.properties import GUARANTEES
+from vsync.check.judgement import selected
+from vsync.check.profiles import PROFILES, Terms
 from vsync.errors import InputError
 
 
@@ -27,9 +28,26 @@ positive = at_least(1)
 """Reads a number of at least 1."""
 
 
-def own_guarantee(names: Iterable[str]) -> tuple[str, ...]:
-    """Returns the option by which another command judges the first of `names` that is the user's own, if one is."""
-    return next((("--guarantee", name) for name in names if GUARANTEES[name].own), ())
+def add_terms(command: argparse.ArgumentParser) -> None:
+    """Declares the options that say what a system promises."""
+    command.add_argument("--profile", choices=PROFILES, metavar="NAME", help=f"what is promised: {', '.join(PROFILES)}")
+    command.add_argument("--without", action="append", metavar="NAME", help="leave out this guarantee")
+
+
+def terms_of(arguments: argparse.Namespace, only: Iterable[str] | None, more: Iterable[str] = ()) -> Terms:
+    """Returns what these options say, with guarantees to judge alone or besides. Raises InputError for a wrong name."""
+    more, without = tuple(more), tuple(arguments.without or ())
+    only = None if only is None else (*only, *more)
+    selected([*(only or ()), *more, *without], None)
+    return Terms(guarantees=only, profile=arguments.profile, promises=more, without=without)
+
+
+def again(terms: Terms, broken: Iterable[str], profile: str) -> tuple[str, ...]:
+    """Returns the options by which another command finds the same violations."""
+    unusual = [name for name in broken if name in (*(terms.guarantees or ()), *terms.promises)]
+    unusual = [name for name in unusual if name not in PROFILES[profile]]
+    pairs = [("--profile", profile)] * bool(terms.profile) + [("--guarantee", name) for name in unusual[:1]]
+    return tuple(word for pair in (*pairs, *(("--without", name) for name in terms.without)) for word in pair)
 
 
 def refuse_alone(arguments: argparse.Namespace, needed: str, options: Iterable[str], *, why: str) -> None:

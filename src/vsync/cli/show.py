@@ -13,19 +13,21 @@ Spec: VSProperties, VSGroups. Paper: none.
 """
 
 import argparse
+import contextlib
 import sys
-from collections.abc import Sequence
+import tempfile
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import attrs
 from rich.text import Text
 
+from vsync.check.examination import Examination
 from vsync.check.explain import Explanation, explanations
-from vsync.check.judge import judge_events
-from vsync.check.judgement import Judgement, Status, selected
+from vsync.check.judgement import Judgement, Status
 from vsync.check.properties import GUARANTEES
 from vsync.cli.layout import command, suggested
-from vsync.cli.options import own_guarantee, positive
+from vsync.cli.options import add_terms, again, positive, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -33,8 +35,9 @@ from vsync.show.choice import Part, groups_of, of_group, rows_of
 from vsync.show.layout import laid_out
 from vsync.show.page import Sheet, as_page
 from vsync.show.svg import as_file
-from vsync.traces.format import DEFAULT_GROUP, STANDARD_STREAM, Stepped, open_trace
-from vsync.traces.record import Record, record_of
+from vsync.traces.format import DEFAULT_GROUP, STANDARD_STREAM, Stepped, failure_of, open_trace
+from vsync.traces.record import Record
+from vsync.traces.saved import opened, rereadable
 
 DESCRIPTION = (
     "Draw a trace: processes are lines, views are bands, messages are arrows. Events that break a guarantee are marked "
@@ -48,7 +51,7 @@ SHEETS_MAX = 12
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    parser.add_argument("file", metavar="FILE", help="a trace")
+    parser.add_argument("file", metavar="FILE", help="a trace, or a counterexample of Apalache (.itf.json)")
     parser.add_argument("-o", "--output", metavar="FILE", help="a .html page or a .svg picture (FILE.html)")
     parser.add_argument("--group", metavar="NAME", help="draw only this group")
     parser.add_argument(
@@ -57,6 +60,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--from", dest="first", type=positive, metavar="LINE", help="begin with this line")
     parser.add_argument("--to", dest="last", type=positive, metavar="LINE", help="end with this line")
     parser.add_argument("--around", type=positive, metavar="LINE", help="draw only the events around this line")
+    add_terms(parser)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -64,31 +68,33 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     output = _output(arguments)
     if str(output) == STANDARD_STREAM:
         terminal.results_to_messages()
-    header, record = record_of(arguments.file)
+    asked = [] if arguments.guarantee is None else [arguments.guarantee]
+    is_itf = arguments.file.lower().endswith(".itf.json")
+    with (_from_itf if is_itf else rereadable)(arguments.file) as path:
+        examined = Examination(path, terms_of(arguments, None, asked))
+        record, judgement, flushes = examined.record(whole=True), examined.judgement, _flushes(str(path))
+        found = _explained(examined.record(), judgement, arguments.guarantee)
     if not record.events:
         raise InputError(f"{arguments.file}: expected service events to draw, but there are none")
-    asked = [] if arguments.guarantee is None else [arguments.guarantee]
-    selected(asked or None, None)
-    usual = GUARANTEES.keys() - selected(None, header.guarantees, header.promises).keys()
-    judgement = judge_events(record.events, sorted({*usual, *asked}))
-    found = _explained(record, judgement, arguments.guarantee)
     groups = _groups(record, arguments.group, found)
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
-    flushes = _flushes(arguments.file)
     sheets = [_sheet(record, group, part, found, flushes) for group in groups]
+    failure = failure_of(examined.header)
+    holds = judgement.accepted and not failure and not is_itf
+    verdict = f"The application fails. {failure.error}." if failure else _verdict(judgement)
+    if is_itf and judgement.accepted:
+        verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
     name = Path(arguments.file).name
     if str(output).endswith(".svg"):
-        text = as_file(
-            sheets[0].diagram, record, f"{name}: {sheets[0].note or _verdict(judgement)}", next(iter(found), None)
-        )
+        text = as_file(sheets[0].diagram, record, f"{name}: {sheets[0].note or verdict}", next(iter(found), None))
     else:
-        text = as_page(sheets, record, name, _verdict(judgement), found)
+        text = as_page(sheets, record, name, verdict, found, failure)
     _write(output, text)
     shown = len(sheets[0].diagram.spots)
     terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_others(groups, output)}."))
-    terminal.show(Text(_verdict(judgement), style="green" if judgement.accepted else "bold red"))
-    if found:
-        explain = command("vsync", "explain", arguments.file, *own_guarantee(asked))
+    terminal.show(Text(verdict, style="green" if holds else "bold red"))
+    if found and not is_itf:
+        explain = command("vsync", "explain", arguments.file, *again(examined.terms, asked, judgement.profile))
         terminal.show(Text(), suggested({explain: "says why, event by event"}, terminal.columns))
     fields = {
         "file": str(arguments.file),
@@ -98,7 +104,18 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
-    return Outcome(exit=Exit.HOLDS if judgement.accepted else Exit.VIOLATED, fields=fields)
+    return Outcome(exit=Exit.HOLDS if judgement.accepted and not failure else Exit.VIOLATED, fields=fields)
+
+
+@contextlib.contextmanager
+def _from_itf(file: Path | str) -> Iterator[Path]:
+    """Gives a counterexample of Apalache as a trace."""
+    from vsync.engines.behaviours import write_drawing
+    from vsync.engines.itf import read_itf
+
+    with opened(file) as source, tempfile.TemporaryDirectory(prefix="vsync-") as folder:
+        write_drawing(read_itf(source.read(), name=str(file)), path := Path(folder) / "run.jsonl", source=str(file))
+        yield path
 
 
 def _others(groups: Sequence[str | None], output: Path | str) -> str:
@@ -123,7 +140,7 @@ def _output(arguments: argparse.Namespace) -> Path | str:
         raise InputError("expected either --around or --from and --to, but came both: choose one")
     if arguments.file == STANDARD_STREAM:
         raise InputError("expected a file, but came standard input, which cannot be read twice: write it to a file")
-    output = arguments.output or Path(arguments.file.removesuffix(".gz")).with_suffix(".html").name
+    output = arguments.output or Path(arguments.file.removesuffix(".gz").removesuffix(".zst")).with_suffix(".html").name
     if output != STANDARD_STREAM and not str(output).endswith((".html", ".htm", ".svg")):
         raise InputError(f"expected an output that ends with .html or .svg, but came {output}: name it so")
     return output

@@ -1,7 +1,8 @@
 """`vsync models --engine apalache`: checks models with Apalache, and compares the results with `apalache.toml`.
 
-The name of a model selects this model, the name of a module all models that check it. Without names, all are checked. A
-model is violated if its result is not the expected one. It is not judged if Apalache gives no verdict or is not
+The name of a model selects this model, the name of a module all models that check it. Without names, the inductive ones
+are checked.
+A model is violated if its result is not the expected one. It is not judged if Apalache gives no verdict or is not
 installed; then the table says "not run", and the sentence below it what to do. If any model is not judged, the exit
 code is 2, even if another one is violated.
 
@@ -49,6 +50,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.list:
         terminal.show(_list(models))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
+    if not arguments.name and (inductive := tuple(model for model in models if model.kind == "inductive")) not in (
+        (),
+        models,
+    ):
+        models = inductive
+        terminal.say("Bounded models are checked only if they are named: they are mostly beyond Apalache's reach.")
     with terminal.progress("models", len(models)) as meter:
         results = run_symbolic_models(
             models,

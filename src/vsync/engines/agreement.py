@@ -13,7 +13,7 @@ Spec: TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 import os
 import threading
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from pathlib import Path
 from typing import Any, Final
@@ -22,6 +22,7 @@ import attrs
 
 from vsync.check.judgement import Judgement, TlcJudgement, disagreement
 from vsync.engines.clocked import as_one_run
+from vsync.engines.parts import Parts
 from vsync.engines.protocol import OnEvaluated, ProtocolJudgement, judge_protocol_with_tlc
 from vsync.engines.service import judge_files_with_tlc
 from vsync.errors import EngineStopped, InputError
@@ -57,7 +58,7 @@ class SpecJudgement:
             return ""
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
-    def disagreement(self, judgement: Judgement) -> str:
+    def disagreement(self, judgement: Judgement | TlcJudgement) -> str:
         """Returns how TLC's verdict differs from that of the streaming judge; empty if they agree."""
         differences = disagreement(judgement, self.service)
         if differences:
@@ -94,12 +95,15 @@ def judge_by_spec(
     cores: int | None = None,
     on_done: Callable[[int], None] = lambda traces: None,
     on_evaluated: OnEvaluated | None = None,
+    chosen: Mapping[Path | str, Parts] | None = None,
 ) -> list[SpecJudgement]:
     """Judges the traces in files with TLC, and returns the verdicts in the order of the files.
 
     Arguments and errors: as for `judged_by_spec`.
     """
-    said = dict(judged_by_spec(paths, guarantees, cores=cores, on_done=on_done, on_evaluated=on_evaluated))
+    said = dict(
+        judged_by_spec(paths, guarantees, cores=cores, on_done=on_done, on_evaluated=on_evaluated, chosen=chosen)
+    )
     return [said[index] for index in range(len(paths))]
 
 
@@ -111,6 +115,7 @@ def judged_by_spec(
     on_done: Callable[[int], None] = lambda traces: None,
     on_evaluated: OnEvaluated | None = None,
     stop: threading.Event | None = None,
+    chosen: Mapping[Path | str, Parts] | None = None,
 ) -> Iterator[tuple[int, SpecJudgement]]:
     """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
 
@@ -118,7 +123,8 @@ def judged_by_spec(
     number of traces that are done; each trace is counted twice, for its service and its protocol events. `on_evaluated`
     gets, from any thread, the expressions of the specification that protocol events exercise. Setting `stop`, from
     another thread or a signal handler, ends the judging. No run of TLC outlives this function. Raises InputError if a
-    trace cannot be used, and EngineError if TLC gives no complete verdicts.
+    trace cannot be used, and EngineError if TLC gives no complete verdicts. `chosen` has the service events to judge
+    of each file, if not all.
     """
     cores = max(1, cores or os.cpu_count() or 1)
     asked = None if guarantees is None else tuple(guarantees)
@@ -128,7 +134,7 @@ def judged_by_spec(
         running: dict[Future[Any], int] = {}
         for number, part in enumerate(parts):
             of_part = [paths[index] for index in part]
-            running[pool.submit(judge_files_with_tlc, of_part, asked, stop=stop)] = number
+            running[pool.submit(judge_files_with_tlc, of_part, asked, stop=stop, parts=chosen)] = number
             running[pool.submit(_judge_protocol, of_part, stop, on_evaluated, cores if len(parts) == 1 else 1)] = number
         waiting = Counter(running.values())
         try:
@@ -166,8 +172,9 @@ def _judge_protocol(
     def steps() -> Iterator[list[dict[str, Any]]]:
         for path in paths:
             with open_trace(path) as reader:
-                lines = as_one_run(list(reader.objects()))
-            has_steps = any("action" in fields for _, fields in lines)
+                has_steps = any("action" in fields for _, objects in reader.chunks() for fields in objects)
+            with open_trace(path) as reader:
+                lines = as_one_run(list(reader.objects())) if has_steps else []
             foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []

@@ -30,6 +30,7 @@ import attrs
 
 from vsync.engines.engine_process import EngineRun, execute, scratch_directory
 from vsync.engines.itf import ItfTrace, read_itf
+from vsync.engines.pruned import pruned
 from vsync.engines.tlc import find_java
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import ended_by_signals
@@ -134,7 +135,7 @@ def ask(
             f"--length={question.length}",
             f"--run-dir={output}",
             f"--out-dir={scratch / 'out'}",
-            str(_gathered(module, scratch)),
+            str(_gathered(module, scratch, (constants, step, question.init, question.invariant))),
         )
         path = os.pathsep.join((str(find_java().parent), os.environ.get("PATH", os.defpath)))
         environment = {"TMPDIR": str(scratch), "PATH": path}  # its launcher uses the first Java on the PATH
@@ -151,13 +152,15 @@ def ask(
     )
 
 
-def _gathered(module: Path, scratch: Path) -> Path:
+def _gathered(module: Path, scratch: Path, asked: tuple[str, ...]) -> Path:
     """Returns a copy of the module with all others beside it, the only place where Apalache finds them."""
     beside = scratch / "spec"
     beside.mkdir()
     for folder in (*module_folders(), module.parent):
         for file in folder.glob("*.tla"):
             shutil.copyfile(file, beside / file.name)
+    for name, text in pruned(module.stem, {file.stem: file for file in beside.iterdir()}, asked).items():
+        (beside / f"{name}.tla").write_text(text, encoding="utf-8")
     return beside / module.name
 
 

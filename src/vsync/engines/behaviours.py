@@ -50,6 +50,35 @@ def write_trace(behaviour: Behaviour, path: Path, *, source: str) -> None:
             writer.write(event)
 
 
+def write_drawing(behaviour: Behaviour, path: Path, *, source: str) -> None:
+    """Writes any run as a trace to draw. Without histories, it has marks: the variables that each step changes.
+
+    A variable that is a function of names has a column for each name; the others share one.
+    """
+    if behaviour.tells_what_processes_see:
+        return write_trace(behaviour, path, source=source)
+    before: dict[str, list[str]] = {}
+    with TraceWriter(path, Header(source=source)) as writer:
+        for number, state in enumerate(behaviour.states):
+            now: dict[str, list[str]] = {who: [] for who in before}
+            for variable, value in state.items():
+                is_own = isinstance(value, Function) and value and all("_OF_" in str(who) for who in value)
+                for who, own in value.items() if is_own else [("all", value)]:
+                    now.setdefault(named(who), []).append(f"{variable} = {_written(own)}")
+            for who, lines in now.items():
+                new = [line for line in lines if line not in before.get(who, ())] or ["unchanged"]
+                writer.write({"event": "mark", "process": who, "label": [f"state {number}", *new]})
+            before = now
+
+
+def _written(value: Any) -> str:
+    if isinstance(value, Function):
+        return f"[{', '.join(f'{_written(key)}: {_written(each)}' for key, each in value.items())}]"
+    if isinstance(value, frozenset):
+        return f"{{{', '.join(sorted(map(_written, value)))}}}"
+    return f"<<{', '.join(map(_written, value))}>>" if isinstance(value, tuple) else named(value)
+
+
 def trace_header(behaviour: Behaviour, *, source: str) -> Header:
     """Returns the header of the trace."""
     seen = _seen(behaviour.states[-1])

@@ -21,8 +21,11 @@ from typing import Final
 import attrs
 
 import vsync.check.guarantees  # noqa: F401 (registers the checkers)
+from vsync.check.examination import Examination
 from vsync.check.judgement import TlcJudgement, lacking, selected
+from vsync.check.profiles import Terms
 from vsync.check.properties import GUARANTEES
+from vsync.engines.parts import Parts, whole_of
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
@@ -36,10 +39,10 @@ from vsync.traces.format import (
     ServiceEvent,
     Stated,
     ToldSafe,
-    open_trace,
+    Unsent,
 )
 from vsync.traces.groups import Groups, Placed, named_groups
-from vsync.traces.merge import merge
+from vsync.traces.saved import rereadable
 
 MODULE: Final = "TraceService"
 BATCH_MAX: Final = 1000
@@ -108,22 +111,22 @@ def judge_files_with_tlc(
     guarantees: Iterable[str] | None = None,
     *,
     stop: threading.Event | None = None,
+    parts: Mapping[Path | str, Parts] | None = None,
 ) -> list[TlcJudgement]:
     """Judges the traces in files with TLC, and returns one verdict for each, in their order.
 
+    `parts` says what is judged of each file, if not all of it.
     Raises InputError if a trace cannot be used, and EngineError if TLC gives no complete verdicts.
     """
-    asked = None if guarantees is None else tuple(guarantees)
-    traces, excluded = [], []
-    for path in paths:
-        with open_trace(path) as reader:
-            traces.append(list(merge(reader)))
-            excluded.append(set(selected(asked, reader.header.guarantees, reader.header.promises)))
-    judgements = judge_with_tlc(traces, stop=stop, promised=GUARANTEES)
-    return [
-        TlcJudgement(first_events={key: line for key, line in judgement.first_events.items() if key[1] not in left_out})
-        for judgement, left_out in zip(judgements, excluded, strict=True)
-    ]
+    terms = Terms(guarantees=None if guarantees is None else tuple(guarantees))
+
+    def whole(path: Path | str) -> Parts:
+        with rereadable(path) as file:
+            return whole_of(Examination(file, terms))
+
+    traces = [parts[path] if parts else whole(path) for path in paths]
+    said = iter(judge_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES))
+    return [trace.together([next(said).first_events for _ in trace.sequences]) for trace in traces]
 
 
 def judge_with_tlc(
@@ -238,7 +241,7 @@ def _processes_max(batch: Sequence[_Sequence]) -> int:
         names = {placed.event.process for placed in sequence.events}
         for placed in sequence.events:
             if isinstance(placed.event, Installed):
-                names.update(placed.event.view.members)
+                names.update(placed.event.view.members, placed.event.came_with or ())
             elif isinstance(placed.event, Delivered) and placed.event.sender is not None:
                 names.add(placed.event.sender)
         counts.append(len(names))
@@ -261,8 +264,10 @@ def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     groups = ", ".join(str(numbers.group(name)) for name in sequence.groups)
     events = ",\n".join(_written(placed, numbers) for placed in sequence.events)
     views, addresses = (", ".join(known) for known in (numbers.views, numbers.addresses))
+    unsent = sorted({numbers.message(each.event) for each in sequence.events if isinstance(each.event, Unsent)})
     return (
-        f"[groups |-> {{{groups}}}, views |-> <<{views}>>, addresses |-> <<{addresses}>>,\n   events |-> <<{events}>>]"
+        f"[groups |-> {{{groups}}}, views |-> <<{views}>>, addresses |-> <<{addresses}>>,\n"
+        f"   unsent |-> {{{', '.join(map(str, unsent))}}}, events |-> <<{events}>>]"
     )
 
 
@@ -288,7 +293,8 @@ def _written(placed: Placed, numbers: _Numbers) -> str:
         case Installed():
             members = ", ".join(str(numbers.process(member)) for member in event.view.members)
             view = numbers.view(f"[id |-> {numbers.view_numbers[event.view.id]}, members |-> <<{members}>>]")
-            arguments = [numbers.group(event.group), view]
+            told = () if event.came_with is None else (event.process, *event.came_with)
+            arguments = [numbers.group(event.group), view, f"{{{', '.join(str(numbers.process(p)) for p in told)}}}"]
         case Multicasted() | Delivered() | ToldSafe():
             arguments = [numbers.address(_written_address(placed, event.group, numbers)), numbers.message(event)]
             if isinstance(event, Delivered):

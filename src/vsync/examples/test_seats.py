@@ -1,6 +1,6 @@
 """Tests of `seats.py` on simulated servers: one story, and a search for a run that breaks it."""
 
-from hypothesis import Phase, settings
+from hypothesis import settings
 from hypothesis import strategies as st
 from seats import Seats
 
@@ -27,6 +27,4 @@ class SeatsMachine(ApplicationMachine):
 
 
 TestSeats = SeatsMachine.TestCase
-TestSeats.settings = settings(
-    max_examples=100, stateful_step_count=15, deadline=None, phases=[Phase.generate], report_multiple_bugs=False
-)
+TestSeats.settings = settings(max_examples=100, stateful_step_count=15)

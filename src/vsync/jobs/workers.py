@@ -25,6 +25,7 @@ from vsync.errors import EngineError
 
 if TYPE_CHECKING:
     from concurrent.futures import Future, ProcessPoolExecutor
+    from multiprocessing.process import BaseProcess
 
 Argument = TypeVar("Argument")
 Result = TypeVar("Result")
@@ -58,9 +59,13 @@ def results_of(
 
     if sys.platform == "win32":
         cores = min(cores, WINDOWS_WORKERS_MAX)
-    with _pool(cores) as pool:
+    from multiprocessing import active_children
+
+    workers: list[BaseProcess] = []
+    with _naming_the_killed(workers), _pool(cores) as pool:
         with _interrupts_held_back():  # workers inherit the blocked signals
             running = _submitted(pool, work, islice(waiting, BACKLOG * cores))
+        workers += active_children()
         while running:
             done, running = wait(running, return_when=FIRST_COMPLETED)
             if stop is not None and stop.is_set():
@@ -101,6 +106,18 @@ def _result(done: Future[Result]) -> Result:
         return done.result()
     except BrokenProcessPool as broken:
         raise _worker_ended() from broken
+
+
+@contextlib.contextmanager
+def _naming_the_killed(workers: list[BaseProcess]) -> Iterator[None]:
+    """Adds to the error which worker was killed; the pool ends the others with SIGTERM."""
+    try:
+        yield
+    except EngineError as error:
+        killed = [each for each in workers if (each.exitcode or 0) < 0 and each.exitcode != -signal.SIGTERM]
+        if str(error) == str(_worker_ended()) and len(killed) == 1:
+            error.args = (f"{error} (process {killed[0].pid}, signal {-(killed[0].exitcode or 0)})",)
+        raise
 
 
 def _worker_ended() -> EngineError:

@@ -344,6 +344,9 @@ def _label(event: ServiceEvent, first: bool, group: str | None) -> tuple[str, tu
         case JoinAsked():
             return _cut(f"asks to join {event.group}".strip()), ()
         case Marked():
+            if isinstance(event.label, list) and event.label:  # a heading, and lines below it
+                small = [piece for line in event.label[1:] for piece in textwrap.wrap(str(line), SMALL_LETTERS_MAX)]
+                return _cut(str(event.label[0])), (*small[:12], *["…"] * (len(small) > 12))
             return _cut(f"mark {event.label}"), ()
 
 

@@ -15,6 +15,7 @@ from vsync.check.explain import Explanation
 from vsync.show.layout import Diagram
 from vsync.show.markup import escape, quoteattr
 from vsync.show.svg import STYLE, drawn
+from vsync.traces.format import Failure
 from vsync.traces.record import Record
 
 
@@ -45,6 +46,8 @@ aside { flex: 0 0 370px; display: flex; flex-direction: column; gap: 14px; posit
   max-height: calc(100vh - 90px); overflow: auto; }
 aside section { background: #fff; border: 1px solid #ccc; border-radius: 6px; padding: 12px 14px; }
 .contradiction { border-left: 5px solid #b3401a; } .contradiction h2 { color: #8f2f0f; }
+.failure { margin: 16px 20px 0; padding: 12px 14px; background: #fff; display: flex; flex-wrap: wrap; gap: 8px 40px; }
+.failure td, .failure th { font-family: monospace; text-align: left; padding: 2px 20px 2px 0; overflow-wrap: anywhere; }
 ol { margin: 8px 0; padding: 0; list-style: none; counter-reset: mark; }
 ol li { display: flex; gap: 8px; margin: 3px 0; }
 ol .number { flex: 0 0 20px; height: 20px; border-radius: 4px; background: #b3401a; color: #fff; font-weight: 700;
@@ -133,7 +136,12 @@ if (choice) choice.addEventListener("change", () => {
 
 
 def as_page(
-    sheets: Sequence[Sheet], record: Record, title: str, verdict: str, explanations: Sequence[Explanation]
+    sheets: Sequence[Sheet],
+    record: Record,
+    title: str,
+    verdict: str,
+    explanations: Sequence[Explanation],
+    failure: Failure | None = None,
 ) -> str:
     """Returns the page, which opens with the first of the sheets."""
     chooser = ""
@@ -146,6 +154,7 @@ def as_page(
             '<meta name="viewport" content="width=device-width, initial-scale=1">',
             f"<title>{escape(title)}</title><style>{STYLE}{_PAGE_STYLE}</style></head><body>",
             f"<header><h1>{escape(title)}</h1><p>{escape(verdict)}</p>{chooser}</header>",
+            *([_failure(failure)] if failure else []),
             '<main><div class="sheets">',
             *(_sheet(sheet, record, hidden=place > 0) for place, sheet in enumerate(sheets)),
             "</div><aside>",
@@ -156,6 +165,16 @@ def as_page(
             f"</aside></main><script>{_SCRIPT}</script></body></html>\n",
         )
     )
+
+
+def _failure(failure: Failure) -> str:
+    steps = "".join(f"<li>{number}. {escape(step)}</li>" for number, step in enumerate(failure.steps, start=1))
+    tags = ("td" if place else "th" for place in range(len(failure.table)))
+    rows = (
+        f"<tr><{tag}>{escape(one)}<{tag}>{escape(other)}" for tag, (one, other) in zip(tags, failure.table, strict=True)
+    )
+    table = f"<div><h2>Where the states part</h2><table>{''.join(rows)}</table></div>" if failure.table else ""
+    return f'<section class="failure contradiction"><div><h2>The run</h2><ol>{steps}</ol></div>{table}</section>'
 
 
 def _sheet(sheet: Sheet, record: Record, *, hidden: bool) -> str:

@@ -10,25 +10,33 @@ views. Then either
 Each event is checked against all guarantees of virtual synchrony. All members must have the same state at each view and
 at the end, and your own conditions must hold.
 
-An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`, and under `replay`.
+An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`, `search` and `replay`.
 
 `README.md` in this folder is the manual, and `vsync.testing.cars` an example. Searching needs Hypothesis, which the
 extra `testing` of the package installs.
 """
 
+from vsync.symbol_table import SymbolTable
 from vsync.testing.application import Application, Call
 from vsync.testing.cluster import Cluster, crashes, simulate
-from vsync.testing.group import ReplicasDiffer, SimulatedGroup
+from vsync.testing.group import SimulatedGroup
 from vsync.testing.journals import Diverged, replay
+from vsync.testing.searching import search
+from vsync.testing.states import ReplicasDiffer
+from vsync.types import Address, View
 
 __all__ = [
+    "Address",
     "Application",
     "Call",
     "Cluster",
     "Diverged",
     "ReplicasDiffer",
     "SimulatedGroup",
+    "SymbolTable",
+    "View",
     "crashes",
     "replay",
+    "search",
     "simulate",
 ]

@@ -134,22 +134,28 @@ def simulate(
     seconds: float = 60,
     delay_seconds: tuple[float, float] = (0.0002, 0.005),
     directories: bool = False,
+    on_trace: Callable[[bytes], object] | None = None,
     **settings: Any,
 ) -> Simulated:
     """Run an application on simulated nodes, as ``vsync.run`` does on a real one. The same seed gives the same run.
 
     Arguments: ``faults`` is called with the ``Cluster``; the run ends after so many virtual ``seconds`` at the latest;
     bytes take between the two ``delay_seconds``; with ``directories``, each node has one, which outlives its crashes;
-    further ``settings`` are those of the nodes.
+    ``on_trace`` gets the traces, also of a run that fails; further ``settings`` are those of the nodes.
     Errors: whatever the application raises; ``GuaranteeViolated``.
     """
     with tempfile.TemporaryDirectory(prefix="vsync-cluster-") as scratch:
         cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, Path(scratch), settings)
         cluster.has_directories = directories
         try:
-            with asyncio.Runner(loop_factory=VirtualLoop) as runner:
-                runner.run(cluster.run(faults, seconds))
-            traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
+            try:
+                with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+                    runner.run(cluster.run(faults, seconds))
+            finally:
+                traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
+                for trace in traces:
+                    if on_trace:
+                        on_trace(trace.read_bytes())
             judgements = tuple(map(judge_file, traces))
             if violations := [violation for judgement in judgements for violation in judgement.violations]:
                 raise GuaranteeViolated(violations)

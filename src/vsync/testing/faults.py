@@ -2,21 +2,23 @@
 
 A step names a member, site or channel by a number. Numbers start at 0 and wrap around: of three members, number 5 is
 the third. So each step is possible in each group, or does nothing if there is no such member, site or channel. This
-allows Hypothesis to shrink a run by leaving out any step.
+allows a run to be made smaller by leaving out any step.
 
 Spec: none; the environment's moves are those of `vsync.sim.moves`. Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TypeVar
 
-from attrs import frozen
+from attrs import evolve, frozen
 from hypothesis import strategies as st
 
-from vsync.testing.application import Call
+from vsync.testing.application import Call, plain
 from vsync.testing.group import SimulatedGroup
+from vsync.testing.states import brief
+from vsync.types import Address
 
 T = TypeVar("T")
 
@@ -47,6 +49,11 @@ class ArriveEverywhere:
     rounds: int
     held_up: int | None = None
     cut_off: int | None = None
+
+
+@frozen(kw_only=True)
+class Settle:
+    """Everything under way arrives, and the states are compared."""
 
 
 @frozen(kw_only=True)
@@ -116,53 +123,95 @@ class Trust:
 
 
 Fault = CrashProcess | CrashSite | BreakBulk | Recover | Suspect | Trust
-Step = Ask | Arrive | ArriveEverywhere | Fire | Join | Leave | Fault
+Step = Ask | Arrive | ArriveEverywhere | Settle | Fire | Join | Leave | Fault
 
 
 def take(group: SimulatedGroup, step: Step) -> None:
-    """Make a step happen in a group."""
-    members, sites = group.members(), group.sites()
+    """Make a step happen in a group, and add it to the group's story."""
+    members, sites, tell = group.members(), group.sites(), group.story.append
     match step:
         case Ask(member=number, call=call) if members:
+            if isinstance(call, Call):
+                tell(f"{_which(members, number)} multicasts {brief(plain(call.payload))} by {call.kind}")
             group.call(_which(members, number), call)
         case Arrive(channel=number, packets=packets) if channels := group.channels():
-            group.arrive(*_which(channels, number), packets)
+            source, destination = _which(channels, number)
+            tell(f"site {destination} gets the next {_packets(packets)} from site {source}")
+            group.arrive(source, destination, packets)
         case ArriveEverywhere():
             _arrive_everywhere(group, step)
+        case Settle():
+            tell("everything under way arrives")
+            group.settle()
         case Fire():
+            tell("all timers go off")
             group.fire()
         case Join(site=number) if sites:
-            group.join(_which(sites, number))
+            _join(group, _which(sites, number))
         case Leave(member=number) if members:
+            tell(f"{_which(members, number)} leaves")
             group.leave(_which(members, number))
         case CrashProcess(member=number) if members:
+            tell(f"{_which(members, number)} crashes")
             group.crash(_which(members, number))
-        case CrashSite(site=number) if sites and group.may_crash(_which(sites, number)):
-            group.crash_site(_which(sites, number), step.after, step.lost)
-        case BreakBulk(kept=kept):
+        case CrashSite(site=number) if sites and group.may_crash(site := _which(sites, number)):
+            lost = f", and each other site misses its last {_packets(step.lost)}" if step.lost else ""
+            tell(f"site {site} crashes{lost if step.after is None else ' in the middle of its next step'}")
+            group.crash_site(site, step.after, step.lost)
+        case BreakBulk(kept=kept) if group.world.bulk:
+            tell("the connections for states break")
             group.break_bulk(kept=kept)
         case Recover():
             _recover(group)
         case Suspect(site=number, suspected=other) if len(sites) > 1:
             site = _which(sites, number)
-            group.suspect(site, _which([each for each in sites if each != site], other))
+            suspected = _which([each for each in sites if each != site], other)
+            tell(f"site {site} wrongly suspects site {suspected}")
+            group.suspect(site, suspected)
         case Trust(site=number) if sites:
             site = _which(sites, number)
             for suspected in group.world.sites[site].views.suspects:
-                group.trust(site, suspected)
+                if site in group.world.sites:
+                    tell(f"site {site} trusts site {suspected} again")
+                    group.trust(site, suspected)
         case _:
             pass  # there is no such member, site or channel
 
 
+def simpler(step: Step) -> Iterator[Step]:
+    """Steps that are easier to read than this one, or more likely to make others needless; the simplest first."""
+    match step:
+        case Arrive() | ArriveEverywhere() | Fire():
+            yield Settle()
+            if isinstance(step, ArriveEverywhere):
+                yield from (ArriveEverywhere(rounds=rounds) for rounds in range(1, step.rounds + 1))
+        case Ask() | Leave() | CrashProcess():
+            yield from (evolve(step, member=number) for number in range(step.member))
+        case CrashSite():
+            yield CrashSite(site=step.site)
+
+
+def _packets(count: int) -> str:
+    return "packet" if count == 1 else f"{count} packets"
+
+
+def _join(group: SimulatedGroup, site: Address) -> None:
+    group.story.append(f"a new process at site {site} asks to join")
+    group.story[-1] = f"{group.join(site)} starts, and asks to join"
+
+
 def _arrive_everywhere(group: SimulatedGroup, step: ArriveEverywhere) -> None:
     """Let packets arrive, except in the excepted channels, which are the same in all rounds."""
-    held = set()
+    held, said = set(), f"each site gets the next {_packets(step.rounds)} from each other"
     if step.held_up is not None and (channels := group.channels()):
-        held.add(_which(channels, step.held_up))
+        held.add(channel := _which(channels, step.held_up))
+        said += f"; none goes from {channel[0]} to {channel[1]}"
     sites = group.sites()
     if step.cut_off is not None and sites:
         apart = _which(sites, step.cut_off)
         held |= {(one, two) for one in sites for two in sites if one != two and apart in (one, two)}
+        said += f"; {apart} is cut off"
+    group.story.append(said)
     for _ in range(step.rounds):
         group.arrive_everywhere(frozenset(held))
 
@@ -171,11 +220,12 @@ def _recover(group: SimulatedGroup) -> None:
     """Start the first crashed site again; if there is none, let a process join at a site that has no member."""
     running = {site.site for site in group.world.sites}
     down = [number for number in range(1, max(running, default=0) + 2) if number not in running]
-    if down and group.recover(down[0]):
+    if down and (started := group.recover(down[0])):
+        group.story.append(f"site {started} starts")
         return
     at = {member.at for member in group.members()}
     if empty := [site for site in group.sites() if site not in at]:
-        group.join(empty[0])
+        _join(group, empty[0])
 
 
 def _which(options: Sequence[T], number: int) -> T:

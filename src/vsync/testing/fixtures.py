@@ -1,6 +1,6 @@
 """A pytest fixture that makes simulated groups, and keeps their traces if the test fails.
 
-To use it, write this into your `conftest.py`::
+To use it, write this into the `conftest.py` at the top of your project::
 
     pytest_plugins = ["vsync.testing.fixtures"]
 
@@ -19,7 +19,7 @@ from typing import Any, Protocol
 import pytest
 
 from vsync.testing.application import Application
-from vsync.testing.group import SimulatedGroup
+from vsync.testing.group import A, SimulatedGroup
 from vsync.types import Address
 
 FAILED = pytest.StashKey[bool]()
@@ -28,7 +28,7 @@ FAILED = pytest.StashKey[bool]()
 class MakesGroup(Protocol):
     """The type of the fixture: a function that makes a group for an application."""
 
-    def __call__(self, application: Callable[[Address], Application], *, sites: int = 3) -> SimulatedGroup: ...
+    def __call__(self, application: Callable[[Address], A], *, sites: int = 3) -> SimulatedGroup[A]: ...
 
 
 @pytest.hookimpl(wrapper=True)

@@ -13,49 +13,60 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
-import hashlib
-from collections import Counter, deque
-from collections.abc import Callable
+import contextlib
+from collections import Counter
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from vsync.check.judge import GuaranteeViolated
 from vsync.check.live import LiveJudge
 from vsync.errors import InputError
-from vsync.messages import ProcessMessage
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
-from vsync.sim.application import Applications, Blocks, State
 from vsync.sim.moves import Move
 from vsync.sim.world import Line, World
 from vsync.testing.application import Application, Call
+from vsync.testing.failures import with_failure
+from vsync.testing.replicas import BLOCK_BYTES, Raised, Replica, Replicas
+from vsync.testing.states import ReplicasDiffer as ReplicasDiffer
+from vsync.testing.states import Trail, compare
 from vsync.traces.format import PROMISED, Header
 from vsync.traces.writer import TraceWriter
 from vsync.types import Address, View
 
 NAME = "group"
-BLOCK_BYTES = 64
 #: Small limits, so that larger states go through a separate channel.
 LIMITS = Limits(window=2, bulk_bytes_min=3 * BLOCK_BYTES)
 ROUNDS_MAX = 500
 
 
-class ReplicasDiffer(AssertionError):
-    """Two members have different states at the same view, or after everything was delivered."""
+CALLS_MAX = 2000
+"""So many multicasts in a row may applications make in answer to one move."""
+
+if TYPE_CHECKING:
+    import typing_extensions
+
+    A = typing_extensions.TypeVar("A", bound=Application, default=Any)
+else:
+    A = TypeVar("A")
 
 
-class SimulatedGroup:
+class SimulatedGroup(Generic[A]):
     """A group of processes that run an application on simulated sites.
 
     Arguments: ``application``, its class, or a function that makes the application of a process; ``sites``, the number
     of sites at the beginning, with one member each.
     """
 
-    def __init__(self, application: Callable[[Address], Application], *, sites: int = 3) -> None:
+    def __init__(self, application: Callable[[Address], A], *, sites: int = 3) -> None:
         header = Header(source="vsync.testing", configuration={"sites": sites}, promises=PROMISED)
         self.lines: list[Line] = []
         self.header = header
+        self.failure: BaseException | None = None  # what has ended the run
+        self.story: list[str] = []  # the steps that ``faults.take`` has made, in words
         self._judge = LiveJudge(header, name="the simulated group")
-        self._replicas = _Replicas(application)
+        self._replicas = Replicas(application)
         self.world = World(recording=False, on_line=self._observe, limits=LIMITS, applications=self._replicas)
         self._incarnations: Counter[int] = Counter()
         self._numbers: Counter[Address] = Counter()
@@ -77,10 +88,10 @@ class SimulatedGroup:
         """The members of the group, sorted by address."""
         return [process for process, _ in self.world.memberships()]
 
-    def replicas(self) -> dict[Address, Application]:
+    def replicas(self) -> dict[Address, A]:
         """The applications of the members, by process."""
-        states = {process: state for (process, _), state in sorted(self.world.states.items())}
-        return {p: state.application for p, state in states.items() if isinstance(state, _Replica)}
+        states = {process: state for process, state in self._states()}
+        return {p: cast(A, state.application) for p, state in states.items() if isinstance(state, Replica)}
 
     def view_of(self, process: Address) -> View:
         """The present view of a member."""
@@ -108,19 +119,22 @@ class SimulatedGroup:
 
     # -- Requests of processes --------------------------------------------------------------------
 
-    def call(self, process: Address, call: Call) -> None:
+    def call(self, process: Address | str, call: Call) -> None:
         """Let a member multicast to the group. The message arrives later."""
-        group = self.address
-        if group is None or (process, group) not in self.world.within:
+        if not isinstance(call, Call):
+            raise InputError(f"expected a Call, came {call!r:.40}: write Call(payload=..., kind=...)")
+        if not (multicast := self._multicast(Address.parse(process) if isinstance(process, str) else process, call)):
             raise InputError(f"expected a member of the group, came {process}: choose from {self.members()}")
-        self._make(moves.Multicast(process=process, to=(group,), payload=call.payload, kind=call.kind))
+        self._make(multicast)
 
     def join(self, site: Address) -> Address:
         """Start a new process at a site, and let it join the group with its state. Returns its address."""
+        self._must_run(site)
         self._numbers[site] += 1
         process = site.process(self._numbers[site])
         self._make(moves.StartProcess(process=process))
-        self._make(moves.JoinGroup(process=process, name=NAME, with_state=True))
+        if site in self.world.sites:
+            self._make(moves.JoinGroup(process=process, name=NAME, with_state=True))
         return process
 
     def leave(self, process: Address) -> None:
@@ -163,6 +177,7 @@ class SimulatedGroup:
         With ``after``, it crashes in the middle of its next step, after this number of effects. Otherwise it crashes at
         once, and the last ``lost`` packets to each other site are lost.
         """
+        self._must_run(site)
         if after is not None:
             self._make(moves.CrashDuring(site=site, effects=after))
             return
@@ -173,7 +188,8 @@ class SimulatedGroup:
     def break_bulk(self, *, kept: bool) -> None:
         """Break the separate channels for states. Joiners keep the received blocks if ``kept``."""
         for process, group in sorted(self.world.bulk):
-            self._make(moves.BreakBulk(process=process, group=group, kept=kept))
+            if (process, group) in self.world.bulk:
+                self._make(moves.BreakBulk(process=process, group=group, kept=kept))
 
     def recover(self, number: int) -> Address | None:
         """Start a crashed site again, as its next incarnation. Returns its address, or None if that is impossible."""
@@ -205,7 +221,10 @@ class SimulatedGroup:
             if not self._calm_round():
                 break
         else:
-            raise AssertionError(f"expected all to come to rest, but after {ROUNDS_MAX} rounds it has not")
+            raise AssertionError(
+                f"expected all to come to rest, but after {ROUNDS_MAX} rounds it has not: "
+                "do members answer each other without end?"
+            )
         if self.majority_left():
             self._at_rest()
 
@@ -241,21 +260,18 @@ class SimulatedGroup:
     def _at_rest(self) -> None:
         views = {str(view) for view in self.world.within.values()}
         assert len(views) <= 1, f"the members are in different views: {sorted(views)}"
-        origins: dict[int, tuple[Address, bytes]] = {}
-        for (process, _), state in sorted(self.world.states.items()):
-            assert isinstance(state, _Replica)
-            other, bytes_of_other = origins.setdefault(state.origin, (process, state.application.state()))
-            if state.application.state() != bytes_of_other:
-                raise ReplicasDiffer(
-                    f"at rest {process} has the state {state.application.state()!r}, "
-                    f"and {other} has {bytes_of_other!r}; all has been delivered to both"
-                )
+        first: dict[int, Trail] = {}
+        with self._failing():
+            for _, replica in self._states():
+                assert isinstance(replica, Replica)
+                replica.look()
+                compare(first.setdefault(replica.origin, replica.trail), replica.trail)
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def write(self, path: Path | str) -> None:
         """Write the run as a trace, for ``vsync check``, ``vsync explain`` and ``vsync show``."""
-        with TraceWriter(path, self.header) as writer:
+        with TraceWriter(path, with_failure(self.header, self.failure, self.story)) as writer:
             for line in self.lines:
                 writer.write(line)
 
@@ -263,65 +279,44 @@ class SimulatedGroup:
         self._incarnations[number] += 1
         return Address.of_site(number, self._incarnations[number])
 
+    def _states(self) -> list[tuple[Address, object]]:
+        """Those of the members. A newcomer may also have got the state of a group that ended before its welcome."""
+        return [(key[0], state) for key, state in sorted(self.world.states.items()) if key in self.world.within]
+
+    def _must_run(self, site: Address) -> None:
+        if site not in self.world.sites:
+            raise InputError(f"expected a site that runs, came {site!r}: choose from sites(), or write process.at")
+
+    def _multicast(self, process: Address, call: Call) -> Move | None:
+        to = tuple(group for member, group in self.world.within if member == process)
+        return moves.Multicast(process=process, to=to, payload=call.payload, kind=call.kind) if to else None
+
     def _make(self, move: Move) -> bool:
         """Make a move, and the multicasts that applications return. Returns whether anything was sent or set."""
-        going = bool(self.world.make(move))
-        while self._replicas.calls:
-            process, call = self._replicas.calls.popleft()
-            if process in self.members():
-                self.call(process, call)
-        return going
+        with self._failing():
+            going, calls = bool(self.world.make(move)), self._replicas.calls
+            for _ in range(CALLS_MAX + len(calls)):
+                if not calls:
+                    return going
+                if multicast := self._multicast(*calls.popleft()):
+                    going |= bool(self.world.make(multicast))
+            raise InputError("expected the calls of delivered() to end, but it answers its own messages for ever")
+
+    @contextlib.contextmanager
+    def _failing(self) -> Iterator[None]:
+        """Note what ends the run. An error of the application comes out as it is."""
+        try:
+            yield
+            return
+        except Raised as raised:
+            self.failure = error = raised.args[0]
+        except ReplicasDiffer as differ:
+            self.failure = differ
+            raise
+        raise error
 
     def _observe(self, line: Line) -> None:
+        """Judge a line. States are the application's, and ``ReplicasDiffer`` tells more about them."""
         self.lines.append(line)
-        if violations := self._judge.observe(line):
+        if violations := [each for each in self._judge.observe(line) if each.guarantee != "StateAtJoin"]:
             raise GuaranteeViolated(violations)
-
-
-class _Replicas(Applications):
-    """Makes the applications, collects the multicasts that they return, and compares their states at each view."""
-
-    def __init__(self, application: Callable[[Address], Application]) -> None:
-        self.application = application
-        self.calls: deque[tuple[Address, Call]] = deque()
-        self.at_view: dict[tuple[int, int], tuple[Address, bytes]] = {}
-
-    def begin(self, process: Address, group: Address, origin: int = 0) -> State:
-        return _Replica(self, self.application(process), origin)
-
-    def restore(self, process: Address, group: Address, blocks: Blocks, origin: int) -> State:
-        replica = _Replica(self, self.application(process), origin)
-        replica.application.restore(b"".join(blocks))
-        return replica
-
-
-class _Replica:
-    """Connects the application of one process with the simulated world."""
-
-    def __init__(self, replicas: _Replicas, application: Application, origin: int) -> None:
-        self.replicas = replicas
-        self.application = application
-        self.origin = origin
-
-    def installed(self, view: View) -> None:
-        process, state = self.application.process, self.application.state()
-        other, other_state = self.replicas.at_view.setdefault((view.id, self.origin), (process, state))
-        if state != other_state:
-            raise ReplicasDiffer(
-                f"at view {view.id}, before anything is delivered there, {process} has the state {state!r}, "
-                f"and {other} has {other_state!r}"
-            )
-        self._called(self.application.installed(view))
-
-    def deliver(self, message: ProcessMessage) -> None:
-        self._called(self.application.delivered(message.id.sender, message.delivered()))
-
-    def blocks(self) -> Blocks:
-        state = self.application.state()
-        return tuple(state[begin : begin + BLOCK_BYTES] for begin in range(0, len(state), BLOCK_BYTES)) or (b"",)
-
-    def digest(self) -> str:
-        return hashlib.sha256(self.application.state()).hexdigest()[:16]
-
-    def _called(self, calls: list[Call]) -> None:
-        self.replicas.calls.extend((self.application.process, call) for call in calls)

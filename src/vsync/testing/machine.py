@@ -13,26 +13,32 @@ multicasts. You can also add conditions for the replicas::
     TestCars = CarsMachine.TestCase
 
 Guarantees and states are checked as in `vsync.testing.group`. At the end of each run, the group must settle with the
-same state at all members. A failing run is written as a trace, and the error says where.
+same state at all members. A failing run is made small by leaving out steps. The error tells them, and names a trace.
 
 Spec: none. Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from pathlib import Path
+import unittest
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar
 
+from hypothesis import HealthCheck, Phase
+from hypothesis import settings as Settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
+from hypothesis.errors import HypothesisException
+from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
 
-from vsync.testing import faults
+from vsync.errors import InputError
+from vsync.testing import failures, faults
 from vsync.testing.application import Application, Call
+from vsync.testing.failures import TRACES as TRACES
 from vsync.testing.group import SimulatedGroup
+from vsync.testing.states import ReplicasDiffer
 
-TRACES = Path(".hypothesis") / "vsync"
-"""The folder for the traces of failing runs, in the folder in which the tests are run."""
+ASKING = ("ask", "ask_more", "ask_again")
+"""The rule for calls has several names, so that it is drawn more often, and few runs are without it."""
 
 
 class ApplicationMachine(RuleBasedStateMachine):
@@ -48,6 +54,8 @@ class ApplicationMachine(RuleBasedStateMachine):
 
     group: SimulatedGroup
     ask: ClassVar[Callable[..., None]]
+    TestCase: Any
+    _is_a_try = False
 
     def consistent(self, group: SimulatedGroup) -> None:
         """Override this to assert a condition after every step; `group.replicas()` has the applications."""
@@ -58,13 +66,42 @@ class ApplicationMachine(RuleBasedStateMachine):
     def __init_subclass__(cls, **arguments: Any) -> None:
         """Add a rule for the calls of the subclass."""
         super().__init_subclass__(**arguments)
+        cls.TestCase = _test_case(cls)
         if "calls" in vars(cls):
+            if not isinstance(cls.calls, st.SearchStrategy):
+                raise InputError(
+                    f"expected a strategy as {cls.__name__}.calls: write st.sampled_from([Call(...), ...])"
+                )
+            for name in ASKING:
+                setattr(cls, name, rule(step=faults.asks(cls.calls))(_asking(name)))
 
-            def ask(self: ApplicationMachine, step: faults.Step) -> None:
-                self._take(step)
+    @classmethod
+    def search(cls, settings: Settings | None = None) -> None:
+        """Make runs with these settings of Hypothesis, and raise the error of the first that fails, made small.
 
-            ask.__doc__ = "A member makes a call."
-            cls.ask = rule(step=faults.asks(cls.calls))(ask)
+        If a subclass has rules or invariants of its own, Hypothesis makes the run small, which takes longer.
+        """
+        __tracebackhide__ = True
+        if not hasattr(cls, "application"):
+            raise InputError(f"expected {cls.__name__}.application, but there is none: set it to your class")
+        slow = [Phase.explain] if cls._has_own_rules() else [Phase.explain, Phase.shrink]
+        phases = [phase for phase in (settings or Settings()).phases if phase not in slow]
+        quick = Settings(
+            settings, phases=phases, deadline=None, report_multiple_bugs=False, suppress_health_check=[*HealthCheck]
+        )
+        try:
+            run_state_machine_as_test(cls, settings=quick)
+            return
+        except Exception as error:
+            steps, cause = getattr(error, "_vsync_steps", []), failures.cause_of(error)
+
+            def fails(some: Sequence[faults.Step]) -> bool:
+                return (other := cls._error_of(some, is_a_try=True)) is not None and failures.cause_of(other) == cause
+
+            if cls._has_own_rules() or not fails(steps):
+                raise
+            first = error
+        raise _own_frames(cls._error_of(failures.smallest(steps, fails, faults.simpler), is_a_try=False) or first)
 
     # -- Rules ----------------------------------------------------------------------------------
 
@@ -72,6 +109,7 @@ class ApplicationMachine(RuleBasedStateMachine):
     def found(self) -> None:
         """Start a group with one member at each site."""
         self.over = False
+        self._steps_taken: list[faults.Step] = []
         self.group = SimulatedGroup(type(self).application, sites=self.sites)
 
     @rule(step=faults.arrivals())
@@ -107,21 +145,75 @@ class ApplicationMachine(RuleBasedStateMachine):
     # -- Helpers --------------------------------------------------------------------------------
 
     def _take(self, step: faults.Step) -> None:
+        self._steps_taken.append(step)
         self._attempt(lambda: faults.take(self.group, step))
 
     def _come_to_rest(self) -> None:
-        self.group.settle()
+        faults.take(self.group, faults.Settle())
         self.at_rest(self.group)
 
     def _attempt(self, what: Callable[[], None]) -> None:
-        """Make a step and check the condition; if that fails, write the trace and add its path to the error."""
+        """Make a step and check the condition; if that fails, tell the run with the error."""
+        self.over = True
         try:
             what()
             self.consistent(self.group)
+        except HypothesisException:
+            raise  # assume() discards the run
         except Exception as error:
-            self.over = True
-            TRACES.mkdir(parents=True, exist_ok=True)
-            path = TRACES / f"{type(self).__name__}.jsonl"
-            self.group.write(path)
-            error.add_note(f"The run is written down in {path}: see vsync show {path} -o page.html")
+            self.group.failure, vars(error)["_vsync_steps"] = error, self._steps_taken
+            if not self._is_a_try:
+                failures.report(error, self.group.story, type(self), self.group.write)
             raise
+        self.over = False
+
+    @classmethod
+    def _error_of(cls, steps: Sequence[faults.Step], *, is_a_try: bool) -> BaseException | None:
+        """Make these steps without Hypothesis."""
+        machine = cls()
+        machine._is_a_try = is_a_try
+        try:
+            machine.found()
+            try:
+                for step in steps:
+                    machine._take(step)
+            finally:
+                machine.teardown()
+        except Exception as error:
+            return error
+        return None
+
+    @classmethod
+    def _has_own_rules(cls) -> bool:
+        own = {*dir(cls)} - {*dir(ApplicationMachine), *ASKING, "application"}
+        marks = (mark for name in own for mark in getattr(getattr(cls, name), "__dict__", ()))
+        return any(mark.startswith("hypothesis_stateful") for mark in marks)
+
+
+def _asking(name: str) -> Callable[[ApplicationMachine, faults.Step], None]:
+    def ask(self: ApplicationMachine, step: faults.Step) -> None:
+        """A member makes a call."""
+        self._take(step)
+
+    ask.__name__ = name
+    return ask
+
+
+def _test_case(machine: type[ApplicationMachine]) -> type[unittest.TestCase]:
+    class Test(unittest.TestCase):
+        settings = Settings(deadline=None)
+
+        def runTest(self) -> None:
+            __tracebackhide__ = True
+            machine.search(self.settings)
+
+    Test.__name__, Test.__qualname__ = f"{machine.__name__}.TestCase", f"{machine.__qualname__}.TestCase"
+    return Test
+
+
+def _own_frames(error: BaseException) -> BaseException:
+    """The error without the frames of the simulator, if it is about the application."""
+    frames, package = error.__traceback__, __name__.partition(".")[0]
+    while frames and frames.tb_frame.f_globals.get("__name__", "").partition(".")[0] in (package, "contextlib"):
+        frames = frames.tb_next
+    return error.with_traceback(frames) if frames or isinstance(error, ReplicasDiffer | InputError) else error

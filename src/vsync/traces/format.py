@@ -17,19 +17,22 @@ Paper: 2.4.
 """
 
 import contextlib
+import functools
+import io
 import json
 import sys
-import zlib
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
+from itertools import islice
 from pathlib import Path
 from typing import Any, BinaryIO, ClassVar, Final, NoReturn
 
 import attrs
+import msgspec
 
 from vsync.errors import InputError
 from vsync.locate import remedy_for
-from vsync.traces.saved import MARK, as_utf8, meant_by, mistyped, plain
+from vsync.traces.saved import MARK, as_utf8, meant_by, mistyped, plain, unreadable
 
 FORMAT: Final = "vsync-trace"
 VERSION: Final = 1
@@ -41,6 +44,11 @@ DEFAULT_GROUP: Final = ""
 """The group of events that do not name their group."""
 STANDARD_STREAM: Final = "-"
 LINE_BYTES_MAX: Final = 16 * 1024 * 1024
+CHUNK_BYTES: Final = 1 << 14
+GAP: Final = "gap"
+"""The label of a mark that says that events of its process are missing here."""
+FAILURE: Final = "failure of the application"
+"""In the configuration of a trace of `vsync.testing`: its `error`, its `steps`, and a `table` of two states."""
 SHOWN_MAX: Final = 60
 CBCAST: Final = "cbcast"
 ABCAST: Final = "abcast"
@@ -54,7 +62,7 @@ PRIMITIVES: Final = (CBCAST, ABCAST, UNIFORM, GBCAST)
 
 @attrs.frozen(kw_only=True)
 class View:
-    """A view of a group: its number, and its members, oldest first."""
+    """A view of a group: its number, and its members, oldest first. The number is 0 if the log has none."""
 
     id: int
     members: tuple[str, ...]
@@ -74,7 +82,9 @@ class Header:
     `processes`, if given, lists all processes that may have events. `guarantees`, if given, lists the guarantees that
     the system claims; only these are judged. `promises` lists guarantees that it gives beyond the usual ones, which are
     judged then, too. `protocols` is the version of the protocols whose steps the trace records (`PROTOCOLS`). `run`
-    names the run, if each node writes a log of its own: logs of one run have the same.
+    names the run, if each node writes a log of its own: logs of one run have the same. `profile` says what
+    the system promises, and `without` what it does not. `incomplete` names the processes whose logs may be missing,
+    begin late or end early; True stands for all.
     """
 
     source: str = ""
@@ -86,17 +96,21 @@ class Header:
     version: int = VERSION
     protocols: int = PROTOCOLS
     run: str | None = None
+    profile: str | None = None
+    without: tuple[str, ...] | None = None
+    incomplete: tuple[str, ...] | bool | None = None
 
 
 @attrs.frozen(kw_only=True)
 class Installed:
-    """A process installs a view."""
+    """A process installs a view. `came_with` are those that it is told have come there from the same view."""
 
     kind: ClassVar[str] = "install"
     line: int
     process: str
     view: View
     group: str = DEFAULT_GROUP
+    came_with: tuple[str, ...] | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -127,6 +141,18 @@ class Delivered:
     message: str
     group: str = DEFAULT_GROUP
     sender: str | None = None
+
+
+class Queued(Multicasted):
+    """A multicast that belongs to no view: its system may keep it until a later one, and has done so."""
+
+    __slots__ = ()
+
+
+class Unsent(Delivered):
+    """A delivery whose multicast may be in a part of a log that is missing."""
+
+    __slots__ = ()
 
 
 @attrs.frozen(kw_only=True)
@@ -232,6 +258,22 @@ Event = ServiceEvent | Stepped | Moved
 # ---------------------------------------------------------------------------------------- entry points
 
 
+def failure_of(header: Header) -> "Failure | None":
+    """Returns how the application has failed in the run of a trace, if the header says so."""
+    try:
+        return msgspec.convert(header.configuration.get(FAILURE), Failure)
+    except msgspec.ValidationError:
+        return None
+
+
+class Failure(msgspec.Struct):
+    """What `FAILURE` holds."""
+
+    error: str
+    steps: list[str]
+    table: list[tuple[str, str]]
+
+
 def of_other_protocols(header: Header) -> str:
     """Returns why the protocol events of a trace cannot be judged or compared; empty if they can."""
     if header.protocols == PROTOCOLS:
@@ -255,7 +297,7 @@ class AnotherTrace(InputError):
 
 @contextlib.contextmanager
 def open_trace(path: Path | str) -> Iterator["TraceReader"]:
-    """Opens the trace in the file `path`; "-" is standard input. It may be packed with gzip.
+    """Opens the trace in the file `path`; "-" is standard input. It may be packed with gzip or Zstandard.
 
     Raises InputError if the file cannot be opened or has no valid header. Iteration raises it for bad lines.
     """
@@ -316,6 +358,14 @@ class TraceReader:
             event = self._event(fields)
             if event is not None:
                 yield event
+        self.finish()
+
+    def has_had(self, kind: str, process: str) -> None:
+        """Notes an event that the caller has taken from `chunks` without calling `event`."""
+        self._who[kind].add(process)
+
+    def finish(self) -> None:
+        """Raises InputError for what only the whole trace shows: an event under another form of its name."""
         for (kind, process), (line, name) in self._mistaken.items():
             if process not in self._who[kind]:
                 self._line = line
@@ -325,6 +375,27 @@ class TraceReader:
         """Yields the number and the JSON object of each further line, without checking its fields."""
         while (fields := self._next_object()) is not None:
             yield self._line, fields
+
+    def chunks(self) -> Iterator[tuple[int, list[dict[str, Any]]]]:
+        """Yields the same as `objects`, but faster: the objects of many lines in a row, and the number of the first."""
+        done = self._line
+        while data := self._read(self._stream.read, CHUNK_BYTES):
+            data += self._read(self._stream.readline, LINE_BYTES_MAX + 1)
+            if objects := self._at_once(data):
+                yield done + 1, objects
+                self._line = done + len(objects)
+            else:
+                for self._line, raw in enumerate(io.BytesIO(data), start=done + 1):
+                    if (fields := self._object(raw)) is not None:
+                        yield self._line, [fields]
+            done = self._line
+
+    def on_lines(self, lines: Collection[int]) -> Iterator[tuple[int, dict[str, Any]]]:
+        """Yields the objects on these further lines, which have been found right before."""
+        for line in sorted(lines):
+            raw = next(islice(self._stream, line - self._line - 1, None), b"")
+            self._line = line
+            yield line, self._object(raw) or {}
 
     def event(self, line: int, fields: dict[str, Any]) -> Event | None:
         """Returns the event described by `fields`, the JSON object on line `line`, or None if its name is unknown.
@@ -338,27 +409,37 @@ class TraceReader:
 
     def _next_object(self) -> dict[str, Any] | None:
         """Returns the JSON object on the next line that is not blank, or None at the end of the trace."""
-        while True:
-            raw = self._read_line()
-            if not raw:
-                return None
+        while raw := self._read(self._stream.readline, LINE_BYTES_MAX + 1):
             self._line += 1
-            if len(raw) > LINE_BYTES_MAX:
-                self._refuse(f"a line of at most {LINE_BYTES_MAX} bytes", "a longer one", "write one event a line")
-            if not raw.strip():
-                continue
-            try:
-                return self._parse(raw)
-            except _NotJson as problem:
-                if raw.endswith(b"\n"):
-                    self._refuse("a JSON object", str(problem), "write one event a line, as JSON in UTF-8")
-                self.truncated = True
-                return None
+            if (fields := self._object(raw)) is not None:
+                return fields
+        return None
 
-    def _read_line(self) -> bytes:
+    def _object(self, raw: bytes) -> dict[str, Any] | None:
+        if len(raw) > LINE_BYTES_MAX:
+            self._refuse(f"a line of at most {LINE_BYTES_MAX} bytes", "a longer one", "write one event a line")
         try:
-            return self._stream.readline(LINE_BYTES_MAX + 1)
-        except (OSError, EOFError, zlib.error) as problem:
+            return self._parse(raw) if raw.strip() else None
+        except _NotJson as problem:
+            if raw.endswith(b"\n"):
+                self._refuse("a JSON object", str(problem), "write one event a line, as JSON in UTF-8")
+            self.truncated = True
+            return None
+
+    def _at_once(self, data: bytes) -> list[dict[str, Any]]:
+        """Returns the objects on these lines; none if a line is blank or wrong, or if a key may be there twice."""
+        try:
+            objects = [*map(_OBJECTS.decode, io.BytesIO(data))]
+            colons = data.count(b":")
+            has_all = colons == sum(map(len, objects)) or colons == msgspec.json.encode(objects).count(b":")
+        except (msgspec.DecodeError, ValueError, RecursionError):
+            return []
+        return objects if has_all and len(data) <= LINE_BYTES_MAX else []
+
+    def _read(self, read: Callable[[int], bytes], most: int) -> bytes:
+        try:
+            return read(most)
+        except unreadable() as problem:
             reason = getattr(problem, "strerror", None) or str(problem)
             raise InputError(f"{self.name}: expected a readable trace, but: {reason}") from problem
 
@@ -368,7 +449,7 @@ class TraceReader:
         except UnicodeDecodeError as problem:
             raise _NotJson(f"bytes that are not UTF-8 (byte {problem.start + 1} of the line)") from problem
         try:
-            fields = _DECODER.decode(text)
+            fields = _decoded(text)
             if "\\u" in text:
                 json.dumps(fields, ensure_ascii=False).encode("utf-8")
         except UnicodeEncodeError:
@@ -387,7 +468,7 @@ class TraceReader:
 
     def _refuse_doubles(self, text: str, fields: dict[str, Any]) -> None:
         """Refuses a service event that has a key twice: which of the two counts, nobody could say."""
-        view = fields.get("view")
+        view = fields.get("view") or fields.get("payload")
         if isinstance(view, dict) and text.count('":') == len(fields) + len(view):
             return
 
@@ -423,6 +504,11 @@ class TraceReader:
             version=version,
             protocols=self._take(fields, "protocols", int, "an integer", default=1),
             run=None if fields.get("run") is None else self._name(fields, "run"),
+            profile=self._name(fields, "profile") if "profile" in fields else None,
+            without=self._names(fields, "without", None),
+            incomplete=all_logs
+            if isinstance(all_logs := fields.get("incomplete"), bool)
+            else self._names(fields, "incomplete", None),
         )
 
     def _event(self, fields: dict[str, Any]) -> Event | None:
@@ -497,7 +583,7 @@ class TraceReader:
         where: dict[str, Any] = {"line": self._line, "process": process, "group": group}
         match kind:
             case Installed.kind:
-                return Installed(view=self._view(fields), **where)
+                return Installed(view=self._view(fields), came_with=self._names(fields, "came_with", None), **where)
             case Multicasted.kind:
                 return self._multicasted(fields, where)
             case Left.kind:
@@ -513,6 +599,7 @@ class TraceReader:
 
     def _multicasted(self, fields: dict[str, Any], where: dict[str, Any]) -> Multicasted:
         primitive = self._take(fields, "primitive", str, "a string", default=CBCAST)
+        primitive = plain(primitive, PRIMITIVES)
         if primitive not in PRIMITIVES:
             self._refuse(f'one of {", ".join(PRIMITIVES)} for "primitive"', _shown(primitive), "correct it")
         to = self._names(fields, "to", None)
@@ -541,14 +628,14 @@ class TraceReader:
 
     def _view(self, fields: dict[str, Any]) -> View:
         inside = self._take(fields, "view", dict, 'an object with "id" and "members"')
-        number = self._number(inside, "id")
+        number = 0 if inside.get("id") is None else self._number(inside, "id")
         members = self._names(inside, "members", ())
         if not members:
             self._refuse('at least one name in "members"', "none", "list the members of the view, oldest first")
         if len(set(members)) < len(members):
             twice = next(name for name in members if members.count(name) > 1)
             self._refuse('each name once in "members"', f"{_shown(twice)} twice", "list each member once")
-        return View(id=number, members=tuple(map(sys.intern, members)))
+        return _view_of(number, members)
 
     # -- fields
 
@@ -577,7 +664,7 @@ class TraceReader:
         if key not in fields:
             return default
         value = fields[key]
-        if isinstance(value, list) and all(isinstance(name, str) and name for name in value):
+        if isinstance(value, list) and {*map(type, value)} <= {str} and "" not in value:
             return tuple(value)
         names = (
             [name if isinstance(name, str) else _numbered(name) for name in value] if isinstance(value, list) else []
@@ -593,6 +680,22 @@ class TraceReader:
 # ---------------------------------------------------------------------------------------------------- helpers
 
 _DECODER: Final = json.JSONDecoder(parse_constant=lambda word: _reject_constant(word))
+
+_OBJECTS: Final = msgspec.json.Decoder(dict)
+
+
+def _decoded(text: str) -> Any:
+    """Decodes JSON; the slower decoder says where it is wrong."""
+    try:
+        return _OBJECTS.decode(text)
+    except msgspec.DecodeError:
+        return _DECODER.decode(text)
+
+
+@functools.lru_cache(maxsize=1024)
+def _view_of(number: int, members: tuple[str, ...]) -> View:
+    """Returns a view, which all who install it share."""
+    return View(id=number, members=tuple(map(sys.intern, members)))
 
 
 class _NotJson(Exception):

@@ -30,6 +30,7 @@ from vsync.traces.format import (
     Installed,
     Left,
     Multicasted,
+    Queued,
     ServiceEvent,
     Stated,
     ToldSafe,
@@ -112,7 +113,8 @@ class Groups:
                 return self._named(event, event.group)
             case Multicasted():
                 self._first.setdefault(key_of(event), event)
-                return self._addressed(event, event)
+                placed = self._addressed(event, event)
+                return attrs.evolve(placed, groups=(), to=()) if isinstance(event, Queued) else placed
             case Delivered() | ToldSafe():
                 return self._addressed(event, self._first.get(key_of(event)))
             case Crashed():

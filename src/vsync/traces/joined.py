@@ -18,7 +18,7 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
-from vsync.traces.format import FORMAT, Header, TraceReader, open_trace
+from vsync.traces.format import FORMAT, GAP, Crashed, Header, ServiceEvent, TraceReader, open_trace
 from vsync.traces.writer import encoded, header_fields
 
 JOINED: Final = "logs joined"
@@ -37,11 +37,11 @@ class Joined:
     truncated: tuple[str, ...]
 
 
-def join(files: Sequence[tuple[str, Path]], target: Path) -> Joined:
+def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = False) -> Joined:
     """Writes the logs of several nodes, each with its name for people, as one trace into the file `target`.
 
     It reads each file once, for some may be pipes. Raises InputError if one of them is no trace, or if the headers do
-    not fit together.
+    not fit together. With `origins`, each event names its file and line. A line that is cut off becomes a gap.
     """
     headers: list[Header] = []
     first_lines: dict[str, int] = {}
@@ -50,16 +50,27 @@ def join(files: Sequence[tuple[str, Path]], target: Path) -> Joined:
     with tempfile.TemporaryFile() as body, target.open("wb") as trace:
         for name, path in files:
             start = first_lines[name] = written + 1
+            running: dict[str, bool] = {}
             with _opened(name, path) as reader:
+                own = len(headers)
                 headers.append(_of_a_node(name, reader.header))
                 for line, fields in reader.objects():
                     if fields.get("format") == FORMAT:
                         headers.append(TraceReader(io.BytesIO(encoded(fields)), f"{name}: line {line}").header)
                         continue
-                    reader.event(line, fields)  # which refuses what is wrong, with the name of the file
+                    event = reader.event(line, fields)  # which refuses what is wrong, with the name of the file
+                    if isinstance(event, ServiceEvent):
+                        running[event.process] = event.kind != Crashed.kind
+                        if origins:
+                            fields.setdefault("origin", f"{name}:{line}")
                     body.write(b"\n" * (start + line - 2 - written))
                     body.write(json.dumps(fields, ensure_ascii=False).encode() + b"\n")
                     written = start + line - 1
+                if headers[own].incomplete is True:
+                    headers[own] = attrs.evolve(headers[own], incomplete=tuple(running))
+                if reader.truncated and (cut := [process for process, runs in running.items() if runs]):
+                    body.write(encoded({"event": "mark", "label": GAP, "process": cut[0], "processes": cut}))
+                    written += 1
                 body.write(b"\n" * (start + reader.lines - 1 - written))
                 written = start + reader.lines - 1
                 if reader.truncated:
@@ -99,6 +110,10 @@ def _common(headers: Sequence[Header]) -> Header:
             f"expected the logs of one run, but their headers name {len(runs)}: {', '.join(sorted(runs))}: "
             "leave out the files of the other runs"
         )
+    profiles = sorted({header.profile for header in headers if header.profile})
+    if profiles[1:]:
+        raise InputError(f"expected logs of one profile, but their headers name {' and '.join(profiles)}: correct them")
+    cut = [name for header in headers if isinstance(header.incomplete, tuple) for name in header.incomplete]
     claims = [header.guarantees for header in headers if header.guarantees is not None]
     promises = [header.promises or () for header in headers]
     known = [header.processes for header in headers if header.processes is not None]
@@ -112,5 +127,8 @@ def _common(headers: Sequence[Header]) -> Header:
         processes=tuple(dict.fromkeys(p for each in known for p in each)) if len(known) == len(headers) else None,
         guarantees=tuple(name for name in claims[0] if all(name in each for each in claims)) if claims else None,
         promises=tuple(name for name in promises[0] if all(name in each for each in promises)) or None,
+        profile=next(iter(profiles), None),
+        without=tuple(dict.fromkeys(name for header in headers for name in header.without or ())) or None,
+        incomplete=any(header.incomplete is True for header in headers) or tuple(dict.fromkeys(cut)) or None,
         protocols=min(header.protocols for header in headers),
     )

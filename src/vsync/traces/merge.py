@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
 from typing import Protocol
 
-from vsync.traces.format import Delivered, Event, Moved, Multicasted, ServiceEvent, Stepped, ToldSafe
+from vsync.traces.format import Delivered, Event, Moved, Multicasted, ServiceEvent, Stepped, ToldSafe, Unsent
 from vsync.traces.groups import MessageKey, key_of
 
 
@@ -39,13 +39,7 @@ def merge(events: Iterable[Event], multicast: Multicasts | None = None) -> Itera
     `multicast` stores which messages have been multicast; the default is a set.
     """
     merger = Merger(multicast)
-    for event in events:
-        if isinstance(event, (Stepped, Moved)):
-            continue
-        if merger.passes(event):
-            yield event
-        else:
-            yield from merger.feed(event)
+    yield from merger.take(events)
     yield from merger.finish()
 
 
@@ -62,6 +56,16 @@ class Merger:
     def waiting(self) -> int:
         """How many events are waiting."""
         return sum(map(len, self._queues.values()))
+
+    def take(self, events: Iterable[Event]) -> Iterator[ServiceEvent]:
+        """Takes the next events, and yields the service events that need not wait any more."""
+        for event in events:
+            if isinstance(event, (Stepped, Moved)):
+                continue
+            if self.passes(event):
+                yield event
+            else:
+                yield from self.feed(event)
 
     def passes(self, event: ServiceEvent) -> bool:
         """Takes the next event if it need not wait and no event waits; returns whether it did so.
@@ -126,7 +130,9 @@ class Merger:
             yield self._released(self._pop(process))
 
     def _lacks_cause(self, event: ServiceEvent) -> bool:
-        return isinstance(event, (Delivered, ToldSafe)) and (event.group, event.message) not in self._multicast
+        if isinstance(event, Unsent) or not isinstance(event, (Delivered, ToldSafe)):
+            return False
+        return (event.group, event.message) not in self._multicast
 
     def _await_cause(self, event: ServiceEvent) -> None:
         self._waiting[_cause(event)].append(event.process)

@@ -1,4 +1,4 @@
-"""Files as people save them: packed with gzip, in UTF-16 as Windows writes it, with a byte-order mark, in capitals.
+"""Files as people save them: packed with gzip or Zstandard, in UTF-16, with a byte-order mark, in capitals.
 
 What a file says of itself is enough to read it: nobody is asked, and nothing is guessed.
 
@@ -8,9 +8,15 @@ Spec: none. Paper: none.
 import codecs
 import contextlib
 import io
+import os
 import re
+import shutil
+import sys
+import tempfile
+import zlib
 from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
+from importlib import import_module
 from pathlib import Path
 from typing import BinaryIO, Final
 
@@ -18,7 +24,10 @@ from vsync.errors import InputError
 
 MARK: Final = codecs.BOM_UTF8
 GZIP: Final = b"\x1f\x8b"
-SUFFIXES: Final = (".jsonl", ".jsonl.gz")
+ZSTANDARD: Final = (b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18")
+"""A frame, and the skippable one with which pzstd begins."""
+_ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
+SUFFIXES: Final = (".jsonl", ".jsonl.gz", ".jsonl.zst")
 """How the names of traces end, in small letters or capitals."""
 INFLECTED: Final = re.compile(r"s|es|d|ed|ing|y")
 IRREGULAR: Final = {"left": "leave"}
@@ -32,15 +41,17 @@ def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
     Raises InputError for UTF-16 that is none.
     """
     reader = stream if hasattr(stream, "peek") else io.BufferedReader(stream)  # type: ignore[type-var]
-    start = reader.peek(2)[:2]
-    if start == GZIP:
-        import gzip
-
-        return gzip.GzipFile(fileobj=reader)  # type: ignore[return-value]
-    if start in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
+    try:
+        start = reader.peek(4)[:4]
+        if start.startswith((GZIP, *ZSTANDARD)):
+            reader = import_module("gzip" if start.startswith(GZIP) else _ZSTD).open(reader)
+            start = reader.peek(2)
+    except unreadable() as problem:
+        raise InputError(f"{name}: expected a readable trace, but: {problem}") from problem
+    if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         try:
             return io.BytesIO(reader.read().decode("utf-16").encode())
-        except UnicodeError as problem:
+        except unreadable() as problem:
             raise InputError(
                 f"{name}: expected UTF-16, as its first bytes say, but: {problem}: save it as UTF-8"
             ) from problem
@@ -52,6 +63,32 @@ def opened(path: Path | str) -> Iterator[BinaryIO]:
     """Opens a file to read its bytes as UTF-8."""
     with open(path, "rb") as stream:
         yield as_utf8(stream, str(path))
+
+
+def unreadable() -> tuple[type[Exception], ...]:
+    """The errors of reading a file, packed or not."""
+    return OSError, EOFError, UnicodeError, zlib.error, getattr(sys.modules.get(_ZSTD), "ZstdError", OSError)
+
+
+@contextlib.contextmanager
+def rereadable(path: Path | str) -> Iterator[Path]:
+    """Gives a file that can be read twice: this one, or a copy of what comes through a pipe; "-" is standard input."""
+    name, path = str(path), Path(path)
+    if name != "-" and (os.path.isfile(path) or os.path.isdir(path) or not os.path.exists(path)):
+        yield path
+        return
+    with tempfile.TemporaryDirectory(prefix="vsync-") as directory:
+        kept = Path(directory) / "input.jsonl"
+        with (
+            kept.open("wb") as copy,
+            contextlib.nullcontext(sys.stdin.buffer) if name == "-" else path.open("rb") as pipe,
+        ):
+            shutil.copyfileobj(pipe, copy)
+        try:
+            yield kept
+        except InputError as error:
+            error.args = (str(error).replace(str(kept), "standard input" if name == "-" else name),)
+            raise
 
 
 def is_trace(path: Path) -> bool:

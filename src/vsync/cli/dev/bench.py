@@ -70,7 +70,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--seconds", type=positive, default=1, metavar="N", help="seconds for each load of machines and nodes (1)"
     )
     command.add_argument(
-        "--beside", type=_python, metavar="PYTHON", help="measure the machines of that environment, too, in turns"
+        "--beside", type=_python, metavar="PYTHON", help="measure judge and machines of that environment, too"
     )
     command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
     command.add_argument(
@@ -123,13 +123,18 @@ def _python(name: str) -> Path:
 
 
 def _judge(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
-    found: Judged = judged(arguments.events, path=arguments.trace, on_step=meter.note)
+    found: Judged = judged(arguments.events, path=arguments.trace, beside=arguments.beside, on_step=meter.note)
     megabytes = f"{found.decoding.events:,} events, {found.file_bytes / 2**20:.0f} MB"
     rows = [
         (f"decoding {megabytes}", _speed(found.decoding.events_per_second), _megabytes(found.decoding)),
         ("judging them, decoding included", _speed(found.judging.events_per_second), _megabytes(found.judging)),
         ("judging against decoding", f"{found.ratio:.2f}", ""),
     ]
+    if found.beside:
+        rows.append(
+            ("judging them in the other environment", _speed(found.beside.events_per_second), _megabytes(found.beside))
+        )
+        rows.append(("this one against the other", f"{found.beside.cpu_seconds / found.judging.cpu_seconds:.1f}", ""))
     return rows, attrs.asdict(found) | {"ratio": found.ratio}
 
 

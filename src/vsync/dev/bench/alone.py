@@ -43,9 +43,11 @@ class Alone:
         return self.events / self.cpu_seconds
 
 
-def measured_alone(what: str, path: Path) -> Alone:
+def measured_alone(what: str, path: Path, python: Path | None = None) -> Alone:
     """Decodes or judges a trace in a separate process. Raises EngineError if that fails."""
     command = [sys.executable, "-m", "vsync.dev.bench.alone", what, str(path)]
+    if python:  # it has another version of vsync, where this module may have its old name
+        command = [str(python), "-I", "-m", "vsync.bench.alone", what, str(path)]
     done = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
     if done.returncode:
         raise EngineError(f"expected to {what} {path}, but it ended with {done.returncode}: {done.stderr[-500:]}")
@@ -53,9 +55,9 @@ def measured_alone(what: str, path: Path) -> Alone:
 
 
 def decode(path: Path) -> tuple[int, None]:
-    """Only reads a trace; returns the number of its events."""
+    """Only decodes the lines of a trace; returns their number."""
     with open_trace(path) as reader:
-        return sum(1 for _ in reader), None
+        return sum(len(objects) for _, objects in reader.chunks()), None
 
 
 def judge(path: Path) -> tuple[int, bool]:

@@ -45,6 +45,8 @@ class Judged:
     decoding: Alone
     judging: Alone
     file_bytes: int
+    beside: Alone | None = None
+    """Judging by the vsync of another environment."""
 
     @property
     def ratio(self) -> float:
@@ -93,21 +95,34 @@ class Rate:
         return self.count / self.cpu_seconds
 
 
-def judged(events: int, *, path: Path | None = None, on_step: Callable[[str], object] = lambda step: None) -> Judged:
+def judged(
+    events: int,
+    *,
+    path: Path | None = None,
+    beside: Path | None = None,
+    on_step: Callable[[str], object] = lambda step: None,
+) -> Judged:
     """Measures the streaming judge on a generated trace of `events` events, or on the trace in `path`."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         if path is None:
             path = Path(scratch) / "long.jsonl"
             write_long_trace(path, events, on_run=lambda: on_step("simulating"))
             on_step("written")
-        decoding, judging = [], []
+        decoding, judging, other = [], [], []
         for _ in range(ROUNDS):
             decoding.append(measured_alone(DECODE, path))
             judging.append(measured_alone(JUDGE, path))
+            if beside:
+                other.append(measured_alone(JUDGE, path, beside))
             on_step("judged")
         if not judging[0].accepted:
             raise EngineError(f"expected {path} to be accepted, but it breaks a guarantee: see vsync check {path}")
-        return Judged(decoding=_faster(decoding), judging=_faster(judging), file_bytes=path.stat().st_size)
+        return Judged(
+            decoding=_faster(decoding),
+            judging=_faster(judging),
+            file_bytes=path.stat().st_size,
+            beside=_faster(other) if other else None,
+        )
 
 
 def tlc_in_batch(

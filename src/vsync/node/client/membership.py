@@ -26,6 +26,7 @@ class Membership(Stream[Event]):
         self.address = joined.address
         self.configuration = dict(joined.configuration)
         self.given = joined.state
+        self.is_anew = joined.state is None  # whether no member has given it a state
         self.state: State | None = None
         self.view: View | None = None
         self.owed = 0
@@ -57,7 +58,7 @@ class Membership(Stream[Event]):
     def _reached(self, item: Any) -> Event | None:
         if isinstance(item, calls.Save):
             if self.state is not None:
-                self._line.take(calls.State(self.name, item.view, self._saved(self.state)))
+                self._line.take(calls.State(self.name, item.view, self.saved(self.state)))
                 self.owed -= 1
             return None
         if isinstance(item, View):
@@ -66,7 +67,8 @@ class Membership(Stream[Event]):
             self.configuration[item.key] = item.value
         return super()._reached(item)
 
-    def _saved(self, state: State) -> bytes:
+    def saved(self, state: State) -> bytes:
+        """The bytes of a state.  Errors: ``TypeError`` if it gives something else."""
         data = state.save()
         if not isinstance(data, bytes | bytearray | memoryview):
             raise TypeError(f"expected bytes from save() of the state of {self.name!r}; {type(data).__name__} came")

@@ -1,0 +1,46 @@
+"""The verdicts of `vsync check` as JUnit XML: a suite for each trace, a test for each guarantee.
+
+Spec: none. Paper: none.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from vsync.check.judgement import Status
+from vsync.check.properties import GUARANTEES
+from vsync.cli.checked import Checked, said
+from vsync.cli.outcome import Exit
+
+COUNTED = {"failure": "failures", "error": "errors", "skipped": "skipped"}
+NO_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+
+
+def junit(checked: Sequence[Checked]) -> str:
+    """The text of the report."""
+    suites = Element("testsuites", name="vsync check")
+    for each in checked:
+        suite = SubElement(suites, "testsuite", name=each.file)
+        for name, result, sentences in _tests(each):
+            test = SubElement(suite, "testcase", classname=each.file, name=name)
+            if result:
+                SubElement(test, result, message=sentences[0]).text = "\n".join(sentences)
+    for element in (suites, *suites):
+        for tag, attribute in ({"testcase": "tests"} | COUNTED).items():
+            element.set(attribute, str(len([*element.iter(tag)])))
+    indent(suites)
+    return '<?xml version="1.0" encoding="utf-8"?>\n' + NO_XML.sub("\ufffd", tostring(suites, "unicode")) + "\n"
+
+
+def _tests(each: Checked) -> Iterator[tuple[str, str, list[str]]]:
+    judgement = each.judgement
+    if each.error or each.disagreement or (each.exit and judgement and judgement.accepted and not each.unmet):
+        yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or said(each)]
+    for name in GUARANTEES if judgement else ():
+        own = [finding for finding in judgement.findings if finding.guarantee == name] if judgement else []
+        if broken := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
+            yield name, "failure", broken
+        elif any(finding.status is Status.HELD for finding in own):
+            yield name, "", []
+        elif own:
+            yield name, "error" if name in each.unmet else "skipped", [f"not judged: {own[0].reason}"]

@@ -1,0 +1,50 @@
+"""The modules as Apalache gets them: only the definitions that a model uses, with its replacements put in.
+
+Apalache checks the types of every definition that it sees, and it replaces `X` by `OVERRIDE_X` only after that. So a
+definition that only TLC needs, or one like `NoMessage == <<>>`, would make it refuse the whole model.
+
+Spec: `spec/apalache/`. Paper: none.
+"""
+
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Final
+
+OVERRIDE: Final = "OVERRIDE_"
+_DEFINITION: Final = re.compile(
+    r"^(?:\\\* @type:.*\n)?(?P<name>\w+)(?:\((?:[^()]|\([^()]*\))*\))?\s*==.*\n(?:\n*[ \t]+.*\n)*", re.MULTILINE
+)
+_COMMENT: Final = re.compile(r"\(\*.*?\*\)|\\\*[^\n]*", re.DOTALL)
+
+
+def definitions_in(text: str) -> dict[str, str]:
+    """The text of each definition of a module, with the line that gives its type."""
+    return {found["name"]: found[0] for found in _DEFINITION.finditer(text)}
+
+
+def pruned(main: str, files: Mapping[str, Path], asked: Iterable[str]) -> dict[str, str]:
+    """The texts of a module and of those that it extends, by name. ``asked`` are used from outside."""
+    texts: dict[str, str] = {}
+    for name in (waiting := [main]):
+        if name in files and name not in texts:
+            texts[name] = files[name].read_text(encoding="utf-8-sig")
+            extended = re.findall(r"^EXTENDS((?:.*,\s*\n)*.*)", _COMMENT.sub("", texts[name]), re.MULTILINE)
+            waiting += re.findall(r"\w+", " ".join(extended))
+    if any("INSTANCE" in _words(text) for text in texts.values()):
+        return {}  # an instance uses definitions without naming them
+    own = definitions_in(texts[main])
+    below = {name: text for module in texts if module != main for name, text in definitions_in(texts[module]).items()}
+    for name in [name for name in below if OVERRIDE + name in own]:
+        below[name] = own.pop(OVERRIDE + name).replace(OVERRIDE + name, name)
+    used = {name for name in below if name.endswith("Aliases")}
+    for text in (waiting := [*asked, *own.values(), *(_DEFINITION.sub("", text) for text in texts.values())]):
+        new = (_words(text) & below.keys()) - used
+        used |= new
+        waiting += [below[name] for name in new]
+    kept = own | {name: below[name] for name in used}
+    return {name: _DEFINITION.sub(lambda found: kept.get(found["name"], ""), text) for name, text in texts.items()}
+
+
+def _words(text: str) -> set[str]:
+    return {*re.findall(r"(?<![.\w])\w+", _COMMENT.sub("", text).replace("..", " "))}

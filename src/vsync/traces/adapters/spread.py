@@ -1,0 +1,97 @@
+"""What Spread's own client prints, `spuser`, in one group.
+
+It prints what it receives, and not what it sends. So a message is known by its sender and its text. Only a multicast
+can say that a message is ordered, so one client outside the group stands for all senders. The guarantees about
+multicasts are left out. Unreliable messages are passed over.
+
+Spec: none. Paper: none. Spread's manual page SP_receive(3) says what the parts of a membership message mean.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from graphlib import CycleError, TopologicalSorter
+from itertools import pairwise
+from typing import Final
+
+from vsync.errors import InputError
+from vsync.traces.adapters.lines import Fields, lines_of
+from vsync.traces.format import ABCAST, CBCAST
+
+OF_MULTICASTS: Final = ("DeliveryIntegrity", "SenderIntegrity", "FIFO", "ReliableFIFO", "Causal", "ReliableCausal")
+SENDERS: Final = "(a sender)"
+_SAID: Final = re.compile(
+    r"Received REGULAR membership for group (?P<group>\S+) with \d+ members, where I am member (?P<rank>\d+):\n"
+    r"(?P<members>(?:[ \t]+#\S+\n)+)grp id is (?P<id>-?\d+ -?\d+ -?\d+)\n"
+    r"(?P<due>Due to .*\n(?:(?:LOCAL|OTHER) VS set .*\n(?:[ \t]+#\S+\n)+)*)"
+    r"|received (?P<service>\w+) message from (?P<sender>\S+), of type .*\n\(\d+ bytes\): ?(?P<text>.*)\n"
+    r"|received (?P<signal>TRANSITIONAL membership for|membership message that left) group"
+    r"|(?P<broken>Received REGULAR membership|received \w+ message from)"
+)
+
+
+def events_of(logs: Sequence[str]) -> Iterator[Fields]:
+    """The events in these logs. The views get numbers in an order that fits all logs."""
+    own = [[*_read(log)] for log in logs]
+    if len({events[0]["process"] for events in own}) < len(own):
+        raise InputError("expected one log for each private group, but two have the same: give each spuser its own -u")
+    views = [[event["view"] for event in events if event["event"] == "install"] for events in own]
+    sorter = TopologicalSorter[str]({view["id"]: () for each in views for view in each})
+    for one, other in (pair for each in views for pair in pairwise(each)):
+        sorter.add(other["id"], one["id"])
+    try:
+        order = [*sorter.static_order()]
+    except CycleError:
+        order = sorted({view["id"] for each in views for view in each})  # LocalMonotonicity then names the views
+    numbers = {name: number for number, name in enumerate(order, start=1)}
+    for view in (view for each in views for view in each):
+        view["id"] = numbers[view["id"]]
+    sent = set[str]()
+    for event in (event for events in own for event in events):
+        if (primitive := event.pop("primitive", None)) and event["message"] not in sent:
+            sent.add(event["message"])
+            yield event | {"event": "multicast", "process": SENDERS, "primitive": primitive}
+        yield event
+
+
+def _read(log: str) -> Iterator[Fields]:
+    text = "".join(line.rstrip() + "\n" for _, line in lines_of(log) if line.endswith("\n"))
+    me, group, before, line, place = "", "", list[str](), 1, 0
+    for said in _SAID.finditer(text):
+        line, place = line + text.count("\n", place, said.start()), said.start()
+        here: Fields = {"origin": f"{log}:{line}"}
+        if said["broken"]:
+            if _SAID.search(text, said.end()):
+                raise InputError(
+                    f"{log}:{line}: expected a whole message of spuser, but a part is missing: record anew"
+                )
+        elif said["group"]:
+            members = said["members"].split()
+            if said["group"] != (group := group or said["group"]) or int(said["rank"]) >= len(members):
+                raise InputError(
+                    f"{log}:{line}: expected views of {group} with this client: record one group at a time"
+                )
+            me = members[int(said["rank"])]
+            local = re.search(r"LOCAL VS set .*\n((?:[ \t]+#\S+\n)+)", said["due"])
+            came = local[1].split() if local else [name for name in members if name in before]
+            yield here | {
+                "event": "install",
+                "process": me,
+                "view": {"id": said["id"], "members": members},
+                "came_with": came,
+            }
+            before = members
+        elif me and said["signal"]:
+            leaves = said["signal"].endswith("left")
+            yield (
+                here | {"process": me} | ({"event": "leave"} if leaves else {"event": "mark", "label": "transitional"})
+            )
+        elif me and said["service"] != "UNRELIABLE":
+            primitive = ABCAST if said["service"] in ("AGREED", "SAFE") else CBCAST
+            yield here | {
+                "event": "deliver",
+                "process": me,
+                "message": f"{said['sender']}:{said['text']}",
+                "primitive": primitive,
+            }
+    if not me:
+        raise InputError(f'{log}: expected what spuser prints, with "Received REGULAR membership": let it join a group')
