@@ -15,7 +15,6 @@ from typing import Any
 
 import pytest
 from hypothesis import settings
-from hypothesis.stateful import run_state_machine_as_test
 
 from vsync.check.judge import judge_file
 from vsync.check.properties import GUARANTEES
@@ -126,7 +125,7 @@ def test_the_page_on_testing(elsewhere: Path) -> None:
     assert judge_file(elsewhere / "story.jsonl").accepted
     machine, chosen = names["CounterMachine"], names["TestCounter"].settings
     with pytest.raises(ReplicasDiffer):
-        run_state_machine_as_test(machine, settings=settings(chosen, derandomize=True, database=None))
+        machine.search(settings(chosen, derandomize=True, database=None))
     names["test_two_additions"](SimulatedGroup)
     names["test_additions_commute"]()
 
