@@ -16,9 +16,11 @@ from test_pages import run_blocks
 
 import vsync as package
 from vsync.check import judge
+from vsync.check.examination import Examination
 from vsync.check.judge import judge_file
 from vsync.errors import InputError
 from vsync.locate import traces_directory
+from vsync.traces.adapters.notes import events_of
 
 RECORDINGS = Path(os.environ.get("VSYNC_RECORDINGS") or traces_directory() / "foreign")
 
@@ -228,3 +230,13 @@ def test_the_recorder_of_the_page(vsync) -> None:
         log.deliver("n1-1")
     assert vsync("check", "--merge", "logs") == 1
     assert "n2.jsonl:2, 20" in vsync.out
+
+
+def test_a_gap_accuses_nobody_where_views_have_no_numbers(tmp_path):
+    path = trace("p :pq !a a | q :pq gap a", str(tmp_path / "t.jsonl"), profile="same-view")
+    assert Examination(path).judgement.accepted
+
+
+def test_a_log_that_is_cut_in_a_time_stamp_ends_with_a_gap(tmp_path):
+    (log := tmp_path / "a.log").write_text("12:00 vsync: me a\n12:01 vsync: view 0 a\n12:")
+    assert [*events_of([str(log)], numbered=True, primitive="cbcast")][-1].get("label") == "gap"

@@ -93,10 +93,10 @@ class Examination:
             ledger = Ledger(reader)
         self._has_own = any(each.own and name not in promise.excluded for name, each in GUARANTEES.items())
         gaps.note_declared(ledger, header)
-        if number_views(ledger, may_part=promise.profile != PRIMARY):
+        if inferred := number_views(ledger, may_part=promise.profile != PRIMARY):
             for name in (*OF_ALL_INSTALLS[:2], "RankByAge", "StateAtJoin", "TransitionalSet"):
                 promise.excluded.setdefault(name, "the views have no numbers")
-        self.reading = first = Reading(ledger, header, promise, truncated=reader.truncated)
+        self.reading = first = Reading(ledger, header, promise, truncated=reader.truncated, numbered=not inferred)
         self.stays = first.recorded
         facts: dict[str, Any] = {"counts": _counts(first), "notes": tuple(first.notes()), "profile": promise.profile}
         if failure := failure_of(header):

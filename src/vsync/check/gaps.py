@@ -58,8 +58,9 @@ def ending_early(ledger: Ledger, stays: list[Stay]) -> Iterator[str]:
 class Hidden:
     """What gaps hide: whether a process has delivered these ``messages``, or in which view; and maybe ``installs``."""
 
-    def __init__(self, ledger: Ledger) -> None:
+    def __init__(self, ledger: Ledger, *, numbered: bool) -> None:
         self.ledger = ledger
+        self.numbered = numbered  # only the system's own numbers prove that no view lies between two others
         self.messages: set[int] = set()
         self.installs = False
 
@@ -80,7 +81,7 @@ class Hidden:
                 self.installs |= earliest.get(log.name, inf) < stay.view.id
             within = [gap for gap in gaps if gap >= stay.first]
             following = stay.next.view.id if stay.next and stay.next.view.id else latest + 1
-            if within and (not stay.view.id or following != stay.view.id + 1):
+            if within and (not self.numbered or not stay.view.id or following != stay.view.id + 1):
                 self.installs |= stay.end is not None
                 after = {m for of in (log.got, log.sent, log.safe) for m in of.between(within[0], stay.last)}
                 self.messages |= after.intersection((*stay.got, *stay.sent, *stay.safe))

@@ -51,12 +51,14 @@ class Reading:
     Arguments: ``truncated`` says that the file ends in the middle of a line, so any log may end early.
     """
 
-    def __init__(self, ledger: Ledger, header: Header, promise: Promise, *, truncated: bool) -> None:
+    def __init__(
+        self, ledger: Ledger, header: Header, promise: Promise, *, truncated: bool, numbered: bool = True
+    ) -> None:
         self.ledger, self.route, self.excluded = ledger, ledger.route, dict(promise.excluded)
         self.groups = stays_of(ledger, self.route)
         self.recorded = self.groups
         """The stays with all their messages."""
-        hidden = gaps.Hidden(ledger)
+        hidden = gaps.Hidden(ledger, numbered=numbered)
         self.incomplete = {*header.incomplete} if isinstance(header.incomplete, tuple) else set()
         """The processes whose logs are not whole."""
         if "minimised" not in header.configuration:

@@ -36,7 +36,7 @@ def events_of(logs: Sequence[str], *, numbered: bool, primitive: str) -> Iterato
                 begun[me] = origin
             elif sign and not me:
                 raise InputError(f'{origin}: expected "{SIGN}me NAME" first: add that line, and "{SIGN}gap" behind it')
-            elif sign:
+            elif sign or (me and words == [GAP]):
                 event = _event(words, me, numbered, primitive)
                 if event is None:
                     raise InputError(
