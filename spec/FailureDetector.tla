@@ -155,9 +155,15 @@ SilentWith(s, t) ==
         /\ silence[s][u] - silence[s][t] <= Apart
         /\ silence[s][t] - silence[s][u] <= Apart}
 
-(* The sites that s has to suspect.                                         *)
+(* Nothing has come to s for longer than the time between two heartbeats.   *)
+HearsNobody(s) == \A u \in Watched(s) : silence[s][u] > Apart
+
+(* The sites that s has to suspect.  While it hears nobody, all silences    *)
+(* count as one: that of t may seem older just because heartbeats were      *)
+(* lost.                                                                    *)
 Due(s) ==
-    {t \in Watched(s) : Overdue(s, t) /\ \A u \in SilentWith(s, t) : Overdue(s, u)}
+    IF HearsNobody(s) /\ \E u \in Watched(s) \ suspected[s] : ~ Overdue(s, u) THEN {}
+    ELSE {t \in Watched(s) : Overdue(s, t) /\ \A u \in SilentWith(s, t) : Overdue(s, u)}
 
 (* The sites that are excused when u is heard: those that fell silent with  *)
 (* u or later, if it was a silence, and not just the time between two       *)
@@ -247,10 +253,13 @@ OwnHeartbeatProp ==
                     /\ t = u \/ t \in Excused(s, u)]_vars
 
 (* Together.  Whoever is suspected, all others are too that fell silent     *)
-(* with him and have not been heard since.                                  *)
+(* with him and have not been heard since.  A site that hears nobody        *)
+(* singles nobody out: the others would hear, and complete, what it         *)
+(* proposes.                                                                *)
 TogetherProp ==
     [][\A s \in Site : \A t \in {x \in suspected'[s] \ (suspected[s] \cup blamed'[s]) : Overdue(s, x)} :
-        SilentWith(s, t) \subseteq suspected'[s]]_vars
+        /\ SilentWith(s, t) \subseteq suspected'[s]
+        /\ HearsNobody(s) => suspected'[s] = Watched(s)]_vars
 
 (* Excused.  When one is heard again after a silence, nobody stays suspected *)
 (* who fell silent with him.                                                *)

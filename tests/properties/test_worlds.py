@@ -231,6 +231,7 @@ def keeps_the_blocks(member: MemberMachine) -> list:
     ("upgrade_during_a_join", 4, (SiteViewsMachine, "asks_in_vain", lambda *_: False), "MembershipPrecision"),
     ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
     ("deafness", 3, (Heartbeats, "doubt", lambda *_: None), "TimelyExclusion"),
+    ("deafness", 4, (FailureDetectorMachine, "hears_nobody", lambda *_: False), "NoWrongExclusion"),
     ("crash_after_an_outage", 3, (FailureDetectorMachine, "all_silent_with", lambda *_: False), "TimelyExclusion"),
     ("failing_switch", 3, (SiteViewsMachine, "overtaken", lambda *_: False), "Exclusion|Precision"),
     ("crash_of_a_donor", 3, (MemberMachine, "ask", keeps_the_blocks), "StateAtJoin|CallTermination"),

@@ -37,6 +37,11 @@ CountsItsSleep(s) == TRUE
 (* once, also if others fell silent with him.                               *)
 JudgesEachAlone(s) == {t \in Watched(s) : Overdue(s, t)}
 
+(* MCFailureDetector_SinglesOut: a site that hears nobody suspects the one  *)
+(* that it has missed longest.                                              *)
+SinglesOut(s) ==
+    {t \in Watched(s) : Overdue(s, t) /\ \A u \in SilentWith(s, t) : Overdue(s, u)}
+
 (* MCFailureDetector_ExcusesNobody: who is heard again speaks for himself.  *)
 ExcusesNobody(s, u) == {}
 

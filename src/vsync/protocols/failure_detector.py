@@ -14,6 +14,7 @@ Silences that begin together are judged together, because the network or this si
 
 - None of these sites is suspected before each of them was heard or has timed out. Then the silent ones are suspected in
   one step, so no view is proposed without one of them that keeps another.
+- While nobody is heard, all silences count as one: the last heartbeats of a site may have been lost.
 - When one of them is heard again, the others are excused: they are trusted, and their time-outs begin anew.
 - If all were silent, that was nobody's slowness, and no time-out grows.
 
@@ -219,9 +220,15 @@ class FailureDetectorMachine:
             and abs(self._capped(other) - self._capped(site)) <= self.apart
         )
 
+    def hears_nobody(self) -> bool:
+        """Whether all watched sites have missed a heartbeat.  Spec: FailureDetector!HearsNobody."""
+        return all(self.silence(site) > self.apart for site in self.records)
+
     def due(self) -> tuple[Address, ...]:
         """The sites to suspect.  Spec: FailureDetector!Due."""
         late = tuple(filter(self.overdue, self.records))
+        if late and self.hears_nobody() and len(late) + len(self.suspected) < len(self.records):
+            return ()
         return late and tuple(site for site in late if all(other in late for other in self.silent_with(site)))
 
     def excused_by(self, site: Address) -> tuple[Address, ...]:

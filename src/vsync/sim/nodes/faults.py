@@ -30,6 +30,7 @@ class NodeFaults(Faults):
         super().__init__(agenda)
         self.fates = fates
         self.back_ms = 0  # when the last outage of the whole network is over; nobody starts before
+        self.loops_ms = 0  # when the last crash of a loop that is planned so far is due
         machines = list(range(1, configuration.sites + 1))
         self.chance.shuffle(machines)
         self.frail = frozenset(machines[: (len(machines) - 1) // 2] if configuration.steadfast else machines)
@@ -153,4 +154,6 @@ class NodeFaults(Faults):
             self.agenda.make(moves.CrashSite(site=site))
         if rounds > 1:
             again = partial(self.crash_again, machine, rounds - 1)
-            self.agenda.at(self.agenda.now_ms + self.chance.randint(100, 3000), again)
+            due_ms = self.agenda.now_ms + self.chance.randint(100, 3000)
+            self.loops_ms = max(self.loops_ms, due_ms)
+            self.agenda.at(due_ms, again)

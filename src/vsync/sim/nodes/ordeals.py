@@ -33,6 +33,8 @@ class Ordeals:
 
     def undergo(self, name: str) -> None:
         """Carry out one of ``ORDEALS``, after time for a new view, if there are enough sites. No cut outlasts it."""
+        while self.agenda.now_ms <= self.storm.node_faults.loops_ms:  # a crash loop can outlast the stormy phase
+            self.go_on(VIEW_MS)
         if self.fates.rushed or len(self.world.sites) < (4 if name.startswith("upgrade") else 3):
             return
         if self.fates.troubled or len(self.fates.machines) > self.storm.nodes.sites:
@@ -66,9 +68,11 @@ class Ordeals:
         self._one_goes({one, other}, f"the link from {one} to {other} was cut", RECOVERY_MS + 1000 * len(sites))
 
     def deafness(self, sites: list[Address]) -> None:
-        """A site hears nobody, and all hear it, until it has gone."""
+        """A site hears nobody, and all hear it, until it has gone. It misses one site a moment before the others."""
         deaf, *others = sites
         self.fates.fails([deaf.site], self.agenda.now_ms)
+        self._cut([(others[0], deaf)])
+        self.go_on(self.chance.randint(0, Pace().floor_ms // 2))
         self._cut((other, deaf) for other in others)
         self._one_goes({deaf}, f"{deaf} went deaf", RECOVERY_MS + 1000 * len(sites))
 
@@ -88,7 +92,9 @@ class Ordeals:
         self._cut((first, other) for other in others)
         if self.chance.random() < 0.3:
             self._cut((other, first) for other in others)
-        self.go_on(self.chance.randint(0, Pace().floor_ms // 2))
+        pace, is_lossy = Pace(), self.storm.nodes.loss or self.storm.nodes.corruption
+        at_the_last_moment = pace.floor_ms - 3 * pace.period_ms // 2  # its time-out ends just after the outage begins
+        self.go_on(self.chance.randint(0, pace.floor_ms // 2) if is_lossy else at_the_last_moment)
         self._outage(sites, others[: len(others) // 2], self.chance.randint(500, self.chance.choice((1000, 5000))))
 
     def crash_of_a_donor(self, sites: list[Address]) -> None:
