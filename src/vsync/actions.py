@@ -20,6 +20,8 @@ from vsync.types import Address, Kind
 
 #: Every action of the implementation, from ``"Module!Action"`` to the qualified name of its method.
 ACTIONS: dict[str, str] = {}
+#: The arguments that a recorded step of each action has.
+ARGUMENTS: dict[str, list[str]] = {}
 
 
 @frozen(kw_only=True)
@@ -82,7 +84,7 @@ def _recorded(name: str, method: Method[M, P, E]) -> Method[M, P, E]:
 
     The wrapper is compiled with the method's own parameters: passing on ``*args`` would cost more than most actions.
     """
-    parameters = list(inspect.signature(method).parameters)[1:]
+    parameters = ARGUMENTS[name] = list(inspect.signature(method).parameters)[1:]
 
     def record(machine: M, effects: list[E], *given: Any) -> list[E | ActionTaken]:
         arguments = dict(zip(parameters, map(as_json, given), strict=True))

@@ -163,6 +163,8 @@ async def coroutine(self, sender, message):
     ({"__init__": lambda self, process: None}, r"test_failing_runs.py, line \d+: .*super\(\).__init__"),
     ({"__init__": lambda self: None}, r"def __init__\(self, process\)"),
     ({"state": lambda self: "0"}, r"line \d+: expected bytes from state\(\); str came: add .encode"),
+    ({"log": [], "delivered": lambda self, *_: self.log.append(1), "state": lambda self: bytes(self.log),
+      "restore": lambda self, state: None}, "all share Wrong.log"),
     ({"state": 0}, "rename that attribute"),
     ({"delivered": lambda self, message: None}, r"def delivered\(self, sender, message\)"),
     ({"delivered": lambda self, *_: "done"}, "a list of Calls"),
@@ -222,3 +224,46 @@ def test_an_async_application_is_searched_too(tmp_path) -> None:
         *_, story, where = caught.value.__notes__
         assert len(story.splitlines()[1:]) == steps
         assert main(["show", where.split()[-3], "-o", "page.html"]) == 1
+
+
+def test_members_that_return_are_compared() -> None:
+    """Each leaves when it has all three numbers."""
+
+    async def sell(node, kind):
+        async with node.join("cars", state=(sold := Sold()), messages=int) as group:
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    sold.append(event.body)
+                elif len(event.members) == 3:
+                    await getattr(group, kind)(node.number)
+                if len(sold) >= 3:
+                    return
+
+    search(lambda node: sell(node, "abcast"), runs=3)
+    with pytest.raises(ReplicasDiffer):
+        search(lambda node: sell(node, "cbcast"), faults=0)
+
+
+def test_a_search_that_can_find_nothing_says_so() -> None:
+    with pytest.warns(UserWarning, match="no states"):
+        search(lambda node: asyncio.sleep(0), runs=1, faults=0)
+    with pytest.raises(InputError, match="async def"):
+        search(lambda node: None, faults=0)
+    with pytest.raises(InputError, match="rename it"):
+        type("Typo", (ApplicationMachine,), {"application": Counter, "call": st.just(Call("add"))}).search()
+
+
+@pytest.mark.parametrize("condition", [lambda *_: False, lambda *_: pytest.fail("no")])
+def test_a_condition_may_fail_without_assert(condition) -> None:
+    with pytest.raises((AssertionError, pytest.fail.Exception), match="The run:"):
+        type("Never", (ApplicationMachine,), {"application": Counter, "consistent": condition}).search()
+
+
+def test_members_that_answer_each_other_for_ever_are_told_so() -> None:
+    class Echo(Counter):
+        def delivered(self, sender, message):
+            return None if sender == self.process else Call("again")
+
+    (group := SimulatedGroup(Echo)).call("1.1.1", Call("hello"))
+    with pytest.raises(AssertionError, match="without end"):
+        group.settle()

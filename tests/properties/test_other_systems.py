@@ -17,7 +17,9 @@ from test_pages import run_blocks
 import vsync as package
 from vsync.check import judge
 from vsync.check.examination import Examination
+from vsync.check.explain import explanation
 from vsync.check.judge import judge_file
+from vsync.engines.agreement import _lacking_argument
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.adapters.notes import events_of
@@ -163,6 +165,13 @@ CASES = [
     ("p 1:pq !a a !b b 2:pq | q 1:pq gap a 2:pq", {}, "VirtualSynchrony"),
     ("p 1:pqr !a a 2:pqr | q 1:pqr gap 2:pqr | r 1:pqr 2:pqr", {}, "VirtualSynchrony"),
     ("p 1:pq 2:pq !a a !b b 3:pq | q 1:pq gap b a 3:pq", {}, "FIFO"),
+    ("p :pq ^a gap | q :pq a", {"profile": "partitionable"}, ""),
+    ("p :pq ^a | q :pq a b", {"profile": "partitionable", "incomplete": ["p"]}, ""),
+    ("p 1:pq !a a 3:pq | q a 3:pq | r 1:r 2:r", {"profile": "same-view"}, ""),
+    ("p :pq !a a :pqr | q a :pqr | r :r :pqr", {"profile": "same-view"}, ""),
+    ("p 1:pq 2:pq !a a !b b | q b", {}, ""),
+    ("p :pqr !z z !a a :pq | q :pqr z :pq", {"profile": "same-view", "incomplete": True}, "VirtualSynchrony"),
+    ("p 1:pqr !a a !b b 2:pqr | q 1:pqr b 2:pqr | r 1:pqr 2:pqr a b", {"profile": "fifo"}, "ReliableFIFO"),
 ]  # fmt: skip
 
 
@@ -240,3 +249,26 @@ def test_a_gap_accuses_nobody_where_views_have_no_numbers(tmp_path):
 def test_a_log_that_is_cut_in_a_time_stamp_ends_with_a_gap(tmp_path):
     (log := tmp_path / "a.log").write_text("12:00 vsync: me a\n12:01 vsync: view 0 a\n12:")
     assert [*events_of([str(log)], numbered=True, primitive="cbcast")][-1].get("label") == "gap"
+
+
+def test_a_step_without_an_argument_is_named(vsync) -> None:
+    assert vsync("simulate", "--seed", "1", "-o", "whole.jsonl") == 0
+    lines = [*map(json.loads, Path("whole.jsonl").read_text().splitlines())]
+    place = next(place for place, line in enumerate(lines) if line.get("action") == "SiteViews!Suspect")
+    lines[place]["arguments"] = {}
+    assert _lacking_argument("whole.jsonl") == ""
+    Path("t.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    assert f'line {place + 1}: expected the argument "Q"' in _lacking_argument("t.jsonl")
+
+
+def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_judge() -> None:
+    examined = Examination(trace(HEARSAY))
+    (violation,) = examined.judgement.violations
+    assert explanation(examined.record(), violation).because
+    assert explanation(examined.record(), violation, events_max=3).however == violation.sentence
+
+
+@pytest.mark.parametrize(("logs", "header", "broken"), [case for case in CASES if case[2]])
+def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
+    assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1
+    assert broken in [each.guarantee for each in judge_file("small.jsonl").violations]

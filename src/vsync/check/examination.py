@@ -32,13 +32,15 @@ from vsync.check.sieve import sifted
 from vsync.check.sieve.suspects import KEPT_MAX, Suspects
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP, JoinAsked, Marked, ServiceEvent, failure_of, open_trace
-from vsync.traces.groups import AboutMessage
+from vsync.traces.groups import AboutMessage, key_of
 from vsync.traces.ledger import Ledger
 from vsync.traces.record import Record, record_of
 from vsync.traces.view_numbers import number_views
 
 SHORT_MAX = 5_000
 """The judges get all events of a trace that has no more."""
+NAMESAKES_MAX: Final = 50
+"""If more multicasts have one name, nobody can tell which of them is delivered."""
 OF_THE_FRAME: Final = frozenset(name for name, each in GUARANTEES.items() if each.__module__.endswith("membership"))
 """The guarantees that speak of no message, and InitialViewEvent."""
 
@@ -92,10 +94,16 @@ class Examination:
             promise = promise_of(header, self.terms)
             ledger = Ledger(reader)
         self._has_own = any(each.own and name not in promise.excluded for name, each in GUARANTEES.items())
-        gaps.note_declared(ledger, header)
-        if inferred := number_views(ledger, may_part=promise.profile != PRIMARY):
+        if "minimised" not in header.configuration:  # of which the gaps have hidden nothing
+            gaps.note_declared(ledger, header)
+        if inferred := number_views(ledger, may_part=promise.profile != PRIMARY, queues=promise.queues):
             for name in (*OF_ALL_INSTALLS[:2], "RankByAge", "StateAtJoin", "TransitionalSet"):
                 promise.excluded.setdefault(name, "the views have no numbers")
+        self._has_namesakes = max(Counter(ledger.twice).values(), default=0) > NAMESAKES_MAX
+        if self._has_namesakes:
+            for name in [name for name, each in GUARANTEES.items() if not each.own and name not in OF_THE_FRAME]:
+                if name != "NoDuplication":
+                    promise.excluded.setdefault(name, "many multicasts have one name")
         self.reading = first = Reading(ledger, header, promise, truncated=reader.truncated, numbered=not inferred)
         self.stays = first.recorded
         facts: dict[str, Any] = {"counts": _counts(first), "notes": tuple(first.notes()), "profile": promise.profile}
@@ -119,6 +127,8 @@ class Examination:
         self.events: Sequence[ServiceEvent] = (
             self.record().events if self._has_own else self.part(None if is_short else self.suspects.shown())
         )
+        if self._has_namesakes and not self._has_own:
+            self.events = [*_twice_at_most(self.events)]
         judgement = judge_without(self.events, self.reading.excluded)
         findings = [each for each in judgement.findings if not each.group.endswith(ASIDE)]
         return attrs.evolve(judgement, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
@@ -163,6 +173,16 @@ class Examination:
                         times[group, name] += 1
                         self.suspects.in_views[group, now.view.id][name] += 1
         return times
+
+
+def _twice_at_most(events: Sequence[ServiceEvent]) -> Iterator[ServiceEvent]:
+    """The events, without those in which a process does the same with a message for the third time."""
+    times = Counter[object]()
+    for event in events:
+        key = (event.process, event.kind, key_of(event)) if isinstance(event, AboutMessage) else event.line
+        times[key] += 1
+        if times[key] <= 2:
+            yield event
 
 
 def _counts(reading: Reading) -> Counts:

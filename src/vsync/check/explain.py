@@ -10,7 +10,9 @@ The style is that of Elle (Kingsbury and Alvaro 2020): conclusions from the even
 Spec: VSProperties. Paper: 2.4.
 """
 
+import contextlib
 from collections.abc import Iterable
+from math import inf
 
 import attrs
 
@@ -18,13 +20,15 @@ from vsync.check.arguments import argument
 from vsync.check.explain_words import Story
 from vsync.check.judge import judge_events
 from vsync.check.judgement import Judgement
-from vsync.check.minimise import Breaks, Progress, reduced, smallest_start, unheard
+from vsync.check.minimise import Breaks, Progress, TooMuchWork, reduced, smallest_start, unheard
 from vsync.check.orders import circle_of_deliveries, circle_of_logs, shortest_chain
 from vsync.check.origins import origin_of
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record, causally_sorted
+
+EVENTS_MAX = 1_000_000
 
 
 @attrs.frozen(kw_only=True)
@@ -74,12 +78,19 @@ def explanations(
     return tuple(explanation(record, violation, on_step) for violation in judgement.violations)
 
 
-def explanation(record: Record, violation: Violation, on_step: Progress = unheard) -> Explanation:
-    """Returns the explanation of one violation of the trace."""
-    own = GUARANTEES[violation.guarantee].own
-    lines = list(violation.lines) if own else contradicting(record, violation, on_step)
-    story = Story(record, violation, _in_order(record.only(lines)))
-    because, however = argument(story)
+def explanation(
+    record: Record, violation: Violation, on_step: Progress = unheard, *, events_max: float = EVENTS_MAX
+) -> Explanation:
+    """Returns the explanation of one violation of the trace.
+
+    If the search for the fewest events has to look at more than `events_max`, it is the judge's own sentence.
+    """
+    lines = None
+    with contextlib.suppress(TooMuchWork):
+        if not GUARANTEES[violation.guarantee].own:
+            lines = contradicting(record, violation, on_step, events_max=events_max)
+    story = Story(record, violation, _in_order(record.only(lines or violation.lines)))
+    because, however = argument(story) if lines else ([], violation.sentence)
     return Explanation(
         guarantee=violation.guarantee,
         group=violation.group,
@@ -104,9 +115,11 @@ def _in_order(events: list[ServiceEvent]) -> list[ServiceEvent]:
     return causally_sorted(events) if late else events
 
 
-def contradicting(record: Record, violation: Violation, on_step: Progress = unheard) -> list[int]:
+def contradicting(
+    record: Record, violation: Violation, on_step: Progress = unheard, *, events_max: float = inf
+) -> list[int]:
     """Returns the lines of a few events that break the guarantee honestly, and of which none can be left out."""
-    breaks = Breaks(record, violation.guarantee, violation.group)
+    breaks = Breaks(record, violation.guarantee, violation.group, events_max=events_max)
     seed = [event.line for event in _seed(record, violation)]
     start = record.around(seed) if seed else []
     if not start or not breaks(start):

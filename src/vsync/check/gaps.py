@@ -3,7 +3,8 @@
 A header or a mark may name a gap. Three kinds are noticed without that:
 
 - A log *ends early*, or is missing: its process is a member of a later view than it has installed, and has not crashed.
-- A log *begins late*: it has messages before its first view, and others have the process in the view before that.
+- A log *begins late*: it has messages before its first view, and others have the process in an earlier view. If it
+  has no view at all, they have the process in two views.
 - All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast.
 
 Spec: none. Paper: none.
@@ -12,10 +13,11 @@ Spec: none. Paper: none.
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from vsync.traces.format import Header, Installed
+from vsync.traces.format import Header, Left
 from vsync.traces.ledger import NOBODY, Ledger
 from vsync.traces.stays import Stay, by_view
 
@@ -30,13 +32,17 @@ def note_declared(ledger: Ledger, header: Header) -> None:
 def note_late_starts(ledger: Ledger, stays: list[Stay]) -> None:
     """Enters a gap at the beginning of each log that begins late, by the stays in one group."""
     views = by_view(stays)
-    outside = [stay for stay in views.pop(0, ()) if not stay.first and isinstance(stay.end, Installed)]
+    outside = [stay for stay in views.pop(0, ()) if not stay.first and not isinstance(stay.end, Left)]
     numbers = [*views]
+    member_of: dict[str, list[int]] = defaultdict(list)
+    for number, own in views.items() if outside else ():
+        for name in own[0].view.members:
+            member_of[name].append(number)
     late = []
     for stay in outside:
-        assert stay.next is not None, "it ends with an install"
-        place = bisect_left(numbers, stay.next.view.id)
-        if (stay.log.name in views[numbers[place - 1]][0].view.members) if place else (numbers[0] > 1):
+        its = member_of[stay.log.name]
+        shown = stay.next.view.id if stay.next else max(its, default=0)
+        if shown and (min(its, default=shown) < shown or shown == numbers[0] > 1):
             late.append(stay)
     if numbers and numbers[0] > 1:
         first = views[numbers[0]]

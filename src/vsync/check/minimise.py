@@ -19,6 +19,7 @@ Spec: VSProperties. Paper: none; Zeller and Hildebrandt, Simplifying and Isolati
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import combinations, islice
+from math import inf
 from pathlib import Path
 from typing import Final
 
@@ -35,6 +36,9 @@ from vsync.traces.writer import TraceWriter, event_fields
 PAIRS_MAX: Final = 24
 """The largest number of events for which pairs are tried as well."""
 
+AROUND_MAX: Final = 200
+"""If more events concern a violation, those that the judge names are tried first."""
+
 Progress = Callable[[int, int], None]
 """Called with how many events are left, and how often the judge was asked."""
 
@@ -43,14 +47,22 @@ def unheard(left: int, asked: int) -> None:
     """Reports no progress."""
 
 
+class TooMuchWork(Exception):
+    """The search has looked at as many events as it may."""
+
+
 class Breaks:
     """Decides whether some events of a trace break one of its guarantees, honestly.
 
     With `alone`, the events must also make sense as a trace of their own: they include the kinds of events that the
-    guarantee needs, so that it is judged, and they break no guarantee that the whole trace keeps.
+    guarantee needs, so that it is judged, and they break no guarantee that the whole trace keeps. When all calls
+    together have looked at `events_max` events, they raise TooMuchWork.
     """
 
-    def __init__(self, record: Record, guarantee: str, group: str, *, alone: bool = False) -> None:
+    def __init__(
+        self, record: Record, guarantee: str, group: str, *, alone: bool = False, events_max: float = inf
+    ) -> None:
+        self._events_left = events_max
         needs = set(GUARANTEES[guarantee].needs)
         self._record = record
         self._guarantee, self._group = guarantee, group
@@ -62,13 +74,19 @@ class Breaks:
 
     def __call__(self, lines: Collection[int]) -> bool:
         """Says whether the events on these lines break the guarantee, honestly."""
-        events = self._record.only(lines)
+        events = self._only(lines)
         return (
             self._in_their_views(events)
             and self._multicast_if_they_were(events)
             and self._broken_in_truth(events)
             and (self._broken is None or self._judged_alone(events, self._broken))
         )
+
+    def _only(self, lines: Collection[int]) -> list[ServiceEvent]:
+        self._events_left -= len(lines)
+        if self._events_left < 0:
+            raise TooMuchWork
+        return self._record.only(lines)
 
     def _broken_in_truth(self, events: Sequence[ServiceEvent]) -> bool:
         """Whether these events break the guarantee, and still do so with all related events put back.
@@ -82,7 +100,7 @@ class Breaks:
             return False
         lines = {event.line for event in events}
         whole = lines | {*self._record.around(found.lines)}
-        in_truth = violation_by(self._record.only(whole), self._guarantee, self._group)
+        in_truth = violation_by(self._only(whole), self._guarantee, self._group)
         if in_truth is None or not lines.issuperset(in_truth.others):
             return False
         ends = [self._record.at_line[violation.line] for violation in (found, in_truth)]
@@ -176,6 +194,8 @@ def smallest_start(record: Record, violation: Violation, breaks: Breaks) -> list
     that makes the group known; the causal cone; and the whole trace, which is needed if its events form a cycle.
     """
     around = record.around(violation.lines)
+    if len(around) > AROUND_MAX and breaks(violation.lines):
+        return sorted(violation.lines)
     views = (e.line for e in record.events if isinstance(e, Installed) and e.group == violation.group)
     for lines in (around, sorted({*around, *islice(views, 1)}), record.cone(violation.lines)):
         if breaks(lines):

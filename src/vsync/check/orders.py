@@ -53,7 +53,13 @@ def contradiction(reasons: Sequence[Before]) -> list[Before]:
     while core and len(core) < len(given):
         given = _in_circles(core)
         core = _core(given, minimal=False) or core
-    return _core(core, minimal=True) or core
+    return core if _is_one_circle(core) else _core(core, minimal=True) or core
+
+
+def _is_one_circle(core: Sequence[Before]) -> bool:
+    """Whether the constraints are one plain cycle, of which none can be left out."""
+    before = {reason.later: reason.earlier for reason in core if len(reason.earlier) == 1}
+    return len(before) == len(core) and len({*_circles(before).values()}) == 1
 
 
 @held_back()

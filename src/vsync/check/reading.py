@@ -140,9 +140,14 @@ class Reading:
             for stay in stays:
                 for m in stay.sent:
                     sent_in[m] = stay.view.id
+            late = set[int]()
             for stay in stays:
                 number = stay.view.id
-                queued.update([m for m in stay.got if sent_in[m] and sent_in[m] != number], () if number else stay.sent)
+                late.update([m for m in stay.got if sent_in[m] and sent_in[m] != number])
+                queued.update(() if number else stay.sent)
+            for stay in stays if late else ():  # what anybody delivers in the view of its multicast has not waited
+                late -= {m for m in late.intersection(stay.got) if sent_in[m] == stay.view.id}
+            queued |= late
             for stay in stays:
                 for m in stay.sent:
                     sent_in[m] = 0

@@ -63,6 +63,8 @@ from vsync.traces.format import (
 from vsync.traces.groups import MessageKey
 from vsync.traces.names import Name, Names, split
 
+OPEN_VIEWS_MAX = 500
+
 
 class KeptNames:
     """The names of all messages that have been multicast, whether the messages are kept or forgotten."""
@@ -257,6 +259,7 @@ class RegularJudge:
         return view
 
     def _new_view(self, group: Group, wanted: View) -> OpenView:
+        must(len(group.views) < OPEN_VIEWS_MAX, "few views are open: each install looks at all of them")
         members = set(wanted.members)
         excluding = any(since < wanted.id and name not in members for name, since in group.member_since.items())
         for name in wanted.members:

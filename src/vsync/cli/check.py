@@ -101,7 +101,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it is about TLC, which judges with --spec only")
     refuse_alone(arguments, "--merge", ("--output",), why="without it, each file is a trace of its own")
     with _files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
-        if arguments.junit and any(path.resolve() == arguments.junit.resolve() for _, path in files):
+        kept = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
+        if arguments.junit and arguments.junit.resolve() in map(Path.resolve, kept):
             raise InputError(
                 f"{arguments.junit}: expected another file than the traces, which are kept: name a new one"
             )

@@ -285,7 +285,7 @@ def _explained(each: Checked, columns: int, room: int) -> tuple[list[Text], bool
     from vsync.cli.explain import told
 
     record = examined.record()
-    found = [(explanation(record, one), one) for one in violations[:VIOLATIONS_MAX]]
+    found = [(explanation(record, one, events_max=EXPLAINED_MAX // 2), one) for one in violations[:VIOLATIONS_MAX]]
     found.sort(key=lambda pair: len(pair[0].events))
     texts: list[Text] = []
     for one, violation in found:

@@ -20,6 +20,7 @@ from typing import Any, Final
 
 import attrs
 
+from vsync.actions import ARGUMENTS
 from vsync.check.judgement import Judgement, TlcJudgement, disagreement
 from vsync.engines.clocked import as_one_run
 from vsync.engines.parts import Parts
@@ -183,7 +184,7 @@ def _judge_protocol(
         told = judge_protocol_with_tlc(steps(), stop=stop, on_evaluated=on_evaluated, cores=cores)
     except InputError as problem:
         if len(paths) == 1:
-            return [(None, str(problem))]
+            return [(None, f"{paths[0]}: {_lacking_argument(paths[0]) or problem}")]
         half = len(paths) // 2  # so one that cannot be judged is found soon, and the others are judged
         parts = (paths[:half], paths[half:])
         return [each for part in parts for each in _judge_protocol(part, stop, on_evaluated, cores)]
@@ -191,6 +192,19 @@ def _judge_protocol(
         (_at_line_of_file(judgement, lines) if judgement.steps + judgement.unjudged else None, reason)
         for judgement, lines, reason in zip(told, numbers, foreign, strict=True)
     ]
+
+
+def _lacking_argument(path: Path | str) -> str:
+    """Says which step is the first to lack an argument of its action, if any does. TLC would name no line."""
+    import vsync.sim.world  # noqa: F401 (registers the actions)
+
+    with open_trace(path) as reader:
+        for line, fields in reader.objects():
+            action, given = str(fields.get("action")), fields.get("arguments")
+            for name in ARGUMENTS.get(action, ()):
+                if not isinstance(given, dict) or name not in given:
+                    return f'line {line}: expected the argument "{name}" of {action}, but came none: add it'
+    return ""
 
 
 def _at_line_of_file(judgement: ProtocolJudgement, numbers: Sequence[int]) -> ProtocolJudgement:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import shutil
+import sys
 import time
 import traceback
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -25,6 +26,17 @@ SECONDS_MAX: Final = 30
 """So much processor time is spent on making a run smaller."""
 
 S = TypeVar("S")
+
+
+def kinds() -> tuple[type[BaseException], ...]:
+    """The errors by which a test fails. That of ``pytest.fail`` is no ``Exception``."""
+    return (Exception, pytest.fail.Exception) if (pytest := sys.modules.get("pytest")) else (Exception,)
+
+
+def asserted(name: str, result: object) -> None:
+    """Fail if a condition has returned ``False`` instead of asserting."""
+    if result is False:
+        raise AssertionError(f"{name}() has returned False; with assert, it would tell more")
 
 
 def cause_of(error: BaseException) -> tuple[object, ...]:

@@ -39,8 +39,8 @@ NAME = "group"
 #: Small limits, so that larger states go through a separate channel.
 LIMITS = Limits(window=2, bulk_bytes_min=3 * BLOCK_BYTES)
 ROUNDS_MAX = 500
-
-
+ANSWERS_MAX = 5000
+"""So many multicasts may applications make while the group settles."""
 CALLS_MAX = 2000
 """So many multicasts in a row may applications make in answer to one move."""
 
@@ -68,6 +68,7 @@ class SimulatedGroup(Generic[A]):
         self._judge = LiveJudge(header, name="the simulated group")
         self._replicas = Replicas(application)
         self.world = World(recording=False, on_line=self._observe, limits=LIMITS, applications=self._replicas)
+        self._answers = 0
         self._incarnations: Counter[int] = Counter()
         self._numbers: Counter[Address] = Counter()
         self._contacts: dict[Address, tuple[Address, ...]] = {}
@@ -217,9 +218,15 @@ class SimulatedGroup(Generic[A]):
         Then check that all members are in one view and have the same state, if a majority of the sites is left.
         Errors: ``ReplicasDiffer`` if the states differ; ``AssertionError`` if the group does not settle.
         """
+        before = self._answers
         for _ in range(ROUNDS_MAX):
             if not self._calm_round():
                 break
+            if self._answers - before > ANSWERS_MAX:
+                raise AssertionError(
+                    f"expected all to come to rest, but after {ANSWERS_MAX:,} multicasts it has not: "
+                    "do members answer each other without end?"
+                )
         else:
             raise AssertionError(
                 f"expected all to come to rest, but after {ROUNDS_MAX} rounds it has not: "
@@ -299,6 +306,7 @@ class SimulatedGroup(Generic[A]):
                 if not calls:
                     return going
                 if multicast := self._multicast(*calls.popleft()):
+                    self._answers += 1
                     going |= bool(self.world.make(multicast))
             raise InputError("expected the calls of delivered() to end, but it answers its own messages for ever")
 

@@ -57,10 +57,10 @@ class ApplicationMachine(RuleBasedStateMachine):
     TestCase: Any
     _is_a_try = False
 
-    def consistent(self, group: SimulatedGroup) -> None:
+    def consistent(self, group: SimulatedGroup) -> bool | None:
         """Override this to assert a condition after every step; `group.replicas()` has the applications."""
 
-    def at_rest(self, group: SimulatedGroup) -> None:
+    def at_rest(self, group: SimulatedGroup) -> bool | None:
         """Override this to assert a condition at the end, when everything is delivered."""
 
     def __init_subclass__(cls, **arguments: Any) -> None:
@@ -84,6 +84,9 @@ class ApplicationMachine(RuleBasedStateMachine):
         __tracebackhide__ = True
         if not hasattr(cls, "application"):
             raise InputError(f"expected {cls.__name__}.application, but there is none: set it to your class")
+        if not hasattr(cls, "calls") and not cls._has_own_rules():
+            for name in (name for name in dir(cls) if isinstance(getattr(cls, name, None), st.SearchStrategy)):
+                raise InputError(f"expected {cls.__name__}.calls; {name} came, so nobody would multicast: rename it")
         slow = [Phase.explain] if cls._has_own_rules() else [Phase.explain, Phase.shrink]
         phases = [phase for phase in (settings or Settings()).phases if phase not in slow]
         quick = Settings(
@@ -92,7 +95,7 @@ class ApplicationMachine(RuleBasedStateMachine):
         try:
             run_state_machine_as_test(cls, settings=quick)
             return
-        except Exception as error:
+        except failures.kinds() as error:
             steps, cause = getattr(error, "_vsync_steps", []), failures.cause_of(error)
 
             def fails(some: Sequence[faults.Step]) -> bool:
@@ -150,17 +153,17 @@ class ApplicationMachine(RuleBasedStateMachine):
 
     def _come_to_rest(self) -> None:
         faults.take(self.group, faults.Settle())
-        self.at_rest(self.group)
+        failures.asserted("at_rest", self.at_rest(self.group))
 
     def _attempt(self, what: Callable[[], None]) -> None:
         """Make a step and check the condition; if that fails, tell the run with the error."""
         self.over = True
         try:
             what()
-            self.consistent(self.group)
+            failures.asserted("consistent", self.consistent(self.group))
         except HypothesisException:
             raise  # assume() discards the run
-        except Exception as error:
+        except failures.kinds() as error:
             self.group.failure, vars(error)["_vsync_steps"] = error, self._steps_taken
             if not self._is_a_try:
                 failures.report(error, self.group.story, type(self), self.group.write)
@@ -179,7 +182,7 @@ class ApplicationMachine(RuleBasedStateMachine):
                     machine._take(step)
             finally:
                 machine.teardown()
-        except Exception as error:
+        except failures.kinds() as error:
             return error
         return None
 

@@ -37,7 +37,7 @@ class Replicas(Applications):
         self.application = application
         self.calls: deque[tuple[Address, Call]] = deque()
         self.states = States()
-        self.checked: set[type] = set()
+        self.checked: dict[type, dict[str, str]] = {}  # for each class, what its objects shared at first
 
     def begin(self, process: Address, group: Address, origin: int = 0) -> State:
         replica = Replica(self, process, group, origin)
@@ -66,7 +66,7 @@ class Replica:
             raise Raised(error) from None
         if type(self.application) not in replicas.checked:
             _check(self.application)
-            replicas.checked.add(type(self.application))
+            replicas.checked[type(self.application)] = _shared(type(self.application))
 
     def installed(self, view: View) -> None:
         self.look()
@@ -102,6 +102,10 @@ class Replica:
     def look(self) -> None:
         """Note it if the state has changed between two steps."""
         if self.state() != self.trail.state:
+            kind = type(self.application)
+            for name, _ in sorted(_shared(kind).items() - self.replicas.checked[kind].items()):
+                said = f"expected each member to have its own state, but all share {kind.__name__}.{name}"
+                raise _mistake(kind, f"{said}: set self.{name} in __init__")
             self.note("changes without an event")
 
     def call(self, method: str, *arguments: object) -> Any:
@@ -120,6 +124,12 @@ class Replica:
                 said = f"expected a list of Calls, or nothing, from {method}(); {brief(result)} came: return that"
                 raise _mistake(getattr(self.application, method), said)
             self.replicas.calls.append((self.process, call))
+
+
+def _shared(kind: type) -> dict[str, str]:
+    """The containers of a class. If the state is in one, the members agree whatever happens."""
+    values = {name: getattr(kind, name, None) for name in dir(kind) if not name.startswith("__")}
+    return {name: repr(value) for name, value in values.items() if isinstance(value, list | dict | set | deque)}
 
 
 def _check(application: object) -> None:

@@ -9,18 +9,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
 import logging
+import warnings
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from pathlib import Path
 from random import Random
 from typing import Any, Final, NamedTuple
 
+from vsync.errors import InputError
 from vsync.node.client.group import Group
 from vsync.node.events import Event, Message, State, View
 from vsync.node.node import Node
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster, Simulated, simulate
-from vsync.testing.failures import cause_of, report, smallest, with_failure
+from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
@@ -59,12 +62,19 @@ def search(
     application raises.
     """
     __tracebackhide__ = True
+    for name in settings.keys() & {"run", "node", "fault", "second"}:
+        raise InputError(f"expected an argument of search, or a setting; {name} came: did you mean {name}s?")
+    has_compared = False
     for number in range(seed, seed + runs):
         chance = Random(f"faults {number}")
         blows = [_drawn(chance, nodes) for _ in range(chance.randint(min(1, faults), faults) if nodes > 2 else 0)]
         trial = _Trial(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
         if error := trial.error_with(blows):
             raise trial.told(blows, error)
+        has_compared |= trial.has_compared
+    if not has_compared and at_end is None:
+        remedy = "give join a state= and read the group's events, or give search an at_end="
+        warnings.warn(f"search has compared no states: {remedy}", stacklevel=2)
 
 
 def _drawn(chance: Random, nodes: int) -> Blow:
@@ -78,14 +88,17 @@ class _Trial:
     ) -> None:
         self.main, self.seconds, self.at_end, self.settings = main, seconds, at_end, settings
         self.traces: list[bytes] = []
+        self.has_compared = False
 
-    def error_with(self, blows: Sequence[Blow]) -> Exception | None:
+    def error_with(self, blows: Sequence[Blow]) -> BaseException | None:
         """Make the run with these faults."""
         watch, self.traces = _Watch(), []
 
         async def watched(node: Node) -> Any:
             watch.over(node)
-            return await self.main(node)
+            if not inspect.isawaitable(running := self.main(node)):
+                raise InputError(f"expected an async function; it has returned {brief(running)}: write async def")
+            return await running
 
         async def strike(cluster: Cluster) -> None:
             for blow in blows:
@@ -101,6 +114,7 @@ class _Trial:
             await cluster.ready()
             await asyncio.sleep(self.seconds)
             watch.at_rest()
+            self.has_compared = watch.has_compared
             cluster.crash(*cluster.numbers)
 
         try:
@@ -108,12 +122,12 @@ class _Trial:
                 most = self.seconds + SECONDS_FOR_A_FAULT * (1 + len(blows))
                 result = simulate(watched, faults=strike, seconds=most, on_trace=self.traces.append, **self.settings)
             if self.at_end:
-                self.at_end(result)
-        except Exception as error:
+                asserted("at_end", self.at_end(result))
+        except kinds() as error:
             return watch.error or error
         return watch.error
 
-    def told(self, blows: Sequence[Blow], error: Exception) -> Exception:
+    def told(self, blows: Sequence[Blow], error: BaseException) -> BaseException:
         """The same error with fewer faults, and with its story."""
 
         def fails(some: Sequence[Blow]) -> bool:
@@ -154,6 +168,8 @@ class _Watch:
     def __init__(self) -> None:
         self.states = States()
         self.members: dict[_Watched, None] = {}
+        self.left: list[_Watched] = []  # those that have ended their ``join`` block without an error
+        self.has_compared = False
         self.error: Exception | None = None
 
     def over(self, node: Node) -> None:
@@ -166,6 +182,8 @@ class _Watch:
                 self.members[member := _Watched(group, state, self)] = None
                 try:
                     yield member
+                    member.note()
+                    self.left.append(member)
                 finally:
                     del self.members[member]
 
@@ -174,9 +192,9 @@ class _Watch:
     def at_rest(self) -> None:
         """Compare the members that have read the same events in their last view, in whichever order."""
         first: dict[object, Trail] = {}
-        for member in self.members:
-            if not member.busy_with:
-                point = member.address, member.view.number, member.read_in_view
+        for member in (*self.members, *self.left):
+            if not member.busy_with and member.has_read:
+                point = member.address, member.view.number, member.read_in_view, member in self.members
                 compare(first.setdefault(point, member.trail), member.trail)
 
 
@@ -188,17 +206,23 @@ class _Watched(Group):
         self._state, self._watch = state, watch
         self.trail = Trail(str(self.me), [])
         self.busy_with = "joins"
+        self.has_read = False
         self.read_in_view = 0  # a sum of hashes, which stands for the events
         self._is_anew = self._membership.is_anew
 
     def __aiter__(self) -> _Watched:
         return self
 
-    async def __anext__(self) -> Event:
+    def note(self) -> None:
+        """Note the state after the last event."""
         if self.busy_with:
             self.trail.add(self.busy_with, self._membership.saved(self._state))
             self.busy_with = ""
+
+    async def __anext__(self) -> Event:
+        self.note()
         event = await super().__anext__()
+        self.has_read = self._watch.has_compared = True
         if isinstance(event, View):
             try:
                 if not self._is_anew:

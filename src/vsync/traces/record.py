@@ -5,6 +5,7 @@ The judges read a trace once and forget most of it. Explaining, minimising and d
 Spec: VSProperties, "Histories". Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
@@ -41,6 +42,7 @@ class Record:
         self.multicasts: defaultdict[MessageKey, list[Multicasted]] = defaultdict(list)
         self.deliveries: defaultdict[MessageKey, list[Delivered]] = defaultdict(list)
         self._place: dict[int, int] = {}
+        self._turns: defaultdict[tuple[str, str], list[Installed | Left]] = defaultdict(list)
         for event in self.events:
             self._place[event.line] = len(self.of_process[event.process])
             self.of_process[event.process].append(event)
@@ -48,6 +50,8 @@ class Record:
                 self.multicasts[key_of(event)].append(event)
             elif isinstance(event, Delivered):
                 self.deliveries[key_of(event)].append(event)
+            elif isinstance(event, Installed | Left):
+                self._turns[event.process, event.group].append(event)
 
     def place(self, event: ServiceEvent) -> int:
         """Returns the number of earlier events of the same process."""
@@ -55,10 +59,9 @@ class Record:
 
     def turn(self, event: ServiceEvent, group: str) -> Installed | Left | None:
         """Returns the last install or leave in a group by the event's process before this event, if there is one."""
-        for earlier in reversed(self.of_process[event.process][: self.place(event)]):
-            if isinstance(earlier, Installed | Left) and earlier.group == group:
-                return earlier
-        return None
+        turns = self._turns.get((event.process, group), [])
+        place = bisect_left(turns, event.line, key=lambda turn: turn.line)
+        return turns[place - 1] if place else None
 
     def only(self, lines: Collection[int]) -> list[ServiceEvent]:
         """Returns the events on these lines, in the order of the file."""

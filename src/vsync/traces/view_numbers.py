@@ -2,17 +2,20 @@
 
 Both sides of a partition may use one number; then the members tell the views apart. Views without numbers are matched
 by their members. If the same members come together more than once, the n-th time at one process is the n-th at another,
-provided that both have seen equally many. Otherwise two installs are of one view only if a message is delivered after
-both. So two views are never taken for one by mere guessing.
+provided that both have seen equally many. Otherwise two installs are of one view if a message belongs to both; or if
+they follow on one view, and both processes see equally many from there on.
 
 Spec: none. Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import defaultdict
+from collections.abc import Iterable
 from graphlib import CycleError, TopologicalSorter
-from itertools import pairwise
+from itertools import chain, pairwise
+from math import inf
 
 import attrs
 
@@ -31,9 +34,10 @@ class Renumbered(int):
         return str(self.shown)
 
 
-def number_views(ledger: Ledger, *, may_part: bool) -> bool:
+def number_views(ledger: Ledger, *, may_part: bool, queues: bool = True) -> bool:
     """Numbers the views of a ledger anew, as far as needed; returns whether some had no number.
 
+    Arguments: ``queues`` says that a multicast may wait for a later view, and so tells nothing about views.
     Errors: ``InputError`` if only some views of a group have a number.
     """
     groups: dict[str, list[Installed]] = defaultdict(list)
@@ -51,7 +55,7 @@ def number_views(ledger: Ledger, *, may_part: bool) -> bool:
         _give(ledger, {each.line: 1 for group in unnumbered for each in groups[group]})
         stays = stays_of(ledger, ledger.route)
         for group in unnumbered:
-            numbers |= _inferred([stay for stay in stays[group] if stay.view.id])
+            numbers |= _inferred([stay for stay in stays[group] if stay.view.id], sent_too=not queues)
     if numbers:
         anew = {(e.process, e.group, e.view.id): numbers.get(e.line) for installs in groups.values() for e in installs}
         ledger.states = [attrs.evolve(e, view=anew.get((e.process, e.group, e.view)) or e.view) for e in ledger.states]
@@ -80,25 +84,60 @@ def _told_apart(installs: list[Installed]) -> dict[int, int]:
     return {line: numbers[key] for line, key in keys.items()}
 
 
-def _inferred(stays: list[Stay]) -> dict[int, int]:
+class _Matches:
+    """Which stays are known to be in one view. No process is in a view twice."""
+
+    def __init__(self, stays: list[Stay]) -> None:
+        self.views = {stay: {stay.log: stay} for stay in stays}
+
+    def unite(self, one: Stay, other: Stay) -> bool:
+        """Takes two stays for stays in one view; returns whether that is new."""
+        small, large = sorted((self.views[one], self.views[other]), key=len)
+        if is_new := large.keys().isdisjoint(small):
+            large |= small
+            self.views |= dict.fromkeys(small.values(), large)
+        return is_new
+
+    def by_messages(self, alike: Iterable[Stay], *, sent_too: bool) -> None:
+        """Unites stays that share a message before any gap."""
+        first: dict[int, Stay] = {}
+        for stay in alike:
+            log, messages = stay.log, {*stay.got, *(stay.sent if sent_too else ())}
+            if (gap := _next_gap(stay)) < stay.last:
+                messages &= {*log.got.between(stay.first, gap), *log.sent.between(stay.first, gap)}
+            for other in dict.fromkeys(first.setdefault(m, stay) for m in sorted(messages)):
+                self.unite(stay, other)
+
+    def by_succession(self, to_come: dict[Stay, tuple[frozenset[str], int]]) -> None:
+        """Unites what follows on one view in logs without further gaps, if equally many such views are to come."""
+        waiting = [*{id(view): view for view in self.views.values()}.values()]
+        for view in waiting:
+            first: dict[tuple[frozenset[str], int], Stay] = {}
+            nexts = [s.next for s in view.values() if s.next and s.next.view.id and _next_gap(s) == inf]
+            united = {to_come[s] for s in nexts if self.unite(s, first.setdefault(to_come[s], s))}
+            waiting += [self.views[stay] for key, stay in first.items() if key in united]
+
+
+def _next_gap(stay: Stay) -> float:
+    place = bisect_left(stay.log.gaps, stay.first)
+    return stay.log.gaps[place] if place < len(stay.log.gaps) else inf
+
+
+def _inferred(stays: list[Stay], *, sent_too: bool) -> dict[int, int]:
     alike: dict[frozenset[str], dict[str, list[Stay]]] = defaultdict(lambda: defaultdict(list))
     for stay in stays:
         alike[frozenset(stay.view.members)][stay.log.name].append(stay)
-    same: dict[int, int] = {}  # by the line of an install: that of the first install of the same view
-    for logs in alike.values():
+    matches, to_come = _Matches(stays), dict[Stay, tuple[frozenset[str], int]]()
+    for members, logs in alike.items():
+        to_come |= {stay: (members, n) for own in logs.values() for n, stay in enumerate(reversed(own))}
         if len({*map(len, logs.values())}) == 1 and not any(own[0].log.gaps for own in logs.values()):
-            same |= {stay.first: view[0].first for view in zip(*logs.values(), strict=True) for stay in view}
-            continue
-        delivered_in: dict[int, int] = {}
-        for own in logs.values():
-            taken = set[int]()
-            for stay in own:
-                gap = next((gap for gap in stay.log.gaps if stay.first < gap < stay.last), None)
-                got = stay.got if gap is None else {*stay.got}.intersection(stay.log.got.between(stay.first, gap))
-                shared = (delivered_in[m] for m in got if m in delivered_in and delivered_in[m] not in taken)
-                same[stay.first] = view = next(shared, stay.first)
-                taken.add(view)
-                delivered_in |= dict.fromkeys(got, view)
+            for first, *others in zip(*logs.values(), strict=True):
+                for other in others:
+                    matches.unite(other, first)
+        else:
+            matches.by_messages(chain(*logs.values()), sent_too=sent_too)
+    matches.by_succession(to_come)
+    same = {stay.first: next(iter(view.values())).first for stay, view in matches.views.items()}
     sorter = TopologicalSorter[int](dict.fromkeys(same.values(), ()))
     for one, other in pairwise(stays):
         if one.log is other.log:

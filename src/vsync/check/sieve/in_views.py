@@ -20,6 +20,9 @@ from vsync.check.sieve.suspects import Suspects
 from vsync.traces.format import GBCAST, Installed, View
 from vsync.traces.stays import Stay, by_view
 
+STAYS_MAX = 100
+"""Of a view that is installed more often, and again and again, only the first stay of each process is sifted."""
+
 
 class InViews:
     """Goes through the groups of a reading, view by view.
@@ -65,6 +68,7 @@ class InViews:
         for stay in busy if self.strays else ():
             for m in self.strays.intersection(stay.got):
                 self.stray_at.setdefault((stay.log.name, m), stay.first)
+        self.ended = {stay.first for stay in busy if stay.view.id and stay.end}
         self.told = [stay for stay in busy if stay.safe]
         for mark, number in self.numbers.items():
             self.view = number
@@ -127,6 +131,7 @@ class InViews:
     def _sift_view(self, mark: int, stays: list[Stay]) -> None:
         if len({stay.log for stay in stays}) < len(stays) and self.view:
             self.found.tangled = "a process installs one view twice"
+            stays = [*{stay.log: stay for stay in reversed(stays)}.values()] if len(stays) > STAYS_MAX else stays
         self._sift_order(stays)
         if not self.view:
             for stay in stays:
@@ -199,11 +204,9 @@ class InViews:
         sender, depth = self.ledger.sender, self.causes.depth
         times = {m: self._when(stay, m) for m in lacking if self.sent_in[m] == mark}
         had = [m for m in stay.got if self.sent_in[m] == mark]
-        now: Stay | None = stay
-        last = max([stay.first, *(time for time in times.values() if time < inf)])
-        while now and now.view.id and now.end and now.first <= last:
-            had += [m for m, time in times.items() if time <= now.first]
-            times = {m: time for m, time in times.items() if time > now.first}
+        for now in sorted({stay.first, *(time for time in times.values() if time > stay.first and time in self.ended)}):
+            had += [m for m, time in times.items() if time <= now]
+            times = {m: time for m, time in times.items() if time > now}
             if times and had:
                 latest = {sender[m]: m for m in sorted(had, key=depth.__getitem__)}
                 for m in sorted(times):
@@ -211,7 +214,7 @@ class InViews:
                         self._add("ReliableFIFO", [m, latest[sender[m]]])
                 for chain in self.causes.among(times, latest.values()) if self.found.asks("ReliableCausal") else ():
                     self._add("ReliableCausal", chain)
-            now, had = now.next, []
+            had = []
 
     def _told_outside(self, stay: Stay) -> None:
         log, told, seen = stay.log, {*stay.safe}, dict[int, float]()

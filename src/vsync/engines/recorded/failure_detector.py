@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, record, set_of, truth
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, amiss, record, set_of, truth
 from vsync.errors import InputError
 from vsync.linked_site import of_link
 from vsync.protocols.failure_detector import Pace
@@ -143,9 +143,7 @@ def _detector_steps(trace: Sequence[Line]) -> list[Steps]:
         try:
             observers.read(number, line)
         except (AttributeError, KeyError, TypeError, ValueError) as error:
-            raise InputError(
-                f"line {number} is no step of a failure detector: {error!r} is missing or wrong"
-            ) from error
+            raise InputError(f"line {number} is no step of a failure detector: {amiss(error)}") from error
     return [
         Steps(prologue=f"site |-> {number}", processes=len(site.names.numbers), steps=site.steps)
         for number, site in enumerate(observers.sites.values(), start=1)

@@ -14,6 +14,7 @@ from vsync.engines.recorded.writing import (
     Steps,
     Writer,
     actions,
+    amiss,
     by_name,
     founders_in,
     marks,
@@ -90,7 +91,7 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
         try:
             steps.append((number, _member_step(line, names, before.get(line["site"], _INITIAL))))
         except (AttributeError, KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a site: {error!r} is missing or wrong") from error
+            raise InputError(f"line {number} is no step of a site: {amiss(error)}") from error
         before[line["site"]] = line.get("variables", {})
     views = _views_of_sites(trace, taken) if steps else []
     prologue = ", ".join(record({"id": k, "members": names.sequence(sites)}) for k, sites in enumerate(views, 1))

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, founders_in, record, set_of
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, amiss, founders_in, record, set_of
 from vsync.errors import InputError
 
 #: The actions that TraceGroups judges, with the family in which it looks for them, and the arguments that it needs.
@@ -176,7 +176,7 @@ def _group_steps(trace: Sequence[Line]) -> Steps:
                 fields = {"action": '"Crash"', "family": '"directory"', "s": known.sites(site)}
                 steps.append((number, record(fields)))
         except (AttributeError, KeyError, TypeError, ValueError, IndexError) as error:
-            raise InputError(f"line {number} is no step of a process group: {error!r} is missing or wrong") from error
+            raise InputError(f"line {number} is no step of a process group: {amiss(error)}") from error
     return Steps(
         prologue=_prologue(known),
         processes=len(known.sites.numbers),
@@ -190,7 +190,7 @@ def _read(known: _Known) -> None:
     try:
         known.find_what_was_agreed_on()
     except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise InputError(f"a change of the groups cannot be read: {error!r} is missing or wrong") from error
+        raise InputError(f"a change of the groups cannot be read: {amiss(error)}") from error
 
 
 def _prologue(known: _Known) -> str:

@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, record, set_of, truth
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, amiss, record, set_of, truth
 from vsync.errors import InputError
 from vsync.protocols.link import QUEUE_MAX, WINDOW
 from vsync.types import Address
@@ -62,7 +62,7 @@ def _begun_and_crashed(trace: Sequence[Line]) -> list[End]:
 
 
 def _unreadable(number: int, error: Exception) -> InputError:
-    return InputError(f"line {number} is no step of a link: {error!r} is missing or wrong")
+    return InputError(f"line {number} is no step of a link: {amiss(error)}")
 
 
 class _Pair:

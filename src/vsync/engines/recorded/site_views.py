@@ -8,7 +8,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, founders_in, record, set_of, truth
+from vsync.engines.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    amiss,
+    founders_in,
+    record,
+    set_of,
+    truth,
+)
 from vsync.errors import InputError
 from vsync.protocols.site_views import earlier
 from vsync.protocols.witness import WITNESSES, WRITTEN_OFF
@@ -27,7 +38,7 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
         try:
             steps.append((number, _site_step(line, names)))
         except (KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a site: {error!r} is missing or wrong") from error
+            raise InputError(f"line {number} is no step of a site: {amiss(error)}") from error
     clients = frozenset(names.clients)
     prologue = (
         f"founders |-> {names.sequence(founders or ())}, witnesses |-> {names.set(_marked(trace, WITNESSES))}, "

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import CHANNELS, Line, Names, Steps, Writer, actions, record, set_of, truth
+from vsync.engines.recorded.writing import CHANNELS, Line, Names, Steps, Writer, actions, amiss, record, set_of, truth
 from vsync.errors import InputError
 
 _ACTIONS: Final = (
@@ -73,9 +73,7 @@ class _Group:
             try:
                 steps += [(number, record(fields)) for fields in self._step(line)]
             except (AttributeError, KeyError, TypeError, ValueError, IndexError) as error:
-                raise InputError(
-                    f"line {number} is no step of a member of a group: {error!r} is missing or wrong"
-                ) from error
+                raise InputError(f"line {number} is no step of a member of a group: {amiss(error)}") from error
         events, lost = self._events()
         totals = set_of(f"<<{who}, {k}, {n}>>" for (who, k), n in self.totals.items())
         prologue = f"events |-> <<{', '.join(events)}>>, lost |-> {set_of(map(str, lost))}, totals |-> {totals}"
@@ -91,7 +89,7 @@ class _Group:
                     view = line["arguments"]["view"]
                     self.views.setdefault(int(view["id"]), [str(member) for member in view["members"]])
             except (KeyError, TypeError, ValueError) as error:
-                raise InputError(f"line {number} tells of no view: {error!r} is missing or wrong") from error
+                raise InputError(f"line {number} tells of no view: {amiss(error)}") from error
         since: dict[str, int] = {}
         for k in sorted(self.views):
             since = {q: since.get(q, k) for q in self.views[k]}

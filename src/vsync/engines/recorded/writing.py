@@ -132,3 +132,9 @@ def variable(number: int, variables: Any, name: str) -> Any:
 def founders_in(trace: Sequence[Line]) -> list[str] | None:
     """The sites of the first view, whether they start together or one by one; None if the trace does not say."""
     return next((line["sites"] for line in trace if line.get("move") in ("found", "start_founder")), None)
+
+
+def amiss(error: Exception) -> str:
+    """What is wrong with a step whose reading has raised this, and what to do."""
+    what = f"it lacks {error}" if isinstance(error, KeyError) else f"a value has another form ({error})"
+    return f"{what}: correct it, or judge without --spec"
