@@ -1,6 +1,6 @@
 """Virtual synchrony: the protocols of the ISIS toolkit, specified in TLA+, implemented, simulated and judged.
 
-The names here are those of ``vsync.node``, for applications on real nodes, and the ``Recorder`` of traces.
+The names here are those of ``vsync.node``, for applications on real nodes, and ``Recorder`` and ``Trace``.
 They are imported when they are first used.
 """
 
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
         WrongCredentials,
         run,
     )
+    from vsync.show.notebook import Trace
     from vsync.traces.recorder import Recorder
 
 __all__ = [
@@ -36,11 +37,14 @@ __all__ = [
     "Recorder",
     "Refused",
     "StateLost",
+    "Trace",
     "Unreadable",
     "View",
     "WrongCredentials",
     "run",
 ]
+
+_HOMES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.show.notebook"}
 
 moved.install()
 
@@ -48,4 +52,4 @@ moved.install()
 def __getattr__(name: str) -> object:
     if name not in __all__:
         raise AttributeError(f"module 'vsync' has no attribute {name!r}")
-    return getattr(import_module("vsync.traces.recorder" if name == "Recorder" else "vsync.node"), name)
+    return getattr(import_module(_HOMES.get(name, "vsync.node")), name)

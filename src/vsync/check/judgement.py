@@ -17,6 +17,7 @@ Spec: VSProperties. Paper: none.
 """
 
 import enum
+import html
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -115,6 +116,19 @@ class Judgement:
         """Returns the names of the guarantees that have this status in some group."""
         found = {finding.guarantee for finding in self.findings if finding.status is status}
         return tuple(name for name in GUARANTEES if name in found)
+
+    def _repr_html_(self) -> str:
+        """The verdict as a table, for a notebook; violations come first."""
+        rows = (
+            (f.guarantee, f.group, f.status.value, f.reason or (f.violation.sentence if f.violation else ""))
+            for f in sorted(
+                self.findings, key=lambda f: (f.status is not Status.VIOLATED, f.status is Status.NOT_JUDGED)
+            )
+        )
+        cells = ("".join(f'<td style="text-align: left">{html.escape(cell)}</td>' for cell in row) for row in rows)
+        broken = ", ".join(self.with_status(Status.VIOLATED))
+        said = html.escape(f"violated: {broken}" if broken else f"{len(self.with_status(Status.HELD))} guarantees held")
+        return f"<p><b>{said}</b></p><table>{''.join(f'<tr>{row}</tr>' for row in cells)}</table>"
 
     def as_json(self) -> dict[str, Any]:
         """Returns the verdict as a JSON object, for other programs."""

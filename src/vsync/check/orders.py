@@ -17,6 +17,7 @@ Spec: VSProperties, DeliveryIntegrity, StrongTotalOrder, WeakTotalOrder. Paper: 
 
 from __future__ import annotations
 
+import sys
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from itertools import pairwise
@@ -65,7 +66,7 @@ def _is_one_circle(core: Sequence[Before]) -> bool:
 @held_back()
 def _core(reasons: Sequence[Before], *, minimal: bool) -> list[Before]:
     """Returns the unsat core of the constraints, or an empty list if z3 finds none."""
-    if not reasons:
+    if not reasons or sys.platform == "emscripten":  # a browser has no z3
         return []
     import z3
 

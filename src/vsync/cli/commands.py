@@ -25,6 +25,7 @@ EVERYDAY: Final = {
     "scenario": "play stories, such as a crash in the middle of a view change",
     "models": "model-check the specification, or a model of your own",
     "verify": "check everything here in about a minute",
+    "learn": "open lessons in the browser, in which you break the protocols",
     "examples": "write sample traces and a small application, to try things with",
 }
 """The commands that most people need."""

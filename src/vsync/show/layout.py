@@ -113,6 +113,18 @@ class Gap:
 
 
 @attrs.frozen(kw_only=True)
+class Packet:
+    """A packet under way, between the lines of two processes."""
+
+    number: int
+    start: int
+    end: int
+    y: int
+    label: str
+    is_held: bool
+
+
+@attrs.frozen(kw_only=True)
 class Diagram:
     """A space-time diagram, laid out."""
 
@@ -124,6 +136,8 @@ class Diagram:
     arrows: tuple[Arrow, ...]
     spots: tuple[Spot, ...]
     gaps: tuple[Gap, ...]
+    column_width: int = COLUMN_WIDTH
+    packets: tuple[Packet, ...] = ()
 
 
 def laid_out(
@@ -134,13 +148,14 @@ def laid_out(
     rows: Collection[int] | None = None,
     marked: Sequence[int] = (),
     flushes: Sequence[tuple[str, int]] = (),
+    column_width: int = COLUMN_WIDTH,
 ) -> Diagram:
     """Returns the diagram of `events`.
 
     The views of `group` are drawn as bands. `rows` limits the diagram to some moments. `marked` lists the lines of
     events to mark, and `flushes` the processes that flushed, each with the line after which it began.
     """
-    return _Layout(record, events, group, rows, marked, flushes).diagram()
+    return _Layout(record, events, group, rows, marked, flushes, column_width).diagram()
 
 
 class _Layout:
@@ -154,7 +169,9 @@ class _Layout:
         rows: Collection[int] | None,
         marked: Sequence[int],
         flushes: Sequence[tuple[str, int]],
+        column_width: int,
     ) -> None:
+        self._width = column_width
         self._record, self._group, self._flushes = record, group, flushes
         self._marked = {line: place for place, line in enumerate(marked, start=1)}
         self._row = moments(record, events)
@@ -170,13 +187,14 @@ class _Layout:
     def diagram(self) -> Diagram:
         return Diagram(
             group=self._group or "",
-            width=2 * LEFT + COLUMN_WIDTH * max(1, len(self._columns)),
+            width=2 * LEFT + self._width * max(1, len(self._columns)),
             height=self._bottom + LEFT,
             lines=tuple(self._line(name) for name in self._columns),
             bands=tuple(band for name in self._columns for band in self._bands(name)),
             arrows=tuple(self._arrows()),
             spots=tuple(self._spot(event) for event in self._shown),
             gaps=tuple(self._gaps),
+            column_width=self._width,
         )
 
     # -- rows
@@ -205,7 +223,7 @@ class _Layout:
         return heights, gaps, y + ROW_HEIGHT // 2
 
     def _x(self, process: str) -> int:
-        return LEFT + COLUMN_WIDTH * self._columns[process]
+        return LEFT + self._width * self._columns[process]
 
     def _y_of(self, event: ServiceEvent) -> int:
         return self._y[self._row[event.line]]

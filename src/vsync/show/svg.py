@@ -11,7 +11,19 @@ import textwrap
 from typing import Final
 
 from vsync.check.explain import Explanation
-from vsync.show.layout import COLUMN_WIDTH, LABEL_INSET, LEFT, LINE_INSET, TOP, Arrow, Band, Diagram, Gap, Line, Spot
+from vsync.show.layout import (
+    LABEL_INSET,
+    LEFT,
+    LINE_INSET,
+    TOP,
+    Arrow,
+    Band,
+    Diagram,
+    Gap,
+    Line,
+    Packet,
+    Spot,
+)
 from vsync.show.markup import escape, quoteattr
 from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Marked, Multicasted, Stated, ToldSafe
 from vsync.traces.record import Record
@@ -60,11 +72,12 @@ def drawn(diagram: Diagram, record: Record, title: str) -> str:
         f'<svg class="diagram" xmlns="http://www.w3.org/2000/svg" width="{diagram.width}" height="{diagram.height}" '
         f'viewBox="0 0 {diagram.width} {diagram.height}" role="group" aria-label={quoteattr(title)}>',
         _DEFINITIONS,
-        *map(_band, diagram.bands),
+        *(_band(band, diagram.column_width) for band in diagram.bands),
         *map(_line, diagram.lines),
         *(_gap(gap, diagram.width) for gap in diagram.gaps),
         *(_arrow(arrow) for arrow in sorted(diagram.arrows, key=lambda arrow: arrow.marked)),
         *(_spot(spot, record) for spot in diagram.spots),
+        *map(_packet, diagram.packets),
         "</svg>",
     ]
     return "\n".join(parts)
@@ -108,10 +121,10 @@ def _wrapped(explanation: Explanation, width: int) -> list[tuple[str, bool]]:
 # ------------------------------------------------------------------------------------------------- the parts
 
 
-def _band(band: Band) -> str:
+def _band(band: Band, width: int) -> str:
     text = f'<text class="small" x="{band.x + 6}" y="{TOP - 22}">in {escape(band.note)}</text>'
     return (
-        f'<rect class="band band-{band.colour}" x="{band.x}" y="{band.top}" width="{COLUMN_WIDTH - 8}" '
+        f'<rect class="band band-{band.colour}" x="{band.x}" y="{band.top}" width="{width - 8}" '
         f'height="{band.bottom - band.top}" rx="3"/>' + (text if band.note else "")
     )
 
@@ -148,6 +161,17 @@ def _arrow(arrow: Arrow) -> str:
         f'<line class="arrow{" marked" if arrow.marked else ""}" x1="{x1}" y1="{y1}" x2="{x2 - away}" y2="{y2}" '
         f'marker-end="url(#head{mark})" data-from="{arrow.lines[0]}" data-to="{arrow.lines[1]}">'
         f"<title>{escape(arrow.message)}</title></line>"
+    )
+
+
+def _packet(packet: Packet) -> str:
+    toward, y, width = (1 if packet.end > packet.start else -1), packet.y, round(12 + 5.9 * len(packet.label))
+    middle = packet.start + toward * (8 + width // 2)
+    return (
+        f'<line class="arrow" stroke-dasharray="4 3" x1="{packet.start}" y1="{y}" x2="{packet.end - 8 * toward}" '
+        f'y2="{y}" marker-end="url(#head)"/><g class="packet{" held" * packet.is_held}" data-number="{packet.number}">'
+        f'<rect class="deliver" x="{middle - width // 2}" y="{y - 10}" width="{width}" height="20" rx="10"/>'
+        f'<text class="small" x="{middle}" y="{y + 4}" text-anchor="middle">{escape(packet.label)}</text></g>'
     )
 
 

@@ -1,0 +1,180 @@
+"""Exercises in code: a student's function takes the place of a decision of the real machines, or that of a judge.
+
+Each has a file in `tasks/` to fill in. `grading` runs them.
+
+Spec: CbcastLists (Deliverable), Abcast (NextByNumber), SiteViews (Enough), Flush (Forward, MayInstall). Paper: 3.1.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from itertools import combinations, product
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+from msgspec.structs import replace
+
+from vsync.dev.mutants.planting import Planting
+from vsync.effects import Send
+from vsync.learn.facts import causes_in, views_of
+from vsync.learn.group import name_of
+from vsync.learn.mistakes import remember_each_delivery
+from vsync.learn.runs import broken_in
+from vsync.learn.stage import Setting, Stage
+from vsync.messages import Flush, Message
+from vsync.protocols import site_views
+from vsync.protocols.abcast import AbcastMachine
+from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.protocols.flush import FlushMachine
+from vsync.protocols.gbcast import GbcastMachine
+from vsync.types import Address, MessageId
+
+Function = Callable[..., Any]
+
+
+@attrs.frozen(kw_only=True)
+class Exercise:
+    """A function to write. It is tried on the schedules that win the ``labs``, and on so many ``runs`` of a setting.
+
+    Either it is planted in the protocols, and must keep the guarantees but those ``spared``. Or it judges runs, and
+    ``errs`` says how it is wrong about one; then it may miss so many mutants.
+    """
+
+    name: str
+    function: str
+    setting: Setting
+    labs: tuple[int, ...]
+    schedules: tuple[str, ...] = ()
+    runs: int = 200
+    plant: Callable[[Function, Planting], None] | None = None
+    spared: tuple[str, ...] = ()
+    errs: Callable[[Function, Stage], str] | None = None
+    may_miss: int = 0
+
+    @property
+    def task(self) -> str:
+        """The file to fill in."""
+        return (Path(__file__).parent / "tasks" / f"{self.name}.txt").read_text(encoding="utf-8")
+
+
+def _causal(deliverable: Function, plant: Planting) -> None:
+    done, begin = remember_each_delivery(plant), CbcastListsMachine.begin
+    stamps: dict[MessageId, dict[str, int]] = {}
+
+    def vector(site: Address) -> dict[str, int]:
+        return dict.fromkeys("ABC", 0) | Counter(name_of(id.sender) for id in done[site])
+
+    def beginning(self: CbcastListsMachine, n: int, *rest: Any, **named: Any) -> Any:
+        done[self.who].add(MessageId(self.who, n))
+        stamps[MessageId(self.who, n)] = vector(self.who)
+        return begin(self, n, *rest, **named)
+
+    def decides(self: CbcastListsMachine, m: Message) -> bool:
+        return not self.has_delivered(m.id) and deliverable(name_of(m.id.sender), dict(stamps[m.id]), vector(self.who))
+
+    plant.setattr(CbcastListsMachine, "begin", beginning)
+    plant.setattr(CbcastListsMachine, "deliverable", decides)
+
+
+def _fifo(deliverable: Function, plant: Planting) -> None:
+    _causal(lambda sender, stamp, delivered: deliverable(stamp[sender], delivered[sender]), plant)
+
+
+def _total(next_to_deliver: Function, plant: Planting) -> None:
+    def chosen(self: AbcastMachine) -> Message | None:
+        held = {str(m.id): m for m in self.received.values() if not self.has_delivered(m.id)}
+        waiting = [
+            (m.stamp.number or self.proposed(m.id, self.who), name, m.stamp.number > 0) for name, m in held.items()
+        ]
+        waiting = [each for each in waiting if each[0]]
+        name = next_to_deliver(waiting) if waiting else None
+        if name is not None and name not in [*held]:
+            raise ValueError(f"expected the name of a waiting message, or None; {name!r} came")
+        return held[name] if name and self.deliverable(held[name]) else None
+
+    plant.setattr(AbcastMachine, "next_by_number", chosen)
+    plant.setattr(GbcastMachine, "is_quiet", lambda self: False)
+
+
+def _majority(enough: Function, plant: Planting) -> None:
+    plant.setattr(site_views, "majority", lambda part, whole: enough(len({*part} & {*whole}), len(whole)))
+
+
+def _forward(passes_on: Function, plant: Planting) -> None:
+    forward = FlushMachine.forward
+
+    def forwarding(self: FlushMachine, view: Any, continuing: tuple[Address, ...]) -> Any:
+        def chosen(packet: Flush) -> Flush:
+            me, stay = name_of(self.who), {*map(name_of, continuing)}
+            return replace(
+                packet, unstable=tuple(m for m in packet.unstable if passes_on(me, name_of(m.id.sender), stay))
+            )
+
+        effects = forward(self, view, continuing)
+        return [
+            replace(e, packet=chosen(e.packet)) if isinstance(e, Send) and isinstance(e.packet, Flush) else e
+            for e in effects
+        ]
+
+    plant.setattr(FlushMachine, "forward", forwarding)
+
+
+def _install(may_install: Function, plant: Planting) -> None:
+    def decides(self: FlushMachine, k: int) -> Any:
+        heard = ({name_of(q) for q, view in marks if view == k} for marks in (self.flushes, self.readies))
+        return may_install({*map(name_of, self.continuing(k))}, *heard)
+
+    plant.setattr(FlushMachine, "has_readies", decides)
+
+
+def _clocks(happened_before: Function, stage: Stage) -> str:
+    causes, senders = causes_in(stage), {e["message"]: e["process"] for e in stage.events if e["event"] == "multicast"}
+    stamps = {m: dict.fromkeys("ABC", 0) | Counter(senders[each] for each in {m, *causes[m]}) for m in causes}
+    for one, other in product(causes, causes):
+        if (said := bool(happened_before(dict(stamps[one]), dict(stamps[other])))) != (one in causes[other]):
+            return (
+                f"For {one} = {stamps[one]} and {other} = {stamps[other]} it says {said}. The run shows the opposite."
+            )
+    return ""
+
+
+def _views(agree: Function, stage: Stage) -> str:
+    pairs = combinations(views_of(stage).values(), 2)
+    return _unlike_the_judge(all(agree(a, b) and agree(b, a) for a, b in pairs), stage)
+
+
+def _guarantees(holds: Function, stage: Stage) -> str:
+    return _unlike_the_judge(bool(holds([*map(dict, stage.events)])), stage)
+
+
+def _unlike_the_judge(accepts: bool, stage: Stage) -> str:
+    if accepts and stage.violations:
+        return f"It accepts a run that violates {broken_in(stage)[0]}."
+    return "" if accepts or stage.violations else "It rejects a run in which all guarantees hold."
+
+
+_TALK: Final = Setting(allows=("overtake",), sends=("* multicasts *",))
+_ORDER: Final = Setting(allows=(), sends=("* abcasts *",), one_order=True)
+_CRASHES: Final = Setting(sites=4, allows=("crash",), sends=("* multicasts *",))
+_DOUBTS: Final = Setting(sites=4, allows=("suspect", "crash"), sends=())
+_CHANGES: Final = Setting(allows=("crash", "join", "leave"), sends=("* multicasts *",))
+_HALVES: Final = ", ".join(
+    [f"hold {p}>{q}" for pair in product("AB", "CD") for p, q in (pair, pair[::-1])]
+    + ["A suspects C", "A suspects D", "C suspects A", "C suspects B", "settle"]
+)
+"""Two halves, which chance seldom makes."""
+EXERCISES: Final = {each.name: each for each in (
+    Exercise(name="clocks", function="happened_before", setting=_TALK, labs=(), errs=_clocks),
+    Exercise(name="fifo", function="deliverable", setting=_TALK, labs=(3,), plant=_fifo, spared=("Causal",)),
+    Exercise(name="causal", function="deliverable", setting=_TALK, labs=(2, 3, 4), plant=_causal, runs=1000),
+    Exercise(name="total", function="next_to_deliver", setting=_ORDER, labs=(5,), plant=_total),
+    Exercise(name="majority", function="enough", setting=_DOUBTS,
+             labs=(6,), plant=_majority, schedules=(_HALVES,)),
+    Exercise(name="views", function="agree", setting=_CHANGES, labs=(6, 7), errs=_views),
+    Exercise(name="forward", function="passes_on", setting=_CRASHES, labs=(1, 9, 11), plant=_forward),
+    Exercise(name="install", function="may_install", setting=_CRASHES, labs=(8, 9), plant=_install),
+    Exercise(name="guarantees", function="holds", setting=_CHANGES, labs=(*range(1, 11),), errs=_guarantees,
+             may_miss=1),
+)}  # fmt: skip

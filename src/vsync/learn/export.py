@@ -1,0 +1,104 @@
+"""The lessons as plain files for any web server. Pyodide plays the protocols there, from wheels beside the pages.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import io
+import subprocess
+import sys
+import tempfile
+import zipfile
+from collections.abc import Mapping, Sequence
+from importlib import metadata
+from pathlib import Path
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.learn.lesson import Lesson
+from vsync.learn.pages import files_of
+from vsync.locate import DISTRIBUTION
+
+PYODIDE: Final = "314.0.8"
+PUBLIC: Final = "https://cdn.jsdelivr.net/"
+CORE: Final = {
+    "pyodide.mjs": "1bb8cc14f9405aaa7cd4e00c12edd0a8539de9cc026618d6ee5a9663f367dc70",
+    "pyodide.asm.mjs": "22514b8be6980e28a02c8b1d6387ce8dfe666fc4edf8d547cff5dce29ff4d972",
+    "pyodide.asm.wasm": "e14d49ceca9b4a0e274ea918f3a898de2d3880b6e5573a6cfe1a2267ecc70329",
+    "python_stdlib.zip": "2bd3394a145bfbbe5bbc9d9d6ab9136abbb986c6fef6c142b3a2962227aa5c28",
+    "pyodide-lock.json": "5dc2fc119108bc148c7457dc86e7675b5c87e1cafd420b9c34c1eaef7b36c010",
+}
+"""The files of Pyodide, with their SHA-256."""
+PLATFORM: Final = "pyemscripten_2026_0_wasm32"
+MSGSPEC: Final = {
+    "0.20.0": "2a4075cee8afc2c0424c63ae1a9b0655e727478df7fa2eb78f86f846fc5fb4bd",
+    "0.23.0": "1836f50ad87e7c56600b648a1b75c3bbcce62835cb1f489435fc5fee8d068831",
+}
+"""msgspec for it: as Pyodide's full distribution has it, and as pip finds it."""
+
+
+def exported(lessons: Sequence[Lesson], pyodide: Path | None) -> dict[str, bytes]:
+    """All files by their names. With a copy of Pyodide, they need no other server.  Errors: ``InputError``."""
+    files = _wheels() | (_copied(pyodide) if pyodide else {})
+    hashes = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
+    core = "pyodide/" if pyodide else f"{PUBLIC}npm/pyodide@{PYODIDE}/"
+    if not pyodide:
+        hashes |= {core + name: digest for name, digest in CORE.items()}
+        hashes[f"{PUBLIC}pyodide/v{PYODIDE}/full/{_msgspec(min(MSGSPEC))}"] = MSGSPEC[min(MSGSPEC)]
+    pins = {name: f"sha256-{base64.b64encode(bytes.fromhex(digest)).decode()}" for name, digest in hashes.items()}
+    carrier: dict[str, Any] = {"pyodide": core, "pins": pins}
+    return files | {name: make() for name, make in files_of(lessons, carrier).items()}
+
+
+def _msgspec(version: str) -> str:
+    return f"msgspec-{version}-cp314-cp314-{PLATFORM}.whl"
+
+
+def _copied(folder: Path) -> dict[str, bytes]:
+    folder = next(folder.glob("node_modules/pyodide"), folder)
+    files = {name: (folder / name).read_bytes() for name in CORE if (folder / name).is_file()}
+    if files.keys() != CORE.keys() or b'"abi_version":"2026_0"' not in files["pyodide-lock.json"].replace(b" ", b""):
+        raise InputError(f"{folder}: expected Pyodide 314, but it is not there: npm install pyodide@{PYODIDE}")
+    if wheel := max(folder.glob(_msgspec("*")), default=None):
+        files[wheel.name] = wheel.read_bytes()
+    else:
+        files[_msgspec(max(MSGSPEC))] = _downloaded(max(MSGSPEC), folder)
+    return {f"pyodide/{name}": data for name, data in files.items()}
+
+
+def _downloaded(version: str, folder: Path) -> bytes:
+    """The package of npm has no msgspec."""
+    words = f"pip download --no-deps --platform {PLATFORM} --python-version 3.14 msgspec=={version} --dest"
+    with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
+        subprocess.run([sys.executable, "-P", "-m", *words.split(), scratch], capture_output=True, check=False)
+        data = b"".join(path.read_bytes() for path in Path(scratch).glob(_msgspec(version)))
+    if hashlib.sha256(data).hexdigest() != MSGSPEC[version]:
+        raise InputError(f"expected {_msgspec(version)}, but pip does not get it: with a network, run {words} {folder}")
+    return data
+
+
+def _wheels() -> dict[str, bytes]:
+    """This package without its data and without solutions; and attrs as it is installed, with its licence."""
+    package, version = Path(__file__).parents[1], metadata.version(DISTRIBUTION)
+    paths = [*package.rglob("*.py"), *package.glob("learn/lessons/*/lesson.md"), *package.glob("learn/tasks/*")]
+    own = {path.relative_to(package.parent).as_posix(): path.read_bytes() for path in paths}
+    own = {name: data for name, data in own.items() if not name.startswith("vsync/_data/")}
+    name = f"{DISTRIBUTION.replace('-', '_')}-{version}"
+    own[f"{name}.dist-info/METADATA"] = f"Metadata-Version: 2.1\nName: {DISTRIBUTION}\nVersion: {version}\n".encode()
+    own[f"{name}.dist-info/WHEEL"] = b"Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
+    own[f"{name}.dist-info/RECORD"] = "".join(f"{each},,\n" for each in sorted(own)).encode()
+    attrs = {path.as_posix(): path.read_binary() for path in metadata.files("attrs") or () if path.suffix != ".pyc"}
+    if "attr/__init__.py" not in attrs:
+        raise InputError("expected a list of the files of attrs, but it is installed without one: install it with pip")
+    wheels = {name: own, f"attrs-{metadata.version('attrs')}": attrs}
+    return {f"{name}-py3-none-any.whl": _zipped(files) for name, files in wheels.items()}
+
+
+def _zipped(files: Mapping[str, bytes]) -> bytes:
+    with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
+        for name in sorted(files):
+            archive.writestr(zipfile.ZipInfo(name), files[name], zipfile.ZIP_DEFLATED)
+    return packed.getvalue()

@@ -1,0 +1,79 @@
+"""What lessons can ask about a run. The answers come from its trace, so no lesson can have a wrong one.
+
+Spec: VSProperties. Paper: Lamport 1978.
+"""
+
+from __future__ import annotations
+
+import io
+from typing import Final
+
+from vsync.errors import InputError
+from vsync.learn.runs import broken_in
+from vsync.learn.stage import Stage
+from vsync.traces.format import Header, Multicasted, ServiceEvent, TraceReader
+from vsync.traces.record import Record
+from vsync.traces.writer import encoded, header_fields
+
+FACTS: Final = (
+    "who delivers MESSAGE", "who lacks MESSAGE", "who runs", "who is in view NUMBER", "delivered by PROCESS",
+    "first at PROCESS", "given to PROCESS", "causes of MESSAGE", "concurrent with MESSAGE", "violated",
+)  # fmt: skip
+
+
+def trace_of(stage: Stage) -> bytes:
+    """The run as a file for `vsync check`."""
+    header = Header(source="vsync learn", configuration={"moves": stage.made})
+    return b"".join(map(encoded, [header_fields(header), *stage.events]))
+
+
+def record_of(stage: Stage) -> Record:
+    """The run, to be explained and drawn."""
+    return Record(e for e in TraceReader(io.BytesIO(trace_of(stage)), "the run") if isinstance(e, ServiceEvent))
+
+
+def delivered_by(stage: Stage, process: str) -> list[str]:
+    """The messages that a process has delivered, in order."""
+    return [e["message"] for e in stage.events if e["event"] == "deliver" and e["process"] == process]
+
+
+def views_of(stage: Stage) -> dict[str, list[tuple[int, list[str]]]]:
+    """The views that each process has installed: their numbers and members."""
+    views: dict[str, list[tuple[int, list[str]]]] = {}
+    for event in stage.events:
+        if event["event"] == "install":
+            views.setdefault(event["process"], []).append((event["view"]["id"], [*event["view"]["members"]]))
+    return views
+
+
+def causes_in(stage: Stage) -> dict[str, set[str]]:
+    """For each message, those whose multicasts have happened before its own."""
+    record = record_of(stage)
+    sent = {event.line: event.message for event in record.events if isinstance(event, Multicasted)}
+    return {name: {sent[k] for k in record.cone([line]) if k in sent} - {name} for line, name in sent.items()}
+
+
+def answer_to(fact: str, stage: Stage) -> set[str]:
+    """The processes, messages or guarantees that a fact names.  Errors: ``InputError``."""
+    views, causes = views_of(stage), causes_in(stage)
+    match fact.split():
+        case ["who", "delivers", message] if message in causes:
+            return {name for name in views if message in delivered_by(stage, name)}
+        case ["who", "lacks", message] if message in causes:
+            return {name for name in stage.members() if message not in delivered_by(stage, name)}
+        case ["who", "runs"]:
+            return {*stage.members()}
+        case ["who", "is", "in", "view", number] if number.isdecimal():
+            return {name for name in stage.members() if views[name][-1][0] == int(number)}
+        case ["delivered" | "first" as which, "by" | "at", process] if process in views:
+            return {*delivered_by(stage, process)[: 1 if which == "first" else None]}
+        case ["given", "to", process] if process in views:
+            state = next((e["state"] for e in stage.events if e["event"] == "state" and e["process"] == process), "")
+            return {*state.strip("{}").replace(",", "").split()}
+        case ["causes", "of", message] if message in causes:
+            return causes[message]
+        case ["concurrent", "with", message] if message in causes:
+            return {other for other in causes if message not in causes[other]} - causes[message] - {message}
+        case ["violated"]:
+            return {*broken_in(stage)}
+    raise InputError(f"expected a fact about this run; {fact!r} came: choose from {'; '.join(FACTS)}")

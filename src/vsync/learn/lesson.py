@@ -1,0 +1,174 @@
+"""Lessons as teachers write them: prose under headings, with lines like `> do: crash A`. `README.md` has the format.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from vsync.check.guarantees import GUARANTEES
+from vsync.errors import InputError
+from vsync.learn.mistakes import protocol
+from vsync.learn.stage import KINDS, SENDS, Setting
+from vsync.traces.adapters.lines import lines_of
+
+LESSONS: Final = Path(__file__).parent / "lessons"
+KEYS: Final = (
+    "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
+    "right", "seed", "action", "exercise", "win", "lose",
+)  # fmt: skip
+NEEDS: Final = {
+    "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
+    "hint": ("lab",), "send": ("lab",),
+}  # fmt: skip
+
+
+@attrs.define
+class Section:
+    """A heading, its prose, and the values of its keys, each with its place."""
+
+    title: str
+    place: str
+    prose: str = ""
+    keys: dict[str, list[tuple[str, str]]] = attrs.field(factory=dict)
+
+    def text(self, key: str) -> str:
+        """The value of a key; of several lines, all."""
+        return " ".join(value for _, value in self.keys.get(key, ()))
+
+    def items(self, key: str) -> list[str]:
+        """The parts of it between commas."""
+        return [item for _, item in self.placed(key)]
+
+    def placed(self, key: str) -> list[tuple[str, str]]:
+        """The same, each with its place."""
+        return [
+            (at, " ".join(item.split()))
+            for at, value in self.keys.get(key, ())
+            for item in value.split(",")
+            if item.strip()
+        ]
+
+    def at(self, key: str) -> contextlib.AbstractContextManager[None]:
+        """Lets an error name the line of this key."""
+        return refused_at(self.keys[key][0][0] if key in self.keys else self.place)
+
+    def number(self, key: str, usual: int, among: range) -> int:
+        """The value as a number."""
+        with self.at(key):
+            if not (text := self.text(key) or str(usual)).isdecimal() or int(text) not in among:
+                raise InputError(f"expected a number from {among[0]} to {among[-1]}; {text!r} came")
+        return int(text)
+
+
+@attrs.frozen
+class Lab:
+    """A contest: break this guarantee with this mutant. A search does so from the ``seed``."""
+
+    setting: Setting
+    mutant: str
+    guarantee: str
+    start: list[str]
+    seed: int
+
+
+@attrs.frozen
+class Lesson:
+    """The lesson in a folder. ``head`` is what stands before the first step."""
+
+    folder: Path
+    head: Section
+    steps: list[Section]
+
+    @classmethod
+    def of(cls, folder: Path) -> Lesson:
+        """Read a lesson.  Errors: ``InputError``, with the line that is wrong."""
+        head, *steps = sections_of(folder / "lesson.md")
+        labs = [step for step in steps if "lab" in step.keys]
+        with refused_at(labs[-1].place if labs else head.place):
+            if len(labs) != 1:
+                raise InputError(f"expected one step with `> lab:`; {len(labs)} came")
+        return cls(folder, head, steps)
+
+    @property
+    def setting(self) -> Setting:
+        """What the steps may do: anything. But if packets may overtake each other, nobody fails or joins."""
+        overtakes = any("overtake" in step.items("allow") for step in self.steps)
+        return Setting(sites=self.head.number("sites", 3, range(2, 6)), allows=KINDS[:1] if overtakes else KINDS[1:])
+
+    @property
+    def lab(self) -> Lab:
+        """Its lab."""
+        step = next(step for step in self.steps if "lab" in step.keys)
+        for key, known in (("lab", GUARANTEES), ("allow", KINDS)):
+            for place, word in step.placed(key):
+                with refused_at(place):
+                    if word not in known:
+                        raise InputError(f"expected one of {', '.join(known)}; {word!r} came")
+        for place, send in step.placed("send"):
+            with refused_at(place):
+                if not re.fullmatch(rf"([A-E]'*\d?|\*) ({'|'.join(SENDS)}) (\w+|\*)", send):
+                    raise InputError(f"expected something like 'A multicasts hello'; {send!r} came")
+        with step.at("protocol"):
+            protocol(step.text("protocol"))
+        one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
+        setting = attrs.evolve(self.setting, allows=step.items("allow"), sends=step.items("send"), one_order=one_order)
+        return Lab(
+            setting, step.text("protocol"), step.text("lab"), step.items("do"), step.number("seed", 0, range(10**9))
+        )
+
+
+def lessons_in(folder: Path = LESSONS) -> list[Lesson]:
+    """The lesson in a folder, or those in its folders, by their names."""
+    found = sorted([*folder.glob("lesson.md"), *folder.glob("*/lesson.md")])
+    if not found:
+        raise InputError(
+            f"{folder}: expected folders with a lesson.md, but there are none: vsync learn --copy DIR writes some"
+        )
+    return [Lesson.of(path.parent.absolute()) for path in found]
+
+
+def sections_of(path: Path) -> list[Section]:
+    """The sections of a file; the first is that of its title."""
+    sections: list[Section] = []
+    for place, line in lines_of(str(path)):
+        with refused_at(place):
+            if line.startswith("## " if sections else "# "):
+                sections.append(Section(line.lstrip("#").strip(), place))
+            elif not sections:
+                if line.strip():
+                    raise InputError("expected a title first: begin with `# `")
+            elif line.startswith(">"):
+                key, _, value = (part.strip() for part in line[1:].partition(":"))
+                if key.lower() not in KEYS or not value:
+                    raise InputError(
+                        f"expected `> key: value`, with one of {', '.join(KEYS)}; {line.strip()[:40]!r} came"
+                    )
+                sections[-1].keys.setdefault(key.lower(), []).append((place, value))
+            else:
+                sections[-1].prose += line.rstrip() + "\n"
+    if not sections:
+        raise InputError(f"{path}: expected a title and steps, but the file is empty")
+    for section in sections:
+        for key in section.keys:
+            with section.at(key):
+                if missing := [other for other in NEEDS.get(key, ()) if other not in section.keys]:
+                    raise InputError(f"expected `> {missing[0]}:` in the same step as `> {key}:`: add it")
+    return sections
+
+
+@contextlib.contextmanager
+def refused_at(place: str) -> Iterator[None]:
+    """Lets an error name a file and a line."""
+    try:
+        yield
+    except InputError as error:
+        file, _, line = place.rpartition(":")
+        raise InputError(f"{file}: line {line}: {error}") from None

@@ -1,0 +1,128 @@
+"""The broken protocols of the lessons: the mutants of `vsync dev mutants`, and some mistakes that beginners make.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import copy
+from collections import defaultdict
+from collections.abc import Iterator
+from difflib import get_close_matches
+from typing import Any, Final
+
+from vsync.dev.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
+from vsync.dev.mutants.planting import MUTANTS, Patch, Planting
+from vsync.errors import InputError
+from vsync.learn.group import LessonWorld
+from vsync.messages import Message
+from vsync.protocols import site_views as views
+from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.protocols.flush import FlushMachine
+from vsync.sim import moves
+from vsync.types import Address, MessageId
+
+RIGHT: Final = "right"
+
+
+def remember_each_delivery(plant: Planting) -> defaultdict[Address, set[MessageId]]:
+    """Let sites know which messages they have delivered, and not only how many: so one may come after a later one."""
+    done, complete = defaultdict[Address, set[MessageId]](set), CbcastListsMachine.complete
+
+    def completing(self: CbcastListsMachine, m: Message) -> Any:
+        effects = complete(self, m)
+        done[self.who].add(m.id)
+        return effects
+
+    plant.setattr(CbcastListsMachine, "complete", completing)
+    plant.setattr(CbcastListsMachine, "has_delivered", lambda self, id: id.sender == self.who or id in done[self.who])
+    return done
+
+
+def delivers_what_arrives(plant: Planting) -> None:
+    """A message is delivered as soon as it arrives."""
+    remember_each_delivery(plant)
+    plant.setattr(CbcastListsMachine, "deliverable", lambda self, m: not self.has_delivered(m.id))
+
+
+def trusts_one_counter(plant: Planting) -> None:
+    """Lamport's clock alone decides: a message waits only if its stamp is more than one above the own counter."""
+    counters, stamps = defaultdict[Address, int](int), dict[MessageId, int]()
+    begin, complete = CbcastListsMachine.begin, CbcastListsMachine.complete
+
+    def beginning(self: CbcastListsMachine, n: int, *rest: Any, **named: Any) -> Any:
+        stamps[MessageId(self.who, n)] = counters[self.who] = counters[self.who] + 1
+        return begin(self, n, *rest, **named)
+
+    def completing(self: CbcastListsMachine, m: Message) -> Any:
+        counters[self.who] = max(counters[self.who], stamps[m.id])
+        return complete(self, m)
+
+    def deliverable(self: CbcastListsMachine, m: Message) -> bool:
+        return not self.has_delivered(m.id) and stamps[m.id] <= counters[self.who] + 1
+
+    for name, method in (("begin", beginning), ("complete", completing), ("deliverable", deliverable)):
+        plant.setattr(CbcastListsMachine, name, method)
+
+
+def believes_every_time_out(plant: Planting) -> None:
+    """A site excludes whom it suspects, without a majority."""
+    plant.setattr(views, "majority", lambda part, whole: True)
+
+
+def installs_at_once(plant: Planting) -> None:
+    """The new view is installed as soon as it is agreed, before the flush."""
+    plant.setattr(FlushMachine, "has_readies", lambda self, k: True)
+
+
+def takes_the_state_too_early(plant: Planting) -> None:
+    """A joiner gets the state of the moment in which it asked, not that of its first view."""
+    asked, take, early = LessonWorld._asked, LessonWorld._take_state, {}
+
+    def asking(self: LessonWorld, site: Any, move: Any) -> Any:
+        if isinstance(move, moves.JoinGroup):
+            early.update(copy.deepcopy(self.states))
+        return asked(self, site, move)
+
+    def taking(self: LessonWorld, effect: Any) -> None:
+        take(self, effect)
+        if state := early.get((effect.process, effect.group)):
+            self._cut[-1] = effect, state.blocks()
+
+    plant.setattr(LessonWorld, "_asked", asking)
+    plant.setattr(LessonWorld, "_take_state", taking)
+
+
+def right(plant: Planting) -> None:
+    """The protocols as they are."""
+
+
+_OWN = (
+    right,
+    delivers_what_arrives,
+    trusts_one_counter,
+    believes_every_time_out,
+    installs_at_once,
+    takes_the_state_too_early,
+)
+
+
+def protocol(name: str) -> Patch:
+    """The patch for a protocol; its docstring says what is wrong with it.  Errors: ``InputError``."""
+    known = {name: mutant.patch for name, mutant in MUTANTS.items()} | {patch.__name__: patch for patch in _OWN}
+    if name not in known:
+        near = " or ".join(get_close_matches(name, known, 2, 0))
+        raise InputError(f"expected {RIGHT}, or the name of a mutant; {name!r} came: did you mean {near}?")
+    return known[name]
+
+
+@contextlib.contextmanager
+def planted(patch: Patch) -> Iterator[None]:
+    """Let the machines be changed while the block lasts, for one run."""
+    planting = Planting()
+    try:
+        patch(planting)
+        yield
+    finally:
+        planting.undo()

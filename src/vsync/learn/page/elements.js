@@ -1,0 +1,64 @@
+// What all scripts of the page use: elements, data, and what the browser remembers.
+// They are plain scripts, because a page that is opened from disk may load no modules.
+"use strict";
+
+const DATA = {};
+const byId = id => document.getElementById(id);
+
+// An element. `kind` is like "div.box.bad"; children that are false or empty are left out.
+function element(kind, properties, ...children) {
+  const [tag, ...classes] = kind.split(".");
+  const made = Object.assign(document.createElement(tag), properties);
+  made.classList.add(...classes);
+  return fill(made, ...made.childNodes, children);
+}
+
+function fill(parent, ...children) {
+  parent.replaceChildren(...children.flat(Infinity).filter(Boolean));
+  return parent;
+}
+
+const button = (text, onclick, more) => element("button", { onclick, name: text, ...more }, text);
+const row = (...children) => element("div.row", {}, children);
+const paragraph = (...children) => element("p", {}, children);
+const prose = html => element("div", { innerHTML: html });
+const list = (tag, items, more) => element(tag, more, items.map(item => element("li", {}, item)));
+const box = (mood, title, ...children) => element(`div.box.${mood}`, {}, element("b", {}, title), children);
+const notice = text => { byId("notice").textContent = text; };
+const speak = text => { byId("spoken").textContent = text; };
+
+// A part that the reader can open. It stays open when it is drawn again.
+const unfolded = new Set();
+function folded(title, ...children) {
+  const ontoggle = event => unfolded[event.target.open ? "add" : "delete"](title);
+  return element("details", { open: unfolded.has(title), ontoggle }, element("summary", {}, title), children);
+}
+
+// The data in the script of this name.
+async function loaded(name) {
+  if (!DATA[name]) {
+    await new Promise((onload, fail) => {
+      const onerror = () => fail(new Error(`${name}.js cannot be loaded. Does the server still run?`));
+      document.head.append(element("script", { src: `${name}.js`, onload, onerror }));
+    });
+  }
+  return DATA[name];
+}
+
+// Reads a value, or writes it. A browser may refuse both.
+function remembered(key, value) {
+  try {
+    if (value !== undefined) localStorage.setItem(`vsync ${key}`, JSON.stringify(value));
+    return JSON.parse(localStorage.getItem(`vsync ${key}`));
+  } catch {
+    return value;
+  }
+}
+
+// Does one job after the other, so that no quick click is lost, and tells what goes wrong.
+let jobs = Promise.resolve(), jobsLeft = 0;
+function inTurn(job) {
+  const busy = change => { document.querySelector("main").ariaBusy = (jobsLeft += change) > 0; };
+  busy(+1);
+  jobs = jobs.then(() => notice("")).then(job).catch(error => notice(error.message)).then(() => busy(-1));
+}

@@ -1,0 +1,136 @@
+// A run that the student steers: its moves, back and forth, forks, and the contest with the judge.
+"use strict";
+
+const protocolText = (name, step) => (name === "right" ? "The right protocol." : `A broken protocol. ${step.mistake}`);
+
+class Run {
+  static shown = null;
+
+  // `place` is that of the step in the address of the page.
+  constructor(step, place) {
+    Object.assign(this, { step, place, frame: step.frame, protocol: step.protocol, ahead: [], forks: [], other: null });
+  }
+
+  asked(protocol, moves, job = "play") {
+    return ask({ do: job, setting: this.step.setting, protocol, moves });
+  }
+
+  get otherProtocol() {
+    return this.protocol === "right" ? this.step.protocol : "right";
+  }
+
+  // Goes to the run that `wanted` describes when its turn has come.
+  go(wanted) {
+    inTurn(async () => {
+      const { moves = this.frame.moves, protocol = this.protocol, compares = !!this.other, ahead = [], job } = wanted();
+      const before = this.frame, frame = await this.asked(protocol, moves, job);
+      Object.assign(this, { frame, protocol, ahead });
+      this.other = compares ? await this.asked(this.otherProtocol, frame.moves) : null;
+      if (this.isWon) remembered(`won ${this.place.split(".")[0]}`, true);
+      if (Run.shown !== this) return;
+      history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
+      this.show();
+      const news = [frame.moves.at(-1), ...frame.events.slice(before.events.length), `${frame.packets.length} under way`];
+      speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
+    });
+  }
+
+  get isWon() {
+    return this.frame.violated.includes(this.step.lab);
+  }
+
+  make = move => this.go(() => ({ moves: [...this.frame.moves, move] }));
+
+  show() {
+    Run.shown = this;
+    const controls = byId("controls"), focused = controls.contains(document.activeElement) && document.activeElement.name;
+    const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
+    fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside }));
+    if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
+    fill(controls, this.protocols(), this.timeline(), this.offers(), this.contest(), this.record());
+    if (focused) {
+      const named = name => [...controls.querySelectorAll("button:enabled")].find(each => each.name === name);
+      (named(focused) ?? named("settle")).focus({ preventScroll: true });
+    }
+  }
+
+  protocols() {
+    const choice = (text, protocol) => button(text, () => this.go(() => ({ protocol })), { ariaPressed: protocol === this.protocol });
+    const compare = () => this.go(() => ({ compares: !this.other }));
+    return this.step.protocol !== "right" && row(choice("Broken protocol", this.step.protocol), choice("Right protocol", "right"),
+      button("Side by side", compare, { ariaPressed: !!this.other }));
+  }
+
+  timeline() {
+    const cut = change => () => this.go(() => {
+      const all = [...this.frame.moves, ...this.ahead], place = Math.max(0, this.frame.moves.length + change);
+      return { moves: all.slice(0, place), ahead: all.slice(place) };
+    });
+    const fork = () => { this.forks.push({ moves: this.frame.moves, protocol: this.protocol }); this.show(); };
+    return row(
+      button("Back", cut(-1), { disabled: !this.frame.moves.length }),
+      button("Forward", cut(+1), { disabled: !this.ahead.length }),
+      button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))),
+      button("Fork", fork, { title: "Keep this run, to come back to it" }),
+      this.forks.map((kept, number) => button(`To fork ${number + 1}`, () => this.go(() => kept), { title: kept.moves.join(", ") })));
+  }
+
+  offers() {
+    const { offers, packets } = this.frame;
+    const offered = (move, text = move, more = {}) =>
+      offers.includes(move) && button(text, () => this.make(move), { name: move, value: move, ...more });
+    const packet = each => {
+      const about = (move, text) => offered(move, text, { ariaLabel: `${text}: ${packetText(each)}` });
+      return row(about(each.move, "Arrive"), each.is_last && about(`lose ${linkOf(each)}`, "Lose"), packetText(each));
+    };
+    const link = move => {
+      const [verb, name] = move.split(" ");
+      return offered(move, name.replace(">", "→"), { name, ariaPressed: verb === "release", ariaLabel: `hold ${name.replace(">", " to ")}` });
+    };
+    const like = pattern => offers.filter(move => pattern.test(move));
+    const part = (title, ...children) => children.flat().length && [element("h2", {}, title), children];
+    const buttons = (title, moves) => moves.length && part(title, row(moves.map(move => offered(move))));
+    return [
+      buttons("Send", like(/casts /)),
+      buttons("Let it happen", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /)),
+      part("Under way", packets.map(packet), row(offered("settle", "Let it run"), offered("step", "One step"))),
+      part("Hold a link: “Let it run” leaves its packets where they are", row(like(/^(hold|release) /).map(link))),
+    ];
+  }
+
+  contest() {
+    const { lab, right } = this.step, count = this.frame.moves.length;
+    const shorten = button("Make it small", () => this.go(() => ({ job: "shorten" })));
+    if (!lab) return this.frame.violations.length && row(shorten);
+    if (this.isWon) {
+      const again = button("Now with the right one: try", () => this.go(() => ({ protocol: "right" })), { className: "main" });
+      return box("good", `You win, with ${count} moves. The judge says: violated: ${lab}.`, row(again, shorten));
+    }
+    if (this.protocol === "right") return box("plain", "Try as you like: no moves will do it.", prose(right));
+    return box("plain", "Not won yet.", ` The judge has to say: violated: ${lab}.`,
+      count && !this.frame.packets.length && " If “Let it run” changes nothing, go back or reset, and try another order.");
+  }
+
+  record() {
+    const { place, protocol, frame } = this, [first, ...events] = frame.trace.split("\n"), header = JSON.parse(first);
+    Object.assign(header.configuration, { place, protocol });
+    const file = `data:application/jsonl,${encodeURIComponent([JSON.stringify(header), ...events].join("\n"))}`;
+    return folded("Your moves, as a link or a file", paragraph(frame.moves.join(", ") || "None yet."), list("ul", [
+      element("a", { href: addressOf(place, protocol, frame.moves) }, "Link to this run"),
+      element("a", { href: file, download: "run.jsonl" }, "Save this run")]));
+  }
+}
+
+function addressOf(place, protocol, moves) {
+  return `#${place}?${new URLSearchParams({ protocol, moves })}`;
+}
+
+// Goes to the run in a file that "Save this run" has written.
+async function openRun(file) {
+  try {
+    const { place, protocol, moves } = JSON.parse((await file.text()).split("\n")[0]).configuration;
+    location.hash = addressOf(place.trim(), protocol, moves);
+  } catch {
+    notice(`Expected a run that was saved on these pages; ${file.name} is none. vsync show draws other traces.`);
+  }
+}

@@ -1,0 +1,88 @@
+// Shows a frame (frames.py): verdict, picture, processes, events and actions.
+"use strict";
+
+const PULL_PIXELS = 25;
+const linkOf = packet => `${packet.from}>${packet.to}`;
+const packetText = packet => `${packet.text} from ${packet.from} to ${packet.to}${packet.is_held ? " (held)" : ""}`;
+const verdictText = frame =>
+  frame.violations.length ? `violated: ${frame.violations.map(each => each.guarantee).join(", ")}` : "nothing is violated so far";
+
+// The drawing of `vsync show`. With `make`, its packets can be picked up.
+function picture(frame, make) {
+  const holder = element("div.picture", { innerHTML: frame.picture }), svg = holder.firstChild;
+  svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
+  svg.role = "img";
+  for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
+  for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
+  return holder;
+}
+
+// A click, or a pull towards the receiver, lets a packet arrive. A pull back holds or releases its link.
+function movable(shape, frame, make) {
+  const packet = frame.packets[shape.dataset.number], arrow = shape.previousElementSibling;
+  const forwards = Math.sign(arrow.getAttribute("x2") - arrow.getAttribute("x1"));
+  const drop = () => { shape.onpointermove = shape.onpointerup = null; shape.removeAttribute("transform"); };
+  shape.classList.add("movable");
+  shape.onpointercancel = drop;
+  shape.onpointerdown = down => {
+    if (down.button) return;
+    shape.setPointerCapture(down.pointerId);
+    shape.onpointermove = now => shape.setAttribute("transform", `translate(${(now.x - down.x) / shape.getScreenCTM().a})`);
+    shape.onpointerup = up => {
+      drop();
+      if ((up.x - down.x) * forwards < -PULL_PIXELS) make(`${packet.is_held ? "release" : "hold"} ${linkOf(packet)}`);
+      else if (frame.offers.includes(packet.move)) make(packet.move);
+      else notice("This link keeps its order: the packets before this one have to arrive first.");
+    };
+  };
+}
+
+function explanation(found) {
+  return box("bad", `${found.guarantee}: `, found.rule,
+    list("ol", found.events.map(event => `${event.sentence} (line ${event.line})`)),
+    paragraph([...found.because, `However, ${found.however}.`].join(". ")));
+}
+
+function processes(frame) {
+  const columns = ["delivered", ...["waiting", "suspects"].filter(key => frame.processes.some(each => each[key]?.length))];
+  const cells = (tag, texts) => element("tr", {}, texts.map(text => element(tag, {}, text || "–")));
+  return element("table", {}, cells("th", ["process", "view", ...columns]), frame.processes.map(each =>
+    cells("td", [each.name, each.variables ? String(each.view) : "gone", ...columns.map(key => each[key]?.join(", "))])));
+}
+
+function variables(process) {
+  const entries = Object.entries(process.variables);
+  return folded(`At the site of ${process.name}`, element("dl", {}, entries.map(([name, value]) =>
+    [element("dt", {}, name), element("dd", {}, element("code", {}, value))])));
+}
+
+// The formula of an action beside its method.
+function action(name) {
+  const pair = element("div.pair");
+  const side = (text, place) => element("div", {}, element("h2", {}, place ? "Python" : `TLA+: ${name}`), element("pre", {}, text));
+  loaded("actions").then(all => fill(pair, all[name].map(side)), error => notice(error.message));
+  return pair;
+}
+
+function actions(frame) {
+  const shown = element("div"), taken = new Map(frame.actions.map(([who, name]) => [`${who}: ${name}`, name]));
+  const buttons = [...taken].map(([text, name]) => button(text, () => fill(shown, action(name))));
+  const part = folded("Actions of the specification in the last move", row(buttons), shown);
+  part.addEventListener("toggle", () => buttons.at(-1).click());
+  return part;
+}
+
+// All of a frame. `beside` is another run with its title, to compare.
+function frameShown(frame, title, { make, beside } = {}) {
+  const side = (each, heading, moving) => element("div", {},
+    box(each.violations.length ? "bad" : "plain", `The judge: ${verdictText(each)}`, element("div", {}, heading)),
+    picture(each, moving), processes(each));
+  return [
+    element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
+    frame.violations.map(explanation),
+    folded("Events, by their lines in the log", list("ol", frame.events, { start: 2 }),
+      paragraph(`Under way: ${frame.packets.map(packetText).join("; ") || "nothing"}.`)),
+    folded("Variables of the specification", frame.processes.filter(each => each.variables).map(variables)),
+    frame.actions.length && actions(frame),
+  ];
+}

@@ -1,0 +1,112 @@
+// The course, and the steps of a lesson: prose, questions, labs and exercises. The address says where we are: #4.2
+"use strict";
+
+const runs = new Map();  // by place, so that a look at another step loses no moves
+const heading = text => element("h1", { tabIndex: -1 }, text);
+
+function showCourse() {
+  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title),
+    ` (${each.minutes} min${remembered(`won ${index + 1}`) ? ", lab won" : ""})`];
+  const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
+  byId("where").textContent = "";
+  fill(byId("text"), heading("Virtual synchrony"),
+    paragraph("Several computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?"),
+    paragraph("In these lessons you play the network against real protocols. You need to know a little Python, and nothing about distributed systems."),
+    paragraph(element("a", { href: "#free" }, "Free play"), " has all moves and no task."),
+    paragraph(element("label", {}, "Open a saved run: ", chooser)),
+    paragraph("Keys: ← and → turn the pages. Tab reaches every button."));
+  fill(byId("stage"), list("ol.course", DATA.course.lessons.map(lesson)));
+}
+
+function question(step, reveal) {
+  const boxes = step.choices.map(value => element("input", { type: "checkbox", value })), result = element("div", { role: "status" });
+  const check = () => {
+    const isRight = boxes.every(each => each.checked === step.answer.includes(each.value));
+    fill(result, box(isRight ? "good" : "bad", isRight ? "Right." : "Not quite.",
+      ` The run shows: ${step.answer.join(", ") || "none of them"}.`, prose(step.why)));
+    reveal();
+  };
+  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), "Tick all that fit. It may be none.",
+    row(boxes.map(each => element("label", {}, each, ` ${each.value}`))), row(button("Check", check, { className: "main" }))), result];
+}
+
+function exercise(step) {
+  const key = `code ${step.exercise}`, result = element("div", { role: "status" });
+  const editor = element("textarea", { value: remembered(key) || step.task, rows: step.task.split("\n").length + 3,
+    spellcheck: false, autocapitalize: "off", ariaLabel: "Your code", oninput: () => remembered(key, editor.value) });
+  let isGrading = false;
+  const grade = async () => {
+    if (isGrading) return;
+    isGrading = true;
+    fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
+    const said = await ask({ do: "grade", exercise: step.exercise, code: editor.value }).catch(error => ({ sentence: error.message }));
+    const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[said.verdict] ?? ["bad", "Not judged. "];
+    fill(result, box(mood, title, said.sentence, said.frame && paragraph(`The smallest run that shows it: ${said.frame.moves.join(", ")}.`)),
+      said.printed && element("pre", {}, said.printed), said.frame && frameShown(said.frame, "The run that your code gets wrong."));
+    isGrading = false;
+  };
+  const anew = () => { if (confirm("Throw your code away?")) remembered(key, (editor.value = step.task)); };
+  return [editor, row(button("Grade", grade, { className: "main" }), button("Begin anew", anew)), result];
+}
+
+function steer(step, place, recorded) {
+  if (!step.lab || !runs.has(place)) runs.set(place, new Run(step, place));
+  const run = runs.get(place);
+  run.show();
+  if (recorded?.has("moves")) {
+    const protocol = recorded.get("protocol") === "right" ? "right" : step.protocol;
+    run.go(() => ({ protocol, moves: recorded.get("moves").split(",").filter(Boolean) }));
+  }
+}
+
+function showStep(step, place, recorded, turning) {
+  const watch = frame => {
+    Run.shown = null;
+    const takeOver = () => { steer({ ...step, frame }, place); byId("controls").querySelector("button:enabled").focus(); };
+    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step)));
+    fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
+  };
+  fill(byId("text"), heading(step.title), prose(step.prose), step.ask && question(step, () => watch(step.then)),
+    step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), turning);
+  if (step.exercise) fill(byId("stage"), exercise(step));
+  else if (step.action) fill(byId("stage"), action(step.action));
+  else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
+  else watch(step.frame);
+}
+
+async function showPlace() {
+  const address = location.hash, [place, query] = address.slice(1).split("?"), recorded = new URLSearchParams(query);
+  const [number, at = 1] = place.split(".").map(Number), { lessons } = DATA.course, lesson = lessons[number - 1];
+  const steps = lesson ? await loaded(`lesson-${number}`) : [], free = place === "free" && await loaded("free");
+  if (address !== location.hash) return;
+  const to = (text, goal, more) => button(text, () => { location.hash = goal; }, more);
+  Run.shown = null;
+  fill(byId("controls"));
+  notice("");
+  if (free) {
+    byId("where").textContent = "";
+    showStep(free, place, recorded);
+  } else if (steps[at - 1]) {
+    byId("where").textContent = `${number}. ${lesson.title} · ${at} of ${steps.length}`;
+    const next = steps[at] ? ["Next", `${number}.${at + 1}`] : lessons[number] ? ["Next lesson", `${number + 1}.1`] : ["All lessons", ""];
+    showStep(steps[at - 1], place, recorded,
+      row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next" })));
+  } else showCourse();
+  const title = document.querySelector("h1");
+  document.title = `${title.textContent} · vsync`;
+  title.focus();
+  scrollTo(0, 0);
+}
+
+for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)").matches], ["large", false]]) {
+  const set = isOn => (byId(look).ariaPressed = document.documentElement.classList.toggle(look, isOn));
+  set(remembered(look) ?? usual);
+  byId(look).onclick = () => remembered(look, set());
+}
+
+onkeydown = event => {
+  if (event.target.matches("textarea, .picture") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  byId({ ArrowLeft: "previous", ArrowRight: "next" }[event.key])?.click();
+};
+onhashchange = () => showPlace().catch(error => notice(error.message));
+onhashchange();

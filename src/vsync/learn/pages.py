@@ -1,0 +1,141 @@
+"""The files of the pages. Each step of a lesson is played here, so that it can be walked without any Python.
+
+Spec: the definition of each action. Paper: none.
+"""
+
+from __future__ import annotations
+
+import inspect
+import json
+import re
+import textwrap
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any, Final
+
+import attrs
+
+from vsync.actions import ACTIONS
+from vsync.engines.pruned import definitions_in
+from vsync.errors import InputError
+from vsync.learn.exercises import EXERCISES
+from vsync.learn.facts import answer_to
+from vsync.learn.frames import frame_of, picture_of
+from vsync.learn.lesson import Lesson, Section, refused_at
+from vsync.learn.mistakes import RIGHT, planted, protocol
+from vsync.learn.stage import Setting, Stage
+from vsync.locate import spec_directory
+from vsync.show.markup import escape
+from vsync.show.svg import STYLE, as_file
+
+PAGE: Final = Path(__file__).parent / "page"
+Placed = list[tuple[str, str]]
+
+
+def files_of(lessons: Sequence[Lesson], carrier: dict[str, Any]) -> dict[str, Callable[[], bytes]]:
+    """The name of each file, and what makes it. Data comes as scripts, for a page on disk may fetch nothing."""
+    course = {
+        "lessons": [
+            {"title": each.head.title, "minutes": each.head.number("minutes", 15, range(1, 600))} for each in lessons
+        ],
+        "carrier": carrier,
+    }
+    data: dict[str, Callable[[], object]] = {"course": lambda: course, "actions": _actions, "free": _free_play}
+    data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
+    files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in sorted(PAGE.iterdir())}
+    return (
+        files | {"diagram.css": STYLE.encode} | {f"{name}.js": partial(_script, name, of) for name, of in data.items()}
+    )
+
+
+def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
+    """The steps with their frames and answers.  Errors: ``InputError``, with the line that is wrong."""
+    steps = []
+    for section, setting, name, before, after in _walk(lesson):
+        step: dict[str, Any] = {"title": section.title, "prose": _html(section.prose), "protocol": name}
+        step |= {"mistake": protocol(name).__doc__, "frame": staged(setting, name, before)[1]}
+        step["setting"] = attrs.asdict(setting)
+        if "ask" in section.keys:
+            stage, step["then"] = staged(setting, name, after)
+            with section.at("fact"):
+                answer = answer_to(section.text("fact"), stage)
+            with section.at("choices"):
+                if missing := sorted(answer - {*section.items("choices")}):
+                    raise InputError(f"expected the right answer among the choices: add {missing[0]}")
+            step |= {key: _html(section.text(key)) for key in ("ask", "why")}
+            step |= {"choices": section.items("choices"), "answer": sorted(answer)}
+        if "lab" in section.keys:
+            step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
+            step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]
+        for key, known in (("action", ACTIONS), ("exercise", EXERCISES)):
+            with section.at(key):
+                if (value := section.text(key)) and value not in known:
+                    raise InputError(f"expected one of {', '.join(known)}; {value!r} came")
+            step[key] = value
+        steps.append(step | ({"task": EXERCISES[value].task} if value else {}))
+    return steps
+
+
+def slides_of(lesson: Lesson) -> Iterator[tuple[str, str]]:
+    """The name and the SVG of each picture of a lesson that is not the same as the one before."""
+    shown = None
+    for number, (section, setting, name, before, after) in enumerate(_walk(lesson), start=1):
+        for part, moves in (("", before), ("-answer", after)):
+            if moves != shown:
+                record, diagram, found = picture_of(staged(setting, name, shown := moves)[0])
+                yield (
+                    f"{lesson.folder.name}-{number:02}{part}.svg",
+                    as_file(diagram, record, section.title, next(iter(found), None)),
+                )
+
+
+def staged(setting: Setting, name: str, moves: Placed) -> tuple[Stage, dict[str, Any]]:
+    """The run of moves that a teacher has written, and its frame. One that cannot be made is refused with its line."""
+    stage = Stage(setting, recording=True)
+    with planted(protocol(name)):
+        for place, move in moves:
+            with refused_at(place):
+                stage.make(move)
+        return stage, frame_of(stage)
+
+
+def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Placed, Placed]]:
+    """Each step with its setting, its protocol, and the moves before and after its question."""
+    name, moves = RIGHT, Placed()
+    for section in lesson.steps:
+        if "protocol" in section.keys:
+            name, moves = section.text("protocol"), []
+            with section.at("protocol"):
+                protocol(name)
+        before = moves + section.placed("do")
+        moves = before + section.placed("then")
+        yield section, lesson.lab.setting if "lab" in section.keys else lesson.setting, name, before, moves
+
+
+def _free_play() -> dict[str, Any]:
+    prose = "`crash` stops a whole site, and `kill` one process. `join` starts a new member at a site."
+    step = {"title": "Free play", "prose": _html(prose), "protocol": RIGHT, "setting": attrs.asdict(Setting())}
+    return step | {"frame": staged(Setting(), RIGHT, [])[1]}
+
+
+def _actions() -> dict[str, tuple[str, str]]:
+    """The formula and the method of each action."""
+    texts = {path.stem: definitions_in(path.read_text(encoding="utf-8")) for path in spec_directory().glob("*.tla")}
+    return {
+        name: (texts[module].get(action, ""), textwrap.dedent(inspect.getsource(resolve_name(method))))
+        for name, method in ACTIONS.items()
+        for module, _, action in [name.partition("!")]
+    }
+
+
+def _script(name: str, data: Callable[[], object]) -> bytes:
+    return f"DATA[{json.dumps(name)}] = {json.dumps(data())};\n".encode()
+
+
+def _html(prose: str) -> str:
+    """Paragraphs, lists, **terms** and `code`."""
+    text = re.sub(r"`([^`]+)`", r"<code>\1</code>", re.sub(r"\*\*([^*]+)\*\*", r"<b>\1</b>", escape(prose)))
+    blocks = [block.strip() for block in text.split("\n\n") if block.strip()]
+    return "".join(f"<ul>{re.sub(r'(?m)^- ', '<li>', b)}</ul>" if b.startswith("- ") else f"<p>{b}</p>" for b in blocks)

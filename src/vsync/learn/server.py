@@ -1,0 +1,111 @@
+"""Serves the pages on this machine, where the installed Python plays the protocols.
+
+The server runs a student's code. So it listens on loopback only, refuses other hosts and origins, and has all pages
+under a secret path, which other users of the machine cannot guess.
+
+Spec: none. Paper: none.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import secrets
+import subprocess
+import sys
+import threading
+from collections.abc import Sequence
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler
+from socketserver import ThreadingTCPServer
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.learn.answers import answer
+from vsync.learn.lesson import Lesson
+from vsync.learn.pages import files_of
+
+GRADING_SECONDS = 90
+REQUEST_BYTES_MAX: Final = 1 << 18
+TYPES: Final = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
+
+
+def graded_apart(request: str) -> str:
+    """The answer of a process of its own, which is ended if the code does not end."""
+    command = [sys.executable, "-P", "-m", "vsync.learn.answers"]
+    try:
+        done = subprocess.run(command, input=request.encode(), capture_output=True, timeout=GRADING_SECONDS)
+        return json.dumps(json.loads(done.stdout.splitlines()[-1]))
+    except subprocess.TimeoutExpired:
+        sentence = f"It has not ended after {GRADING_SECONDS} s. Is there an endless loop?"
+    except (IndexError, ValueError):
+        sentence = "It has ended the Python that ran it."
+    return json.dumps({"verdict": "not judged", "sentence": sentence, "frame": None, "printed": ""})
+
+
+class Server(ThreadingTCPServer):
+    """The lessons at an ``address``.  Errors: ``InputError`` if the port cannot be had."""
+
+    daemon_threads = True
+    request_queue_size = 32
+    allow_reuse_address = sys.platform != "win32"
+
+    def __init__(self, lessons: Sequence[Lesson], port: int = 0) -> None:
+        self.files = files_of(lessons, {})
+        self.playing = threading.Lock()  # a mutant changes the classes of the machines
+        self.root = f"/{secrets.token_urlsafe(12)}/"
+        try:
+            super().__init__(("127.0.0.1", port), _Handler)
+        except (OSError, OverflowError) as problem:
+            raise InputError(f"expected a free port, but {port} is not: {problem}: leave out --port") from None
+        self.hosts = [f"{host}:{self.server_address[1]}" for host in ("127.0.0.1", "localhost")]
+        self.address = f"http://{self.hosts[0]}{self.root}"
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: Server
+    timeout = 30
+
+    def do_GET(self) -> None:
+        if (name := self._asked()) in self.server.files:
+            with self.server.playing:
+                body = self.server.files[name]()
+            self._send(body, TYPES[name.rpartition(".")[2]])
+        elif name:
+            self.send_error(HTTPStatus.NOT_FOUND)
+
+    def do_POST(self) -> None:
+        if not (name := self._asked()):
+            return
+        size = self.headers.get("Content-Length", "")
+        try:
+            if name != "ask" or not 0 < int(size) <= REQUEST_BYTES_MAX:
+                raise ValueError(size)
+            request = json.loads(self.rfile.read(int(size)))
+            is_code = request["do"] == "grade"
+        except (ValueError, LookupError, TypeError, RecursionError):
+            return self.send_error(HTTPStatus.BAD_REQUEST)
+        with contextlib.nullcontext() if is_code else self.server.playing:
+            said = (graded_apart if is_code else answer)(json.dumps(request))
+        self._send(said.encode(), "application/json")
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+    def _asked(self) -> str:
+        """The name of the file; or nothing, if the request has been refused."""
+        host, root, path = self.headers.get("Host"), self.server.root, self.path.partition("?")[0]
+        is_own = host in self.server.hosts and self.headers.get("Origin") in (None, f"http://{host}")
+        if is_own and secrets.compare_digest(path[: len(root)].encode(), root.encode()):
+            return path[len(root) :] or "index.html"
+        self.send_error(HTTPStatus.FORBIDDEN, explain="Open the whole address that vsync learn has printed")
+        return ""
+
+    def _send(self, body: bytes, kind: str) -> None:
+        with contextlib.suppress(ConnectionError):  # the page was left
+            self.send_response(HTTPStatus.OK)
+            self.send_header("Content-Type", f"{kind}; charset=utf-8")
+            self.send_header("Content-Length", str(len(body)))
+            self.send_header("Content-Security-Policy", "frame-ancestors 'none'")
+            self.end_headers()
+            self.wfile.write(body)

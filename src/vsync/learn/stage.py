@@ -1,0 +1,230 @@
+"""The stage: real sites with one group, driven by moves in words, and judged event by event.
+
+Sites are called A, B, C; one that has started again is A'. The first process of a site bears its name, the next is A2.
+The group is there when the run begins, and that view counts as view 1.
+
+Spec: the environment of Flush, SiteViews and Groups. Paper: Birman and Joseph 1987, section 2.1.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import pickle
+from collections.abc import Iterator
+from functools import cache
+from typing import Final
+
+import attrs
+
+from vsync.check.live import LiveJudge
+from vsync.check.properties import Violation
+from vsync.errors import InputError, RemoteProtocolError
+from vsync.learn.group import GROUP, LessonWorld, name_of
+from vsync.sim import moves
+from vsync.sim.network import Channel
+from vsync.sim.world import SITES, Line
+from vsync.traces.format import Header
+from vsync.types import Address
+
+KINDS: Final = ("overtake", "crash", "kill", "suspect", "join", "leave", "restart", "timers")
+"""The moves that a setting may allow, beyond those that send and steer packets."""
+SENDS: Final = {"multicasts": "cbcast", "abcasts": "abcast", "gbcasts": "gbcast"}
+PROCESSES_MAX: Final = 6
+PACKETS_MAX: Final = 600
+"""So many packets may arrive in one move. Sites that suspect each other for good may never come to rest."""
+
+
+@attrs.frozen(kw_only=True)
+class Setting:
+    """How many sites there are, which kinds of moves are allowed, and which multicasts.
+
+    Each of the ``sends`` is a move like "A multicasts hello", and can be made once; "* multicasts *" allows any.
+    With ``one_order``, the order of ABCASTs is judged at once, which is right as long as nobody fails.
+    """
+
+    sites: int = attrs.field(default=3, validator=attrs.validators.in_(range(2, 6)))
+    allows: tuple[str, ...] = attrs.field(default=KINDS[1:], converter=tuple[str, ...])
+    sends: tuple[str, ...] = attrs.field(default=tuple(f"* {verb} *" for verb in SENDS), converter=tuple[str, ...])
+    one_order: bool = False
+
+
+class Stage:
+    """One run. ``events`` is its trace; with ``recording``, ``actions`` has the steps of protocols in the last move."""
+
+    def __init__(self, setting: Setting, *, recording: bool = False) -> None:
+        self.setting = setting
+        self.world: LessonWorld = pickle.loads(_founded(setting.sites, recording))
+        self.world.on_line = self._observe
+        self.named = {name_of(site): site for site in self.world.sites}
+        self.held: set[Channel] = set()
+        self.made: list[str] = []
+        self.events: list[Line] = []
+        self.actions: list[Line] = []
+        self.violations: list[Violation] = []
+        self.judge = LiveJudge(Header())
+        self._texts: dict[str, str] = {}
+        self._sent: list[str] = []
+        self._started = self.world.processes()
+        for (process, _), view in sorted(self.world.within.items()):
+            self._observe({"event": "install", "process": str(process), "view": view.as_json()})
+
+    def members(self) -> dict[str, Address]:
+        """The processes that are in a view, by name."""
+        return {name_of(process): process for process, _ in self.world.memberships()}
+
+    def offers(self) -> Iterator[str]:
+        """The moves that can be made now."""
+        world, allows, members = self.world, self.setting.allows, self._staying()
+        for who, verb, text in map(str.split, self.setting.sends):
+            text = f"m{len(self._sent) + 1}" if text == "*" else text
+            yield from (f"{name} {verb} {text}" for name in members if who in (name, "*") and text not in self._sent)
+        for channel in world.network.arriving():
+            yield f"arrive {link(channel)}"
+            if "overtake" in allows:
+                yield from (f"arrive {link(channel)} {k + 1}" for k in range(1, world.network.waiting(*channel)))
+            if channel[0] not in world.sites:
+                yield f"lose {link(channel)}"
+        links = {(one, other) for one in world.sites for other in world.sites if one != other}
+        for channel in sorted(links.union(world.network.arriving())):
+            yield f"{'release' if channel in self.held else 'hold'} {link(channel)}"
+        yield from ["step"] * bool(self._free()) + ["settle"] + ["timers"] * ("timers" in allows and bool(world.timers))
+        yield from (f"{kind} {name}" for kind in ("kill", "leave") if kind in allows for name in members)
+        for site in world.operational():
+            views, name = world.sites[site].views, name_of(site)
+            yield from [f"crash {name}"] * ("crash" in allows)
+            yield from [f"join {name}"] * ("join" in allows and len(self._started) < PROCESSES_MAX)
+            for other in views.current.sites if "suspect" in allows else ():
+                if other != site:
+                    yield f"{name} {'trusts' if other in views.suspected else 'suspects'} {name_of(other)}"
+        if "restart" in allows and world.operational():
+            yield from (
+                f"restart {n}" for n, site in self.named.items() if site in world.gone and f"{n}'" not in self.named
+            )
+
+    def allows(self, move: str) -> bool:
+        """Whether a move can be made now."""
+        match move.split():
+            case [who, verb, text] if f"* {verb} *" in self.setting.sends:
+                return who in self._staying() and text not in self._sent
+        return move in self.offers()
+
+    def make(self, move: str) -> None:
+        """Make a move.  Errors: ``InputError`` if it cannot be made now."""
+        if not self.allows(move):
+            raise InputError(
+                f"expected a move that can be made now; {move!r} came: choose from {', '.join(self.offers())}"
+            )
+        self.made.append(move)
+        self.actions = []
+        match move.replace(">", " ").split():
+            case [who, verb, text] if verb in SENDS:
+                self._sent.append(text)
+                self.world.make(
+                    moves.Multicast(process=self.members()[who], to=self._group_of(who), payload=text, kind=SENDS[verb])
+                )
+            case [who, "suspects" | "trusts" as verb, other]:
+                kind = moves.Suspect if verb == "suspects" else moves.Trust
+                self.world.make(kind(site=self.named[who], suspected=self.named[other]))
+            case [verb, source, to, *place]:
+                self._steer(verb, (self.named[source], self.named[to]), int(place[0]) if place else 1)
+            case [verb, who]:
+                self._befall(verb, who)
+            case ["step"]:
+                self._steer("arrive", self._free()[0])
+            case ["timers"]:
+                for owner, timer in sorted(self.world.timers):
+                    self.world.make(moves.Fire(owner=owner, timer=timer))
+            case _:
+                self._settle()
+
+    def finish(self) -> None:
+        """Release all links, and let everything arrive."""
+        for move in [*(move for move in self.offers() if move.startswith("release")), "settle"]:
+            self.make(move)
+
+    def _staying(self) -> list[str]:
+        return [name for name in self.members() if f"leave {name}" not in self.made]
+
+    def _group_of(self, who: str) -> tuple[Address, ...]:
+        return tuple(group for process, group in self.world.within if name_of(process) == who)
+
+    def _free(self) -> list[Channel]:
+        return [
+            channel for channel, packets in self.world.network.channels.items() if packets and channel not in self.held
+        ]
+
+    def _steer(self, verb: str, channel: Channel, place: int = 1) -> None:
+        if verb == "arrive":
+            packets = self.world.network.channels[channel]
+            packets.appendleft(packets[place - 1])
+            del packets[place]
+            with contextlib.suppress(RemoteProtocolError):  # a node, too, drops what only a broken site would send
+                self.world.make(moves.Arrive(source=channel[0], destination=channel[1]))
+        elif verb == "lose":
+            self.world.network.shorten(*channel, 1)
+        else:
+            self.held ^= {channel}
+
+    def _befall(self, verb: str, who: str) -> None:
+        world = self.world
+        if verb == "kill":
+            world.make(moves.CrashProcess(process=self.members()[who]))
+        elif verb == "leave":
+            world.make(moves.LeaveGroup(process=self.members()[who], group=self._group_of(who)[0]))
+        elif verb == "crash":
+            world.make(moves.CrashSite(site=self.named[who]))
+        elif verb == "restart":
+            site = self.named[f"{who}'"] = Address.of_site(self.named[who].site, self.named[who].incarnation + 1)
+            world.make(moves.StartSite(site=site, contacts=tuple(world.operational())))
+        else:
+            site = self.named[who]
+            self._started.append(process := site.process(1 + sum(each.at == site for each in self._started)))
+            world.make(moves.StartProcess(process=process))
+            world.make(moves.JoinGroup(process=process, name=GROUP, create=False, with_state=True))
+
+    def _settle(self) -> None:
+        """Let packets arrive on the links that are not held. When none is left, let sites notice who has crashed."""
+        world = self.world
+        for _ in range(PACKETS_MAX):
+            if free := self._free():
+                self._steer("arrive", free[0])
+                continue
+            views = [(site, world.sites[site].views) for site in world.operational()]
+            unnoticed = [
+                (s, q) for s, of in views for q in of.current.sites if q in world.gone and q not in of.suspects
+            ]
+            if not unnoticed:
+                return
+            for site, other in unnoticed:
+                if site in world.sites:
+                    world.make(moves.Suspect(site=site, suspected=other))
+
+    def _observe(self, line: Line) -> None:
+        if "action" in line:
+            self.actions.append(line)
+        if line.get("event", "mark") == "mark" or line.get("group") == SITES or line["process"].count(".") < 2:
+            return
+        event, before = {"event": line["event"], "process": name_of(line["process"])}, self.setting.sites - 1
+        match line:
+            case {"event": "install", "view": view}:
+                event["view"] = {"id": view["id"] - before, "members": [*map(name_of, view["members"])]}
+            case {"event": "multicast", "message": message, "payload": text}:
+                event["message"] = self._texts[message] = text
+                if "primitive" in line:
+                    event["primitive"] = "uniform" if self.setting.one_order else line["primitive"]
+            case {"message": message}:
+                event["message"] = self._texts[message]
+            case {"event": "state"}:
+                event |= {"view": line["view"] - before, "state": line["state"]}
+        self.events.append(event)
+        self.violations += self.judge.observe(event)
+
+
+def link(channel: Channel) -> str:
+    """A channel as moves name it."""
+    return f"{name_of(channel[0])}>{name_of(channel[1])}"
+
+
+@cache
+def _founded(sites: int, recording: bool) -> bytes:
+    return pickle.dumps(LessonWorld.founded(sites, recording=recording))

@@ -1,0 +1,28 @@
+"""Packets under way, below the last events of a diagram: each is a label on a dashed arrow.
+
+Spec: Network. Paper: none.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+import attrs
+
+from vsync.show.layout import LEFT, Diagram, Packet
+
+ROW_HEIGHT: Final = 26
+LETTERS_MAX: Final = 20
+
+
+def with_packets(diagram: Diagram, packets: Sequence[tuple[str, str, str, bool]]) -> Diagram:
+    """The diagram with packets: from whom, to whom, a text, and whether it is held. Lines that go on get longer."""
+    x = {line.process: line.x for line in diagram.lines}
+    bottom, drawn = diagram.height - LEFT, list[Packet]()
+    for number, (source, to, text, is_held) in enumerate(packets):
+        if source in x and to in x:
+            label = text if len(text) <= LETTERS_MAX else text[: LETTERS_MAX - 1] + "…"
+            y = bottom + ROW_HEIGHT * len(drawn) + ROW_HEIGHT // 2
+            drawn.append(Packet(number=number, start=x[source], end=x[to], y=y, label=label, is_held=is_held))
+    more = ROW_HEIGHT * len(drawn)
+    lines = [line if line.ends else attrs.evolve(line, bottom=bottom + more) for line in diagram.lines]
+    return attrs.evolve(diagram, lines=tuple(lines), height=diagram.height + more, packets=tuple(drawn))
