@@ -3,8 +3,8 @@
 Each event gets a number, its moment. It is greater than that of the previous event of the process and, for a delivery,
 greater than that of the multicast. Time stamps are ignored. All installs of a view share one moment, because virtual
 synchrony makes them appear simultaneous. If a wrong trace makes that impossible, as a message would go back in time,
-the installs get separate moments. Views follow each other in order where possible, and each multicast comes as late as
-possible. If the events form a cycle, its deliveries may come before their multicasts.
+the installs get separate moments. Views follow each other in order where possible, and multicasts and states come as
+late as possible. If the events form a cycle, its deliveries may come before their multicasts.
 
 Spec: none. Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
@@ -12,7 +12,7 @@ Spec: none. Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 from collections import defaultdict
 from collections.abc import Sequence
 
-from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, ToldSafe
+from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
 
@@ -32,7 +32,7 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
             _succeed(before, events, nodes)
         found, left = _levels(before)
         if not left:
-            _delay(found, before, {nodes[event.line] for event in events if isinstance(event, Multicasted)})
+            _delay(found, before, {nodes[event.line] for event in events if isinstance(event, Multicasted | Stated)})
             return {event.line: found[nodes[event.line]] for event in events}
         if in_succession:
             in_succession = False

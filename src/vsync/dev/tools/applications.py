@@ -14,7 +14,7 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.dev.tools.stage import crash_some, demand, has_members, played
+from vsync.dev.tools.stage import Strike, crash_some, demand, has_members, played
 from vsync.examples.fab import floor
 from vsync.examples.fab.plant import WAFERS, Plant
 from vsync.examples.nodes import STEPS
@@ -89,7 +89,7 @@ def twenty(step: int, seed: int) -> Counter[str]:
     return played(seed, STEPS[step].nodes, STEPS[step].main, script)
 
 
-def fab(seed: int) -> Counter[str]:
+def fab(seed: int, strike: Strike = crash_some) -> Counter[str]:
     """Processes and nodes crash. Each wafer is coated once, and booked once."""
     launchers: dict[int, Launcher] = {}
     seen = Counter[str]()
@@ -107,7 +107,7 @@ def fab(seed: int) -> Counter[str]:
                     seen["processes crashed"] += 1
 
         await has_members(node, "scheduler", 3)
-        async with beside(crash_processes, lambda: crash_some(cluster, (1, 2, 3), 1, 0.6)):
+        async with beside(crash_processes, lambda: strike(cluster, (1, 2, 3), 1, 0.6)):
             await seen_last.observe(node)
 
     with tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:

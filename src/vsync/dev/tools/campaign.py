@@ -13,6 +13,7 @@ from functools import partial
 from typing import Final
 
 from vsync.dev.tools import applications, live, steps, trials
+from vsync.dev.tools.stage import cut_some
 from vsync.engines.protocol import judge_protocol_with_tlc
 from vsync.examples.nodes import STEPS
 
@@ -22,6 +23,9 @@ TRIALS: Final[dict[str, Callable[[int], Counter[str]]]] = {
     "bank": trials.bank,
     "migration": trials.migration,
     "fab": applications.fab,
+    "cohorts-cut": partial(trials.cohorts, strike=cut_some),
+    "bank-cut": partial(trials.bank, strike=cut_some),
+    "fab-cut": partial(applications.fab, strike=cut_some),
     **{f"twenty{step}": partial(applications.twenty, step) for step in STEPS},
 }
 LIVE: Final = {f"live{step}": partial(live.twenty, step) for step in STEPS}

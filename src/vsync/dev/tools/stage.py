@@ -17,6 +17,7 @@ SECONDS_MAX: Final = 120
 MOMENT_SECONDS: Final = 0.01
 
 T = TypeVar("T")
+Strike = Callable[[Cluster, Sequence[int], int, float], Awaitable[None]]
 
 
 class Broken(AssertionError):
@@ -49,6 +50,16 @@ async def crash_some(cluster: Cluster, numbers: Sequence[int], times: int, apart
         cluster.crash(*victims)
         await asyncio.sleep(0.05 * cluster.chance.random())
         cluster.start(*victims)
+
+
+async def cut_some(cluster: Cluster, numbers: Sequence[int], times: int, apart: float) -> None:
+    """The same, but one is cut off, often until it is excluded. It does not know, and goes on meanwhile."""
+    for _ in range(times):
+        await asyncio.sleep(apart * cluster.chance.random())
+        cluster.cut(cluster.chance.choice(numbers))
+        await asyncio.sleep(cluster.chance.uniform(0.5, 3))
+        cluster.heal()
+    await asyncio.sleep(1)  # the excluded ones learn of it
 
 
 def played(

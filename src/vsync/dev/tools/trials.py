@@ -14,7 +14,7 @@ from collections import Counter, defaultdict
 from random import Random
 
 from vsync import tools
-from vsync.dev.tools.stage import crash_some, demand, has_members, played, until
+from vsync.dev.tools.stage import Strike, crash_some, demand, has_members, played, until
 from vsync.node import Node
 from vsync.node.bodies import decoder_of
 from vsync.node.events import StateLost
@@ -28,7 +28,7 @@ from vsync.types import Address
 THREE = (1, 2, 3)
 
 
-def cohorts(seed: int) -> Counter[str]:
+def cohorts(seed: int, strike: Strike = crash_some) -> Counter[str]:
     """A caller gets one result, or an error if all participants have failed. They act in the paper's order."""
     chance, seen = Random(seed), Counter[str]()
     lines: dict[int, list[Address]] = {}
@@ -77,7 +77,7 @@ def cohorts(seed: int) -> Counter[str]:
             return takes(sender, body)
 
         caller.takes = overhear  # type: ignore[method-assign]  # it discards a second reply, but none may come
-        await asyncio.gather(crash_some(cluster, THREE, 2, 0.08), *map(call, range(8)))
+        await asyncio.gather(strike(cluster, THREE, 2, 0.08), *map(call, range(8)))
         await node.gbcast(await node.ready(), None)
         await node.flush()
         demand(all(len(each) == 1 for each in repliers.values()), f"two results have come: {repliers}")
@@ -136,7 +136,7 @@ def semaphores(seed: int) -> Counter[str]:
     return Counter({name: seen[name] for name in ("grants", "holders crashed")})
 
 
-def bank(seed: int) -> Counter[str]:
+def bank(seed: int, strike: Strike = crash_some) -> Counter[str]:
     """Nested transactions keep the sum of the accounts. None is lost that has committed, even if all members fail."""
     chance, seen = Random(seed), Counter[str]()
 
@@ -180,7 +180,7 @@ def bank(seed: int) -> Counter[str]:
                 await asyncio.sleep(0.2)
 
         await has_members(node, "s", 3)
-        await asyncio.gather(crash_some(cluster, THREE, 2, 0.4), *map(transfer, "1234"))
+        await asyncio.gather(strike(cluster, THREE, 2, 0.4), *map(transfer, "1234"))
         await cluster.ready()
         await has_members(node, "s", 3)
         copies = (await Client(node, "s").ask("all")).bodies
