@@ -45,9 +45,12 @@ async def test_two_of_three_restart_and_the_third_goes_on(live: Live) -> None:
 
 @story(5, remember=True, worlds=VIRTUAL)
 async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
-    """Two of five are too few; three are enough."""
+    """Two of five are too few; three are enough. The four fall silent together, so no smaller view is proposed first."""
     a, *_ = await live.members()
-    await lose(live, a, 2, 3, 4, 5)
+    live.cut(1)
+    live.crash(2, 3, 4, 5)
+    await asyncio.sleep(2)
+    live.cuts.clear()
     await live.start(2)
     await asyncio.sleep(20)
     assert a.size == 5
@@ -208,3 +211,15 @@ def test_a_directory_that_is_not_this_node_s_is_refused(tmp_path) -> None:
     is_refused("upgrade")
     (tmp_path / "memory.sqlite").write_bytes(b"x" * 5000)
     is_refused("move the file away")
+
+
+@story(worlds=VIRTUAL)
+async def test_a_node_stays_out_while_it_does_not_reach_a_member(live: Live) -> None:
+    """It would be admitted and excluded again and again, and hold up the others each time."""
+    a, *_ = await live.members()
+    _, two, three = live.addresses
+    live.cuts |= {(two, three), (three, two)}
+    await asyncio.sleep(20)
+    assert (a.size, live.lives(1).counts["views"]) == (2, 2)
+    live.cuts.clear()
+    await until(lambda: len(live.nodes[1].status()["sites"]) == 3, seconds=6)

@@ -113,12 +113,15 @@ class DiscoveryMachine:
 
         They ask for their joins themselves: so no view counts on a site that has not begun, and has left no witness.
         Nobody gets a site while no majority is left to admit it: it would have given up long before it is in a view.
+        Nor does a node that lacks a connection with a member: it would hold up all until it is excluded again.
         Spec: Discovery!Grant.
         """
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
         numbers = {hello.number for hello in seeking}
-        if not majority([site for site in view.sites if site not in suspects and site.site not in numbers], view.sites):
+        staying = [site for site in view.sites if site not in suspects and site.site not in numbers]
+        if not majority(staying, view.sites):
             return []
+        seeking = [hello for hello in seeking if not any(site.site in hello.unreached for site in staying)]
         for hello in seeking:
             self.grants[hello.number] = hello.life, view.id + 1
             self.sites = view.sites

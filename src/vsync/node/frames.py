@@ -44,7 +44,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
 
     ``system`` is empty while it seeks one; ``incarnation`` is 0 until it is a site. ``grants`` has a life and an
     incarnation for some nodes; ``sites`` are those of its view, if it grants them. It is ``done`` if its
-    application has ended.
+    application has ended. While it seeks, ``unreached`` are the nodes with which a connection is missing or silent.
     """
 
     versions: tuple[int, int]
@@ -58,6 +58,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     sites: tuple[tuple[Number, Number], ...]
     done: bool = False
     remembered: Remembered | None = None
+    unreached: tuple[Number, ...] = ()
 
 
 class Datagrams(_Frame, frozen=True):

@@ -133,7 +133,8 @@ class Lives:
         if self.discovery.system:
             return "its first view"
         if running := [self.peers.others[number] for number, hello in self.peers.heard.items() if hello.system]:
-            return f"admission by {', '.join(sorted(running))}; that needs a majority there, and under {SITE_MAX} views"
+            needs = f"a majority there, connections with all of their view, and under {SITE_MAX} views"
+            return f"admission by {', '.join(sorted(running))}; that needs {needs}"
         absent = [address for number, address in self.peers.others.items() if number not in self.peers.heard]
         return f"{', '.join(absent) or 'the other nodes'} to found the cluster with"
 
@@ -160,6 +161,7 @@ class Lives:
             return
         if self.driver and self.driver.ended:
             self.counts["exclusions"] += 1
+            self.peers.doubt()
             self._begin_anew(self.driver.ended)
         if self.driver is None:
             self.discovery.seek(self.peers.heard)
@@ -236,7 +238,8 @@ class Lives:
 
     def _hello(self) -> Hello:
         ended = remembered(self.memory, self.discovery.site)
-        return replace(self.discovery.hello(), done=self._is_done, remembered=ended)
+        unreached = () if self.discovery.system else self.peers.unreached()
+        return replace(self.discovery.hello(), unreached=unreached, done=self._is_done, remembered=ended)
 
     def _testify(self, summons: Summons) -> None:
         def record(step: ActionTaken) -> None:

@@ -22,6 +22,7 @@ from vsync.node.settings import Settings
 REDIAL_SECONDS: Final = 0.2
 FIRST_REDIAL_SECONDS: Final = 0.002
 """A process that dies may still listen for a moment after it has hung up. So the first pauses are short."""
+OVERDUE: Final = 2
 SILENT_SECONDS_MAX: Final = 4
 
 
@@ -53,7 +54,19 @@ class Peers:
 
     def heard_lately(self) -> dict[int, Hello]:
         """``heard``, without the nodes whose ping is overdue."""
-        return {hello.number: hello for connection, hello in self._accepted.items() if hello and connection.silent < 2}
+        return {
+            hello.number: hello for connection, hello in self._accepted.items() if hello and connection.silent < OVERDUE
+        }
+
+    def unreached(self) -> tuple[int, ...]:
+        """The nodes with which one of the two connections is missing, or its ping overdue."""
+        answering = {number for number, connection in self._dialled.items() if connection.silent < OVERDUE}
+        return tuple(sorted(self.others.keys() - answering.intersection(self.heard_lately())))
+
+    def doubt(self) -> None:
+        """Let all connections count as overdue until something comes: one of them may be why the node was excluded."""
+        for connection in (*self._dialled.values(), *self._accepted):
+            connection.silent = max(connection.silent, OVERDUE)
 
     def tell(self, hello: Hello) -> None:
         """Tell all who this node is, if that has changed."""
@@ -103,6 +116,8 @@ class Peers:
                     raise RemoteProtocolError(f"the node there has the address {self.others[frame.number]}")
                 has_worked = True
                 self.troubles.pop(number, None)
+            if self.hello.unreached:
+                self.listener.reconsider()
 
         connection = Connection(answered, self.network.clock)
         try:
@@ -147,6 +162,8 @@ class Peers:
             self.listener.reconsider()
         elif not isinstance(frame, Ping):
             self.listener.asked(connection, frame)
+        elif self.hello.unreached:
+            self.listener.reconsider()
 
     def _admits(self, connection: Connection, hello: Hello) -> bool:
         """Answer the first frame of a node. If the two do not fit, it sees that, too, and hangs up."""
