@@ -90,7 +90,7 @@ class Student:
         self.sees(f"violated: {lesson.lab.guarantee}. You win", "#spoken")
         self.sees("However,", "#stage")
         self.looks(f"{lesson.folder.name}-lab")
-        self.makes("Now with the right one: try")
+        self.makes("Now try the right protocol")
         self.sees("nothing is violated")
 
     def goes_to(self, place, title):

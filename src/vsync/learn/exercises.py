@@ -84,7 +84,11 @@ def _fifo(deliverable: Function, plant: Planting) -> None:
 
 def _total(next_to_deliver: Function, plant: Planting) -> None:
     def chosen(self: AbcastMachine) -> Message | None:
-        held = {str(m.id): m for m in self.received.values() if not self.has_delivered(m.id)}
+        held = {
+            f"{name_of(m.id.sender)}-{m.id.number:03}": m
+            for m in self.received.values()
+            if not self.has_delivered(m.id)
+        }
         waiting = [
             (m.stamp.number or self.proposed(m.id, self.who), name, m.stamp.number > 0) for name, m in held.items()
         ]

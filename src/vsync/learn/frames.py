@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterable
 from typing import Any, Final
 
@@ -39,6 +40,7 @@ def frame_of(stage: Stage) -> dict[str, Any]:
         "events": [told(event) for event in record.events],
         "packets": _under_way(stage),
         "processes": _processes(stage),
+        "clocks": _clocks(stage),
         "offers": [*stage.offers()],
         "moves": [*stage.made],
         "actions": [[name_of(line.get("site") or line["process"]), line["action"]] for line in stage.actions],
@@ -53,7 +55,8 @@ def picture_of(stage: Stage) -> tuple[Record, Diagram, tuple[Explanation, ...]]:
     record = record_of(stage)
     found = explanations(record, stage.judge.judgement()) if stage.violations else ()
     marked = [event.line for event in found[0].events] if found else []
-    diagram = laid_out(record, record.events, marked=marked, column_width=COLUMN_WIDTH)
+    events = [e for e in record.events if getattr(e, "state", "") != "{}" or e.line in marked]
+    diagram = laid_out(record, events, in_time=True, marked=marked, column_width=COLUMN_WIDTH)
     under_way = [(each["from"], each["to"], each["text"], each["is_held"]) for each in _under_way(stage)]
     return record, with_packets(diagram, under_way), found
 
@@ -98,6 +101,24 @@ def _texts(messages: Iterable[packets.Message]) -> list[str]:
     return [getattr(each, "text", each) for each in found]
 
 
+def _clocks(stage: Stage) -> list[list[str]]:
+    """What Lamport's clock and a vector clock show at each process, and on each message."""
+    counters, stamps = dict.fromkeys(views_of(stage), 0), dict[str, int]()
+    vectors, of_messages = {name: Counter[str]() for name in counters}, dict[str, Counter[str]]()
+    for event in stage.events:
+        who, message = event["process"], event.get("message", "")
+        if event["event"] == "multicast":
+            stamps[message] = counters[who] = counters[who] + 1
+            of_messages[message] = vectors[who] = vectors[who] + Counter([who])
+        elif event["event"] == "deliver":
+            counters[who], vectors[who] = max(counters[who], stamps[message]), vectors[who] | of_messages[message]
+    return [
+        [f"{where} {name}", str(number), ", ".join(f"{who} {vector[name][who]}" for who in counters)]
+        for where, numbers, vector in (("on", stamps, of_messages), ("at", counters, vectors))
+        for name, number in numbers.items()
+    ]
+
+
 def _processes(stage: Stage) -> list[dict[str, Any]]:
     rows, members = [], stage.members()
     for name, views in views_of(stage).items():
@@ -110,7 +131,7 @@ def _processes(stage: Stage) -> list[dict[str, Any]]:
                 for m in machine.received.values()
                 for offer in [machine.proposed(m.id, site.who)]
                 for text in _texts([m])
-                if not machine.has_delivered(m.id)
+                if text not in row["delivered"]
             ]
             row["suspects"] = [*map(name_of, site.views.suspects)]
             variables = {**machine.snapshot(), **{f"SiteViews!{key}": v for key, v in site.views.snapshot().items()}}

@@ -24,6 +24,13 @@ from vsync.sim import moves
 from vsync.types import Address, MessageId
 
 RIGHT: Final = "right"
+IN_PLAIN_WORDS: Final = {
+    "forwards_nothing": "Survivors pass nothing on.",
+    "waits_for_no_predecessor": "A message does not wait for its causes.",
+    "ignores_what_is_pending": "A message without a final number holds up no other.",
+    "installs_after_flush": "The next view is installed after one round, without Ready.",
+}
+"""What is wrong with those mutants whose docstrings a beginner cannot read."""
 
 
 def remember_each_delivery(plant: Planting) -> defaultdict[Address, set[MessageId]]:
@@ -47,7 +54,7 @@ def delivers_what_arrives(plant: Planting) -> None:
 
 
 def trusts_one_counter(plant: Planting) -> None:
-    """Lamport's clock alone decides: a message waits only if its stamp is more than one above the own counter."""
+    """Lamport's clock alone decides: a message waits only if its stamp is more than one above the counter."""
     counters, stamps = defaultdict[Address, int](int), dict[MessageId, int]()
     begin, complete = CbcastListsMachine.begin, CbcastListsMachine.complete
 

@@ -24,7 +24,7 @@ from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of, picture_of
 from vsync.learn.lesson import Lesson, Section, refused_at
-from vsync.learn.mistakes import RIGHT, planted, protocol
+from vsync.learn.mistakes import IN_PLAIN_WORDS, RIGHT, planted, protocol
 from vsync.learn.stage import Setting, Stage
 from vsync.locate import spec_directory
 from vsync.show.markup import escape
@@ -55,7 +55,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
     steps = []
     for section, setting, name, before, after in _walk(lesson):
         step: dict[str, Any] = {"title": section.title, "prose": _html(section.prose), "protocol": name}
-        step |= {"mistake": protocol(name).__doc__, "frame": staged(setting, name, before)[1]}
+        step |= {"mistake": IN_PLAIN_WORDS.get(name, protocol(name).__doc__), "frame": staged(setting, name, before)[1]}
         step["setting"] = attrs.asdict(setting)
         if "ask" in section.keys:
             stage, step["then"] = staged(setting, name, after)
@@ -66,6 +66,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
                     raise InputError(f"expected the right answer among the choices: add {missing[0]}")
             step |= {key: _html(section.text(key)) for key in ("ask", "why")}
             step |= {"choices": section.items("choices"), "answer": sorted(answer)}
+            step["is_one"] = len(answer) == 1 and section.text("fact").startswith("first")
         if "lab" in section.keys:
             step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
             step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]
@@ -115,7 +116,7 @@ def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Placed, Place
 
 
 def _free_play() -> dict[str, Any]:
-    prose = "`crash` stops a whole site, and `kill` one process. `join` starts a new member at a site."
+    prose = "Here you have the right protocol, and all moves. Nothing happens by itself."
     step = {"title": "Free play", "prose": _html(prose), "protocol": RIGHT, "setting": attrs.asdict(Setting())}
     return step | {"frame": staged(Setting(), RIGHT, [])[1]}
 

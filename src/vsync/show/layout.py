@@ -15,7 +15,7 @@ from typing import Final
 import attrs
 
 from vsync.check.explain_words import told
-from vsync.show.moments import moments
+from vsync.show.moments import moments, moments_in_time
 from vsync.traces.format import (
     CBCAST,
     DEFAULT_GROUP,
@@ -149,13 +149,16 @@ def laid_out(
     marked: Sequence[int] = (),
     flushes: Sequence[tuple[str, int]] = (),
     column_width: int = COLUMN_WIDTH,
+    in_time: bool = False,
 ) -> Diagram:
     """Returns the diagram of `events`.
 
     The views of `group` are drawn as bands. `rows` limits the diagram to some moments. `marked` lists the lines of
-    events to mark, and `flushes` the processes that flushed, each with the line after which it began.
+    events to mark, and `flushes` the processes that flushed, each with the line after which it began. With `in_time`,
+    the events are in the order in which they have happened, and are drawn so.
     """
-    return _Layout(record, events, group, rows, marked, flushes, column_width).diagram()
+    row = moments_in_time(events) if in_time else moments(record, events)
+    return _Layout(record, events, group, rows, marked, flushes, column_width, row).diagram()
 
 
 class _Layout:
@@ -170,11 +173,12 @@ class _Layout:
         marked: Sequence[int],
         flushes: Sequence[tuple[str, int]],
         column_width: int,
+        row: dict[int, int],
     ) -> None:
         self._width = column_width
         self._record, self._group, self._flushes = record, group, flushes
         self._marked = {line: place for place, line in enumerate(marked, start=1)}
-        self._row = moments(record, events)
+        self._row = row
         self._all = events
         self._shown = [e for e in events if rows is None or self._row[e.line] in rows]
         self._columns = {name: place for place, name in enumerate(_in_order(self._shown, record, group))}

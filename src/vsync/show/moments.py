@@ -11,6 +11,7 @@ Spec: none. Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 
 from collections import defaultdict
 from collections.abc import Sequence
+from itertools import groupby
 
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
@@ -43,6 +44,12 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
             apart |= views
         else:
             waiting_for_nothing |= {event.line for event in blocked if isinstance(event, Delivered | ToldSafe)}
+
+
+def moments_in_time(events: Sequence[ServiceEvent]) -> dict[int, int]:
+    """The same for events in their true order. Only installs of one view, one right after the other, share a moment."""
+    alike = groupby(events, lambda event: _view(event) if isinstance(event, Installed) else event.line)
+    return {event.line: moment for moment, (_, some) in enumerate(alike) for event in some}
 
 
 def _view(event: Installed) -> tuple[str, int]:

@@ -3,6 +3,16 @@
 
 const protocolText = (name, step) => (name === "right" ? "The right protocol." : `A broken protocol. ${step.mistake}`);
 
+const HELP = [
+  "Arrive: this packet arrives. In the picture, click it, or pull it towards its receiver.",
+  "One step: some packet arrives. Let it run: all do, and crashes are noticed.",
+  "Hold a link: the way from one process to another becomes slow. In the picture, pull a packet back.",
+  "Back and Forward undo and redo a move. Fork keeps the run, so that you can come back to it.",
+  "Side by side makes your moves with both protocols. Make it small leaves out the moves that do not matter.",
+  "multicasts keeps causal order (lesson 4), and abcasts total order (lesson 5). gbcasts is ordered with all other messages.",
+  "crash stops a computer, and kill one process. join starts a new member on a computer. timers lets all timers go off.",
+];
+
 class Run {
   static shown = null;
 
@@ -30,7 +40,8 @@ class Run {
       if (Run.shown !== this) return;
       history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
       this.show();
-      const news = [frame.moves.at(-1), ...frame.events.slice(before.events.length), `${frame.packets.length} under way`];
+      if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
+      const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} under way`];
       speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
     });
   }
@@ -47,7 +58,7 @@ class Run {
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
     fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside }));
     if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
-    fill(controls, this.protocols(), this.timeline(), this.offers(), this.contest(), this.record());
+    fill(controls, this.protocols(), this.timeline(), this.offers(), this.contest(), folded("What the buttons do", list("ul", HELP)), this.record());
     if (focused) {
       const named = name => [...controls.querySelectorAll("button:enabled")].find(each => each.name === name);
       (named(focused) ?? named("settle")).focus({ preventScroll: true });
@@ -92,7 +103,7 @@ class Run {
     const buttons = (title, moves) => moves.length && part(title, row(moves.map(move => offered(move))));
     return [
       buttons("Send", like(/casts /)),
-      buttons("Let it happen", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /)),
+      buttons("Failures and changes", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /)),
       part("Under way", packets.map(packet), row(offered("settle", "Let it run"), offered("step", "One step"))),
       part("Hold a link: “Let it run” leaves its packets where they are", row(like(/^(hold|release) /).map(link))),
     ];
@@ -103,7 +114,7 @@ class Run {
     const shorten = button("Make it small", () => this.go(() => ({ job: "shorten" })));
     if (!lab) return this.frame.violations.length && row(shorten);
     if (this.isWon) {
-      const again = button("Now with the right one: try", () => this.go(() => ({ protocol: "right" })), { className: "main" });
+      const again = button("Now try the right protocol", () => this.go(() => ({ protocol: "right" })), { className: "main" });
       return box("good", `You win, with ${count} moves. The judge says: violated: ${lab}.`, row(again, shorten));
     }
     if (this.protocol === "right") return box("plain", "Try as you like: no moves will do it.", prose(right));
@@ -115,7 +126,7 @@ class Run {
     const { place, protocol, frame } = this, [first, ...events] = frame.trace.split("\n"), header = JSON.parse(first);
     Object.assign(header.configuration, { place, protocol });
     const file = `data:application/jsonl,${encodeURIComponent([JSON.stringify(header), ...events].join("\n"))}`;
-    return folded("Your moves, as a link or a file", paragraph(frame.moves.join(", ") || "None yet."), list("ul", [
+    return folded("Your moves, as a link or a file", paragraph(movesText(frame.moves) || "None yet."), list("ul", [
       element("a", { href: addressOf(place, protocol, frame.moves) }, "Link to this run"),
       element("a", { href: file, download: "run.jsonl" }, "Save this run")]));
   }

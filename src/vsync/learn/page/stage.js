@@ -7,6 +7,13 @@ const packetText = packet => `${packet.text} from ${packet.from} to ${packet.to}
 const verdictText = frame =>
   frame.violations.length ? `violated: ${frame.violations.map(each => each.guarantee).join(", ")}` : "nothing is violated so far";
 
+const movesText = moves => moves.map(move => move
+  .replace(/^arrive (.+)>(\S+)$/, "the next packet from $1 arrives at $2")
+  .replace(/^arrive (.+)>(\S+) (\d+)/, "packet $3 on the link from $1 to $2 overtakes")
+  .replace(/^lose (.+)>(.+)/, "the last packet from $1 to $2 is lost")
+  .replace(/^(hold|release) (.+)>(.+)/, "$1 the link from $2 to $3")
+  .replace(/^settle$/, "let it run").replace(/^step$/, "one packet arrives")).join("; ");
+
 // The drawing of `vsync show`. With `make`, its packets can be picked up.
 function picture(frame, make) {
   const holder = element("div.picture", { innerHTML: frame.picture }), svg = holder.firstChild;
@@ -43,9 +50,10 @@ function explanation(found) {
     paragraph([...found.because, `However, ${found.however}.`].join(". ")));
 }
 
+const cells = (tag, texts) => element("tr", {}, texts.map(text => element(tag, {}, text || "–")));
+
 function processes(frame) {
   const columns = ["delivered", ...["waiting", "suspects"].filter(key => frame.processes.some(each => each[key]?.length))];
-  const cells = (tag, texts) => element("tr", {}, texts.map(text => element(tag, {}, text || "–")));
   return element("table", {}, cells("th", ["process", "view", ...columns]), frame.processes.map(each =>
     cells("td", [each.name, each.variables ? String(each.view) : "gone", ...columns.map(key => each[key]?.join(", "))])));
 }
@@ -74,12 +82,13 @@ function actions(frame) {
 
 // All of a frame. `beside` is another run with its title, to compare.
 function frameShown(frame, title, { make, beside } = {}) {
-  const side = (each, heading, moving) => element("div", {},
+  const side = (each, heading, moving) => element("div.side", {},
     box(each.violations.length ? "bad" : "plain", `The judge: ${verdictText(each)}`, element("div", {}, heading)),
     picture(each, moving), processes(each));
   return [
     element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
     frame.violations.map(explanation),
+    folded("Clocks", element("table", {}, cells("th", ["where", "Lamport's", "vector"]), frame.clocks.map(each => cells("td", each)))),
     folded("Events, by their lines in the log", list("ol", frame.events, { start: 2 }),
       paragraph(`Under way: ${frame.packets.map(packetText).join("; ") || "nothing"}.`)),
     folded("Variables of the specification", frame.processes.filter(each => each.variables).map(variables)),

@@ -6,7 +6,7 @@ const heading = text => element("h1", { tabIndex: -1 }, text);
 
 function showCourse() {
   const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title),
-    ` (${each.minutes} min${remembered(`won ${index + 1}`) ? ", lab won" : ""})`];
+    ` (${each.minutes} min${remembered(`won ${index + 1}`) ? ", lab won" : ""}${remembered(`solved ${index + 1}`) ? ", exercise solved" : ""})`];
   const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
   byId("where").textContent = "";
   fill(byId("text"), heading("Virtual synchrony"),
@@ -19,18 +19,19 @@ function showCourse() {
 }
 
 function question(step, reveal) {
-  const boxes = step.choices.map(value => element("input", { type: "checkbox", value })), result = element("div", { role: "status" });
+  const boxes = step.choices.map(value => element("input", { type: "checkbox", value }));
+  const result = element("div", { role: "status" });
   const check = () => {
     const isRight = boxes.every(each => each.checked === step.answer.includes(each.value));
     fill(result, box(isRight ? "good" : "bad", isRight ? "Right." : "Not quite.",
       ` The run shows: ${step.answer.join(", ") || "none of them"}.`, prose(step.why)));
     reveal();
   };
-  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), "Tick all that fit. It may be none.",
+  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Tick one." : "Tick all that fit. It may be none.",
     row(boxes.map(each => element("label", {}, each, ` ${each.value}`))), row(button("Check", check, { className: "main" }))), result];
 }
 
-function exercise(step) {
+function exercise(step, place) {
   const key = `code ${step.exercise}`, result = element("div", { role: "status" });
   const editor = element("textarea", { value: remembered(key) || step.task, rows: step.task.split("\n").length + 3,
     spellcheck: false, autocapitalize: "off", ariaLabel: "Your code", oninput: () => remembered(key, editor.value) });
@@ -41,8 +42,9 @@ function exercise(step) {
     fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
     const said = await ask({ do: "grade", exercise: step.exercise, code: editor.value }).catch(error => ({ sentence: error.message }));
     const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[said.verdict] ?? ["bad", "Not judged. "];
-    fill(result, box(mood, title, said.sentence, said.frame && paragraph(`The smallest run that shows it: ${said.frame.moves.join(", ")}.`)),
+    fill(result, box(mood, title, said.sentence, said.frame && paragraph(`The smallest run that shows it: ${movesText(said.frame.moves)}.`)),
       said.printed && element("pre", {}, said.printed), said.frame && frameShown(said.frame, "The run that your code gets wrong."));
+    if (said.verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
     isGrading = false;
   };
   const anew = () => { if (confirm("Throw your code away?")) remembered(key, (editor.value = step.task)); };
@@ -68,7 +70,7 @@ function showStep(step, place, recorded, turning) {
   };
   fill(byId("text"), heading(step.title), prose(step.prose), step.ask && question(step, () => watch(step.then)),
     step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), turning);
-  if (step.exercise) fill(byId("stage"), exercise(step));
+  if (step.exercise) fill(byId("stage"), exercise(step, place));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
   else watch(step.frame);
