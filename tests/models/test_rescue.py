@@ -45,7 +45,7 @@ async def test_two_of_three_restart_and_the_third_goes_on(live: Live) -> None:
 
 @story(5, remember=True, worlds=VIRTUAL)
 async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
-    """Two of five are too few; three are enough. The four fall silent together, so no smaller view is proposed first."""
+    """Two of five are too few; three are enough. The four fall silent together, so no view is proposed between."""
     a, *_ = await live.members()
     live.cut(1)
     live.crash(2, 3, 4, 5)
