@@ -39,6 +39,7 @@ from vsync.traces.view_numbers import number_views
 
 SHORT_MAX = 5_000
 """The judges get all events of a trace that has no more."""
+YOUNG_MAX: Final = 100_000
 NAMESAKES_MAX: Final = 50
 """If more multicasts have one name, nobody can tell which of them is delivered."""
 OF_THE_FRAME: Final = frozenset(name for name, each in GUARANTEES.items() if each.__module__.endswith("membership"))
@@ -129,7 +130,8 @@ class Examination:
         )
         if self._has_namesakes and not self._has_own:
             self.events = [*_twice_at_most(self.events)]
-        judgement = judge_without(self.events, self.reading.excluded)
+        sifted_alone = {} if is_short or self.suspects.times else {"FailureOrder": "the sieve has looked at all"}
+        judgement = judge_without(self.events, sifted_alone | self.reading.excluded)
         findings = [each for each in judgement.findings if not each.group.endswith(ASIDE)]
         return attrs.evolve(judgement, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
 
@@ -207,4 +209,7 @@ def _uncollected() -> Iterator[None]:
         yield
     finally:
         if was_on:
+            if gc.get_count()[0] > YOUNG_MAX and not gc.get_freeze_count():
+                gc.freeze()  # with the next line: makes all objects old, without a look at them
+                gc.unfreeze()
             gc.enable()

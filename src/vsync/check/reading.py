@@ -127,7 +127,7 @@ class Reading:
             routes = [
                 r._replace(primitive=UNIFORM) if one_order and r.primitive == ABCAST else r for r in ledger.routes
             ]
-            self.route = list(map([*map(ledger.number_of, routes)].__getitem__, ledger.route))
+            self.route = array("I", map([*map(ledger.number_of, routes)].__getitem__, ledger.route))
             for m in hidden:
                 group, _, primitive = routes[ledger.route[m]]
                 self.route[m] = ledger.number_of(Route(f"{group} {ASIDE}".lstrip(), None, primitive))

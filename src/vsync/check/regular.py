@@ -217,8 +217,10 @@ class RegularJudge:
         must(name in event.view.members, "SelfInclusion")
         must(event.came_with is None, "TransitionalSet")
         must(member.last_view < event.view.id, "LocalMonotonicity")
+        is_new = event.view.id not in group.views
         view = self._agreed_view(group, event.view)
-        must(not self._failures.installed(event, process.multicasts + process.deliveries), "FailureOrder")
+        if "FailureOrder" not in self._excluded:
+            must(not self._failures.installed(event, process.multicasts + process.deliveries), "FailureOrder")
         source = member.view
         if source is not None:
             self._compare(process)
@@ -227,11 +229,13 @@ class RegularJudge:
             view_conditions.goes_on(name, source)
         else:
             view_conditions.enters(name, member, view)
-        self._stays_no_longer(name, [each for each in group.views.values() if each.id < view.id])
+        passed = [each for each in group.views.values() if each.id < view.id and name in each.staying]
+        self._stays_no_longer(name, passed)
         member.view, member.last_view = view, view.id
         member.delivered = member.uniform = 0
         member.abcasts = FirstAbcasts()
-        self._drop_views(group)
+        if is_new or not all([each.staying for each in passed]):
+            self._drop_views(group)
 
     def _agreed_view(self, group: Group, wanted: View) -> OpenView:
         """Returns a view that a process installs.
@@ -248,11 +252,12 @@ class RegularJudge:
             cases["RankAgreement"] += 1
             must(view.members == wanted.members, "PrimaryComponentMembership, RankAgreement")
         for neighbour_id in (wanted.id - 1, wanted.id + 1):
-            cases["PrimaryComponentMembership"] += group.knows(neighbour_id)
-            cases["RankByAge"] += group.knows(neighbour_id)
             neighbour = group.views.get(neighbour_id)
+            if neighbour is not None or group.knows(neighbour_id):
+                cases["PrimaryComponentMembership"] += 1
+                cases["RankByAge"] += 1
             if neighbour is not None:
-                must(not set(neighbour.members).isdisjoint(wanted.members), "PrimaryComponentMembership")
+                must(not new or not set(neighbour.members).isdisjoint(wanted.members), "PrimaryComponentMembership")
                 earlier, later = (neighbour, wanted) if neighbour_id < wanted.id else (wanted, neighbour)
                 must(not new or ordered_by_age(earlier.members, later.members), "RankByAge")
                 view_conditions.is_taken_over(neighbour if neighbour_id < wanted.id else view)

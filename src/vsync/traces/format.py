@@ -32,6 +32,7 @@ import msgspec
 
 from vsync.errors import InputError
 from vsync.locate import remedy_for
+from vsync.traces.rows import Row, Rows
 from vsync.traces.saved import MARK, as_utf8, meant_by, mistyped, plain, unreadable
 
 FORMAT: Final = "vsync-trace"
@@ -378,17 +379,19 @@ class TraceReader:
 
     def chunks(self) -> Iterator[tuple[int, list[dict[str, Any]]]]:
         """Yields the same as `objects`, but faster: the objects of many lines in a row, and the number of the first."""
-        done = self._line
-        while data := self._read(self._stream.read, CHUNK_BYTES):
-            data += self._read(self._stream.readline, LINE_BYTES_MAX + 1)
-            if objects := self._at_once(data):
-                yield done + 1, objects
-                self._line = done + len(objects)
+        for done, data in self._blocks():
+            yield from self._chunks_of(done, data)
+
+    def rows(self) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
+        """Yields the same as rows. The objects come, too, unless the rows have all their fields."""
+        maker = Rows()
+        for done, data in self._blocks():
+            if len(data) <= LINE_BYTES_MAX and (rows := maker.of_lines(data)):
+                yield done + 1, rows, []
+                self._line = done + len(rows)
             else:
-                for self._line, raw in enumerate(io.BytesIO(data), start=done + 1):
-                    if (fields := self._object(raw)) is not None:
-                        yield self._line, [fields]
-            done = self._line
+                for first, objects in self._chunks_of(done, data):
+                    yield first, maker.of_objects(objects), objects
 
     def on_lines(self, lines: Collection[int]) -> Iterator[tuple[int, dict[str, Any]]]:
         """Yields the objects on these further lines, which have been found right before."""
@@ -406,6 +409,20 @@ class TraceReader:
         return self._event(fields)
 
     # -- lines
+
+    def _blocks(self) -> Iterator[tuple[int, bytes]]:
+        """Yields how many lines have been read, and some more whole lines."""
+        while data := self._read(self._stream.read, CHUNK_BYTES):
+            yield self._line, data + self._read(self._stream.readline, LINE_BYTES_MAX + 1)
+
+    def _chunks_of(self, done: int, data: bytes) -> Iterator[tuple[int, list[dict[str, Any]]]]:
+        if objects := self._at_once(data):
+            yield done + 1, objects
+            self._line = done + len(objects)
+            return
+        for self._line, raw in enumerate(io.BytesIO(data), start=done + 1):
+            if (fields := self._object(raw)) is not None:
+                yield self._line, [fields]
 
     def _next_object(self) -> dict[str, Any] | None:
         """Returns the JSON object on the next line that is not blank, or None at the end of the trace."""

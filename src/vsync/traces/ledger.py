@@ -16,8 +16,10 @@ import sys
 from array import array
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
+
+from msgspec import UNSET, to_builtins
 
 from vsync.traces.format import (
     CBCAST,
@@ -36,8 +38,9 @@ from vsync.traces.format import (
     TraceReader,
 )
 from vsync.traces.names import Shelf
+from vsync.traces.rows import Row
 
-AT_HAND_MAX = 10_000
+AT_HAND_MAX = 5_000
 """After so many messages, their names go to the shelf."""
 _ABOUT_MESSAGES: Final = (Delivered.kind, Multicasted.kind, ToldSafe.kind)
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
@@ -96,7 +99,7 @@ class Ledger:
     def __init__(self, reader: TraceReader) -> None:
         self.logs: dict[str, Log] = {}
         self.routes: dict[Route, int] = {}
-        self.route, self.sender = list[int](), list[int]()
+        self.route, self.sender = array("I"), array("i")
         self.told: list[str | None] = []
         self.states: list[Stated] = []
         self.twice: list[int] = []  # the messages that are multicast again
@@ -108,8 +111,8 @@ class Ledger:
         self._running: dict[str, Log] = {}
         self._senders: dict[str, str] = {}
         self._known: dict[tuple[Any, ...], int] = {}  # routes by their fields, as the file has them
-        for first, objects in reader.chunks():
-            self._enter(reader, first, objects)
+        for first, rows, objects in reader.rows():
+            self._enter(reader, first, rows, objects)
             if len(self.told) > shelved + max(AT_HAND_MAX, len(self._numbers)):
                 self._shelf, shelved = self._shelf or Shelf(), len(self.told)
                 for names, plain in self._numbers.values():
@@ -148,36 +151,35 @@ class Ledger:
                 column.messages, column.lines = of.between(0, end), of.lines[: of.before(end)]
         return other
 
-    def _enter(self, reader: TraceReader, first: int, objects: Iterable[dict[str, Any]]) -> None:
+    def _enter(self, reader: TraceReader, first: int, rows: list[Row], objects: list[dict[str, Any]]) -> None:
         """Enters some lines. A lookup fails for each value that the reader has not yet found right."""
         running, numbers, known, shelf = self._running, self._numbers, self._known, self._shelf
         route, sender, told = self.route, self.sender, self.told
-        for line, fields in enumerate(objects, first):
+        for line, row in enumerate(rows, first):
             try:
-                kind, log = fields["event"], running[fields["process"]]
-                names, plain = numbers[group := fields.get("group")]
-                if "action" in fields or "move" in fields:
+                kind, log = row.event, running[row.process]
+                names, plain = numbers[row.group]
+                if row.action is not UNSET or row.move is not UNSET:
                     raise KeyError
-                m = names.get(name := fields.get("message"))  # type: ignore[arg-type]
-                if m is None:
-                    if kind == "mark" and fields.get("label") != GAP:
+                if (m := names.get(row.message)) is None:
+                    if kind == "mark" and row.label != GAP:
                         self.kinds[kind] += 1
                         continue
-                    if type(name) is not str or not name or kind not in _ABOUT_MESSAGES:
+                    if type(name := row.message) is not str or not name or kind not in _ABOUT_MESSAGES:
                         raise KeyError
-                    if not shelf or (m := shelf.get(plain, name)) is None:
+                    if shelf is None or (m := shelf.get(plain, name)) is None:
                         m = names[name] = len(told)
                         route.append(plain)
                         sender.append(NOBODY)
                         told.append(None)
                 if kind == "deliver":
                     column = log.got
-                    if "sender" in fields and fields["sender"] != told[m]:
+                    if row.sender is not None and row.sender != told[m]:
                         if told[m] is not None:
                             raise KeyError
-                        told[m] = self._senders[fields["sender"]]
+                        told[m] = self._senders[row.sender]
                 elif kind == "multicast" and sender[m] == NOBODY:
-                    route[m] = self._listed(fields) if "to" in fields else known[group, fields.get("primitive")]
+                    route[m] = known[row.group, row.primitive] if row.to is None else self._listed(row)
                     column, sender[m] = log.sent, log.number
                 elif kind == "safe":
                     column = log.safe
@@ -188,15 +190,19 @@ class Ledger:
                 continue
             except (KeyError, TypeError):
                 pass
+            fields = objects[line - first] if objects else to_builtins(row)
             if isinstance(event := reader.event(line, fields), ServiceEvent):
                 self._take(event, fields)
 
-    def _listed(self, fields: dict[str, Any]) -> int:
-        to = tuple(map(sys.intern, fields["to"]))
-        if type(fields["to"]) is not list or "group" in fields or "" in to or not 0 < len(to) == len({*to}):
+    def _listed(self, row: Row) -> int:
+        if type(row.to) is not list or row.group is not None:
             raise KeyError
-        route = DEFAULT_GROUP, to, _PRIMITIVES[fields.get("primitive")]
-        return self.routes.get(route) or self.number_of(Route(*route))  # type: ignore[call-overload]
+        to, primitive = tuple(row.to), _PRIMITIVES[row.primitive]
+        if number := self.routes.get((DEFAULT_GROUP, to, primitive)):  # type: ignore[call-overload]
+            return int(number)
+        if "" in to or not 0 < len(to) == len({*to}):
+            raise KeyError
+        return self.number_of(Route(DEFAULT_GROUP, tuple(map(sys.intern, to)), primitive))
 
     def _take(self, event: ServiceEvent, fields: dict[str, Any]) -> None:
         log = self.logs.get(event.process)

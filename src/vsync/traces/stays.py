@@ -8,8 +8,9 @@ Spec: VSGroups (Projected). Paper: 2.4.
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_left
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from math import inf
 
 from vsync.traces.format import NO_VIEW, Crashed, Installed, Left
@@ -48,11 +49,12 @@ def stays_of(ledger: Ledger, route: Sequence[int]) -> dict[str, list[Stay]]:
     named += [event.group for event in ledger.states]
     named += [routes[number].group for number in sorted({*route}) if routes[number].to is None]
     groups: dict[str, list[Stay]] = {name: [] for name in named}
-    shared: dict[_Aim, _Aim] = {}
+    numbers: dict[_Aim, int] = {}
     found = ((bool(to), tuple(filter(groups.__contains__, to)) if to else (group,)) for group, to, _ in routes)
-    aims = [(shared.setdefault(aim, aim), each.to) for aim, each in zip(found, routes, strict=True)]
+    of_routes = [numbers.setdefault(aim, len(numbers)) for aim in found]
+    aims, aim_of = [*numbers], array("I", map(of_routes.__getitem__, route))
     for log in ledger.logs.values():
-        _Walk(log, groups, aims, route).through()
+        _Walk(log, groups, aims, aim_of, lambda m: routes[route[m]].to or ()).through()
     return groups
 
 
@@ -69,25 +71,28 @@ class _Walk:
         self,
         log: Log,
         groups: dict[str, list[Stay]],
-        aims: list[tuple[_Aim, tuple[str, ...] | None]],
-        route: Sequence[int],
+        aims: list[_Aim],
+        aim_of: Sequence[int],
+        list_of: Callable[[int], tuple[str, ...]],
     ) -> None:
-        self.log, self.groups, self.aims, self.route = log, groups, aims, route
+        self.log, self.groups, self.aims, self.aim_of, self.list_of = log, groups, aims, aim_of, list_of
         self.now: dict[str, Stay] = {}
 
     def through(self) -> None:
-        log, first = self.log, 0
-        columns = [(kind, getattr(log, kind)) for kind in ("got", "sent", "safe") if getattr(log, kind).lines]
+        log, done = self.log, {"got": 0, "sent": 0, "safe": 0}
+        columns = [(kind, getattr(log, kind)) for kind in done if getattr(log, kind).lines]
         for turn in (*log.turns, None):
             for kind, column in columns:
-                if messages := column.between(first, turn.line if turn else inf):
-                    self._share(kind, messages)
+                begin, lines = done[kind], column.lines
+                if begin < len(lines) and (turn is None or lines[begin] < turn.line):
+                    done[kind] = end = bisect_left(lines, turn.line, begin) if turn else len(lines)
+                    self._share(kind, column.messages[begin:end])
             if isinstance(turn, Crashed):
                 for stay in self.now.values():
                     stay.end = turn
                 return
             if turn:
-                first, before, stay = turn.line, self.now.get(turn.group), self._begin(turn.group, turn)
+                before, stay = self.now.get(turn.group), self._begin(turn.group, turn)
                 if before:
                     before.end, before.next = turn, stay
 
@@ -98,25 +103,25 @@ class _Walk:
 
     def _share(self, kind: str, messages: array[int]) -> None:
         """Gives messages to the stays that they belong to; all at once, if they have the same groups."""
-        route, places, aims = self.route, dict[object, list["array[int]"]](), self.aims
-        targets: dict[int, list[array[int]]] = {}
-        for number in {route[m] for m in messages}:
-            aim, to = aims[number]
-            if aim not in places:
-                places[aim] = [self._of(group, kind) for group in aim[1] if not to or self._is_in(group)]
-            targets[number] = places[aim]
-            if to and not places[aim] and kind != "sent" and self.log.name not in to:
-                targets[number] = [self._of(group, kind) for group in aim[1]]
-        if len(places) == 1 and places[aim]:
-            for target in places[aim]:
+        aim_of, now = self.aim_of, self.now
+        targets: dict[int, list[array[int]] | None] = {}  # None: the process is in none of the groups of a list
+        for number in {aim_of[m] for m in messages}:
+            is_listed, groups = self.aims[number]
+            own: list[array[int]] = []
+            for group in groups:
+                if not is_listed or (group in now and now[group].view is not NO_VIEW):
+                    own.append(self._of(group, kind))
+            targets[number] = None if groups and not own and kind != "sent" else own
+        if len(targets) == 1 and own:
+            for target in own:
                 target += messages
             return
         for m in messages:
-            for target in targets[route[m]]:
+            if (found := targets[aim_of[m]]) is None:
+                is_named = self.log.name in self.list_of(m)
+                found = [] if is_named else [self._of(group, kind) for group in self.aims[aim_of[m]][1]]
+            for target in found:
                 target.append(m)
-
-    def _is_in(self, group: str) -> bool:
-        return group in self.now and self.now[group].view is not NO_VIEW
 
     def _of(self, group: str, kind: str) -> array[int]:
         stay = self.now.get(group) or self._begin(group, None)

@@ -14,7 +14,6 @@ from __future__ import annotations
 from array import array
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from math import inf
 from typing import Final
 
 from vsync.check.reading import Reading
@@ -32,7 +31,9 @@ class Causes:
     def __init__(self, reading: Reading, found: Suspects) -> None:
         self.reading, self.found = reading, found
         self.sender, self.logs = reading.ledger.sender, [*reading.ledger.logs.values()]
-        self.depth = array("I", [0 if sender == NOBODY else UNKNOWN for sender in self.sender])
+        self.depth = array("I", [UNKNOWN]) * len(self.sender)
+        if NOBODY in self.sender:
+            self.depth = array("I", (0 if sender == NOBODY else UNKNOWN for sender in self.sender))
         self._previous = array("i", [NOBODY]) * len(self.sender)
         self._below, self._seen, self._effect = (array("I", [0]) * len(self.sender) for _ in range(3))
         self._until = array("I", [0]) * (len(self.sender) + 1)  # how much its sender had delivered; 0 for NOBODY
@@ -136,10 +137,11 @@ class Causes:
             self.found.tangled = "some messages are delivered before they can have been multicast"
 
     def _walk(self, log: Log, waiting: dict[int, list[Iterator[int]]], ready: list[Iterator[int]]) -> Iterator[int]:
-        depth, got, lines = self.depth, log.got.messages, iter(log.got.lines)
-        previous, until, clock, coming = NOBODY, 0, 0, next(lines, inf)
+        depth, got, lines = self.depth, log.got.messages, log.got.lines + array("I", [2**32 - 1])
+        previous, until, clock, coming = NOBODY, 0, 0, lines[0]
+        sender, number, belows, previouses, untils = self.sender, log.number, self._below, self._previous, self._until
         for m, line in zip(log.sent.messages, log.sent.lines, strict=True):
-            if self.sender[m] != log.number or depth[m] != UNKNOWN:
+            if sender[m] != number or depth[m] != UNKNOWN:
                 continue
             while coming < line:
                 if depth[cause := got[until]] > clock:
@@ -147,8 +149,10 @@ class Causes:
                         yield cause
                     if depth[cause] > clock:
                         clock = depth[cause]
-                until, coming = until + 1, next(lines, inf)
-            self._below[m], self._previous[m], self._until[m], previous = clock, previous, until, m
+                until += 1
+                coming = lines[until]
+            belows[m], previouses[m], untils[m] = clock, previous, until
+            previous = m
             depth[m] = clock = m if m > clock else clock + 1
             if m in waiting:
                 ready += waiting.pop(m)

@@ -132,15 +132,15 @@ class InViews:
         if len({stay.log for stay in stays}) < len(stays) and self.view:
             self.found.tangled = "a process installs one view twice"
             stays = [*{stay.log: stay for stay in reversed(stays)}.values()] if len(stays) > STAYS_MAX else stays
-        self._sift_order(stays)
+        self._sift_order(stays, delivered := self.delivered.pop(mark))
         if not self.view:
             for stay in stays:
                 self._each("InitialViewEvent", (*stay.got, *stay.sent))
                 if stay.safe:
                     self._told_outside(stay)
             return
-        delivered = self.delivered.pop(mark)
-        everything = delivered + self._new(delivered, *(stay.sent for stay in stays))
+        undelivered = [m for stay in stays for m in stay.sent if self.got_in[m] != mark]
+        everything = delivered + self._new(delivered, undelivered) if undelivered else delivered
         uniform = only(self.order.is_uniform, delivered)
         stable = array("I", (m for m in everything if self.safe_in[m] == self.start) if self.told else ())
         lacks = {stay: self._lacking(stay, everything) for stay in stays if stay.end}
@@ -154,17 +154,18 @@ class InViews:
                 )
             if lacking and (stay.next or not stay.log.gaps) and self.found.asks("ReliableFIFO", "ReliableCausal"):
                 self._skipped(mark, stay, lacking)
-            if stay.next:
+            if stay.next and everything:
                 self._departs(stay, lacking, uniform, stable)
             if isinstance(stay.end, Installed):
                 together[stay.end.view.id, frozenset(stay.view.members), frozenset(stay.end.view.members)].append(stay)
         for some in together.values():
             self._count("VirtualSynchrony", len(some) - 1)
             sets = [lacks[stay] for stay in some]
-            self._each("VirtualSynchrony", set.union(*sets) - set.intersection(*sets))
+            if any(sets):
+                self._each("VirtualSynchrony", set.union(*sets) - set.intersection(*sets))
             self.order.sift_together(self.group, some)
         if stable:
-            self._crashed_without(stays, stable)
+            self._crashed_without(stays, stable, {stay.log.name for stay, lacking in lacks.items() if not lacking})
 
     def _new(self, known: Iterable[int], *others: Sequence[int]) -> array[int]:
         """The messages of the others that are not known, each once."""
@@ -217,21 +218,20 @@ class InViews:
             had = []
 
     def _told_outside(self, stay: Stay) -> None:
-        log, told, seen = stay.log, {*stay.safe}, dict[int, float]()
-        for column in (log.got, log.sent):
-            for m, line in zip(column.messages, column.lines, strict=True):
-                if m in told:
-                    seen[m] = min(line, seen.get(m, inf))
-        safe = zip(log.safe.messages, log.safe.lines, strict=True)
-        self._each(
-            "SafeIndication", [m for m, at in safe if m in told and stay.first < at < min(stay.last, seen.get(m, inf))]
-        )
+        log, told = stay.log, {*stay.safe}
+        safe, last = zip(log.safe.messages, log.safe.lines, strict=True), stay.last
+        early = [(m, at) for m, at in safe if m in told and stay.first < at < last]
+        for column in (log.sent, log.got):
+            if early:
+                seen = {m: line for m, line in zip(column.messages[::-1], column.lines[::-1], strict=True) if m in told}
+                early = [(m, at) for m, at in early if at < seen.get(m, inf)]
+        self._each("SafeIndication", [m for m, _ in early])
 
-    def _crashed_without(self, stays: list[Stay], stable: Sequence[int]) -> None:
+    def _crashed_without(self, stays: list[Stay], stable: Sequence[int], have_all: set[str]) -> None:
         """Finds what a member has crashed without, though it was reported as stable in a view with that member."""
         own = {stay.log.name: stay.got for stay in stays}
         views: set[View] = {stay.view for stay in stays}
-        for name in sorted({name for view in views for name in view.members}):
+        for name in sorted({name for view in views for name in view.members} - have_all):
             log = self.ledger.logs.get(name)
             if log is None or not log.has_crashed or log.gaps:
                 continue
@@ -242,9 +242,9 @@ class InViews:
 
     # -- Order
 
-    def _sift_order(self, stays: list[Stay]) -> None:
+    def _sift_order(self, stays: list[Stay], delivered: Sequence[int]) -> None:
         gots = [stay.got for stay in stays if stay.got]
-        if gots and self.has_uniform and self.found.asks("ReliableTotalOrder"):
+        if self.has_uniform and only(self.order.is_uniform, delivered) and self.found.asks("ReliableTotalOrder"):
             *others, longest = sorted((only(self.order.is_uniform, got) for got in gots), key=len)
             self._count("ReliableTotalOrder", sum(map(len, others)))
             for got in (*others, self._new([], longest)):
@@ -252,7 +252,7 @@ class InViews:
                     self._add("ReliableTotalOrder", next(c for c in zip(got, longest, strict=False) if c[0] != c[1]))
             self._each("ReliableTotalOrder", longest[len(got) :][:1])
         firsts: dict[int, tuple[Sequence[int], int, int]] = {}
-        for each in gots if self.has_gbcasts else ():
+        for each in gots if self.has_gbcasts and only(self.is_gbcast, delivered) else ():
             self._before_gbcasts(each, firsts)
 
     def _before_gbcasts(self, got: Sequence[int], firsts: dict[int, tuple[Sequence[int], int, int]]) -> None:
@@ -263,7 +263,8 @@ class InViews:
             other, begin, end = firsts.setdefault(m, (got, since, place))
             if other is not got or end != place:
                 self._count("GBCASTOrder", 1)
-                differs = sorted(got[since:place]) != sorted(other[begin:end]) or place != end
+                mine, theirs = got[since:place], other[begin:end]
+                differs = place != end or (mine != theirs and {*mine} != {*theirs})
                 if differs and (odd := {*got[:place]} ^ {*other[:end]}):
                     self._add("GBCASTOrder", [m, min(odd)])
                     return

@@ -3,6 +3,8 @@
 Spec: VSProperties (DeliveryIntegrity, NoDuplication, SenderIntegrity), VSGroups (FailureOrder). Paper: 2.4.
 """
 
+from array import array
+
 from vsync.check.reading import Reading
 from vsync.check.seen_failures import Failures, noted
 from vsync.check.sieve.suspects import Suspects
@@ -13,7 +15,7 @@ from vsync.traces.ledger import NOBODY
 def sift_messages(reading: Reading, found: Suspects) -> None:
     """Finds what is made up, repeated or forged, and a circle of failures."""
     ledger = reading.ledger
-    names, receiver = [*ledger.logs], [NOBODY] * len(ledger.sender)
+    names, receiver = [*ledger.logs], array("i", [NOBODY]) * len(ledger.sender)
     deliveries = 0
     for log in ledger.logs.values():
         number = log.number

@@ -9,8 +9,9 @@ Spec: VSProperties (WeakTotalOrder, ABCASTOrder, StrongTotalOrder). Paper: 3.1.
 from __future__ import annotations
 
 from array import array
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import compress, groupby, islice, pairwise
+from itertools import groupby, islice, pairwise
 from typing import Final
 
 from vsync.check.histories import ABCASTS
@@ -19,6 +20,7 @@ from vsync.check.sieve.suspects import Suspects
 from vsync.traces.format import DEFAULT_GROUP, UNIFORM, Installed
 from vsync.traces.stays import Stay
 
+LISTED_MAX: Final = 10_000
 COMPARED_MAX: Final = 32
 """So many ABCASTs of a process are looked at to count cases."""
 
@@ -35,7 +37,7 @@ class OneOrder:
     def flags(self, *primitives: str) -> bytes:
         """For each message, whether it is of one of these primitives."""
         asked = [route.primitive in primitives for route in self.reading.routes]
-        return bytes([asked[number] for number in self.reading.route])
+        return bytes(map(asked.__getitem__, self.reading.route))
 
     def sift(self) -> None:
         """Finds the circles across all groups."""
@@ -65,8 +67,12 @@ class OneOrder:
     def sift_together(self, group: str, stays: list[Stay]) -> None:
         """Finds the circles of processes that go together from one view to the next."""
         known = set[int]()
-        for got in filter(None, (stay.log.got.between(stay.first, stay.last) for stay in stays)):
-            first = self._first(got)
+        for stay in stays if stays[1:] else ():
+            column = stay.log.got
+            begin, end = bisect_left(column.lines, stay.first), bisect_left(column.lines, stay.last)
+            if end - begin < 2:
+                continue
+            first = self._first(column.messages[begin:end])
             self.found.cases[group, "WeakTotalOrder"] += len(known & first) > 1
             known |= first if len(first) > 1 else set()
         if not self._exists and self.found.asks("WeakTotalOrder"):
@@ -75,10 +81,11 @@ class OneOrder:
                 self.found.add("WeakTotalOrder", circle, group, stays[0].view.id)
 
     def _first(self, got: Iterable[int]) -> set[int]:
-        return {*islice(filter(self.is_abcast.__getitem__, got), COMPARED_MAX)}
+        is_abcast = self.is_abcast
+        return {*islice((m for m in got if is_abcast[m]), COMPARED_MAX)}
 
     def _pairs_in_common(self, sequences: list[array[int]]) -> int:
-        first, pairs = [0] * len(self._needed), 0
+        first, pairs = array("I", [0]) * len(self._needed), 0
         for number, got in enumerate(sequences, start=1):
             if number > 1 and got == sequences[0]:
                 pairs += max(0, len(got) - 1)
@@ -151,5 +158,7 @@ class _Holders:
 
 def only(flags: bytes, messages: Sequence[int]) -> array[int]:
     """The messages that have a flag; the same array if all have, which saves memory."""
-    kept = [flags[m] for m in messages]
-    return messages if isinstance(messages, array) and all(kept) else array("I", compress(messages, kept))
+    kept = array(
+        "I", [m for m in messages if flags[m]] if len(messages) < LISTED_MAX else filter(flags.__getitem__, messages)
+    )
+    return messages if isinstance(messages, array) and len(kept) == len(messages) else kept
