@@ -20,7 +20,6 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.learn.frames import frame_of
-from vsync.learn.grading import graded
 from vsync.learn.mistakes import planted, protocol
 from vsync.learn.runs import broken_in, play, played, shortest
 from vsync.learn.stage import Setting, Stage
@@ -50,6 +49,8 @@ def frame_after(setting: Setting, name: str, moves: list[str]) -> dict[str, Any]
 def _answered(request: object) -> dict[str, Any]:
     match request:
         case {"do": "grade", "exercise": str(name), "code": str(code)}:
+            from vsync.learn.grading import graded  # a page starts sooner without it
+
             return graded(name, code)
         case {"do": "play" | "shorten" as do, "setting": dict(given), "protocol": str(name), "moves": list(moves)}:
             if len(moves) > MOVES_MAX:

@@ -23,10 +23,15 @@ async function started({ pyodide: folder, pins }) {
     if (address.endsWith(".whl")) python.FS.writeFile(`/tmp/${address.split("/").pop()}`, new Uint8Array(data));
   }
   return python.runPython(`
-import glob, site, zipfile
-for wheel in glob.glob("/tmp/*.whl"):
-    zipfile.ZipFile(wheel).extractall(site.getsitepackages()[0])
+import gc, glob, re, site, sys, zipfile
+gc.disable()
+sys.dont_write_bytecode = True
+unused = re.compile("vsync/(cli|engines|examples|node|prove|testing|tools|dev/(bench|fuzz|live|paths|recorded|tools))/")
+for wheel in map(zipfile.ZipFile, glob.glob("/tmp/*.whl")):
+    wheel.extractall(site.getsitepackages()[0], [name for name in wheel.namelist() if not unused.match(name)])
 from vsync.learn.answers import answer
+gc.freeze()
+gc.enable()
 answer`);
 }
 
