@@ -173,4 +173,4 @@ def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -
     assert [each.unusable != "" for each in judged] == [False, True]
     assert judged[0].protocol is not None
     assert judged[0].protocol.accepted
-    assert "missing or of another type" in judged[1].unusable
+    assert 'line 3: expected the argument "c"' in judged[1].unusable

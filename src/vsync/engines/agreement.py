@@ -196,7 +196,7 @@ def _judge_protocol(
 
 def _lacking_argument(path: Path | str) -> str:
     """Says which step is the first to lack an argument of its action, if any does. TLC would name no line."""
-    import vsync.sim.world  # noqa: F401 (registers the actions)
+    import vsync.linked_site  # noqa: F401 (registers the actions)
 
     with open_trace(path) as reader:
         for line, fields in reader.objects():

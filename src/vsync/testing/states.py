@@ -57,7 +57,7 @@ class States:
         compare(first, trail, f"at view {view}, before anything is delivered there,")
 
 
-def compare(one: Trail, other: Trail, when: str = "with everything delivered,") -> None:
+def compare(one: Trail, other: Trail, when: str = "at rest (all is delivered)") -> None:
     """Raise ``ReplicasDiffer`` unless two trails end with the same state."""
     if one.state == other.state:
         return
