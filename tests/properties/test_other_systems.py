@@ -272,3 +272,9 @@ def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_judge() -> No
 def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
     assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1
     assert broken in [each.guarantee for each in judge_file("small.jsonl").violations]
+
+
+def test_of_many_messages_with_one_name_only_that_is_judged() -> None:
+    judgement = judge_file(trace("p 1:pq" + " !a a" * 60 + " 2:pq | q 1:pq 2:pq"))
+    assert [each.guarantee for each in judgement.violations] == ["NoDuplication"]
+    assert "one name" in next(each.reason for each in judgement.findings if each.guarantee == "VirtualSynchrony")

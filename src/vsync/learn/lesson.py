@@ -140,7 +140,7 @@ def sections_of(path: Path) -> list[Section]:
     sections: list[Section] = []
     for place, line in lines_of(str(path)):
         with refused_at(place):
-            if line.startswith("## " if sections else "# "):
+            if re.match(r"##\s" if sections else r"#\s", line):
                 sections.append(Section(line.lstrip("#").strip(), place))
             elif not sections:
                 if line.strip():
