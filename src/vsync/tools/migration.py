@@ -59,14 +59,16 @@ class Migration:
         self._send_hand_over = service.among_members("hand over", self._hand_over, "gbcast")
         service.entry(self._announce, name="migrate", requires="gbcast")
         service.states["migration"] = Kept(self, "roster", Roster)
-        service.ranked = lambda view: self.roster.ranked(view)
+        service.ranked = self._ranked
+        self._old: Address | None = None  # whom this process is to succeed
 
     @contextlib.asynccontextmanager
     async def replacing(self, old: Address) -> AsyncIterator[Service]:
         """Be a member while the block lasts, in the place of this one, whose ``serve`` returns."""
         await self.service.ask("migrate", old)
+        self._old = old
         async with self.service as service:
-            if old in service.members and old not in self.roster.successors:
+            if self._has_lost_the_state():
                 raise StateLost(
                     f"expected the state of {service.name!r}, but all who had it have failed: start it anew"
                 )
@@ -77,6 +79,14 @@ class Migration:
             self._send_hand_over(old)
             await service.caught_up()
             yield service
+
+    def _has_lost_the_state(self) -> bool:
+        """Whether the roster lacks the announcement: all who could have given it have failed."""
+        return self._old in self.roster.places and self._old not in self.roster.successors
+
+    def _ranked(self, view: tuple[Address, ...]) -> tuple[Address, ...]:
+        places = self.roster.ranked(view)
+        return tuple(each for each in places if each != self.service.me) if self._has_lost_the_state() else places
 
     def _announce(self, request: Request[Address]) -> None:
         self.roster.announce(request.body, request.sender)
