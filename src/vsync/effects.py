@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from vsync.actions import ActionTaken
 from vsync.messages import (
+    Gathered,
     Message,
     Packet,
     Payload,
@@ -45,6 +46,18 @@ class Deliver(Effect, frozen=True, kw_only=True):
     """Deliver a message to its process or site."""
 
     message: Message | ProcessMessage
+
+
+class RecordTogether(Effect, frozen=True, kw_only=True):
+    """In place of one ``RecordMulticast`` for each of these multicasts, at a site that is made with ``together``."""
+
+    gathered: Gathered
+
+
+class DeliverTogether(Effect, frozen=True, kw_only=True):
+    """In place of one ``Deliver`` for each of these multicasts, at a site that is made with ``together``."""
+
+    gathered: Gathered
 
 
 class InstallView(Effect, frozen=True, kw_only=True):
@@ -203,7 +216,7 @@ class Notify(Effect, frozen=True, kw_only=True):
 
 ToProcess = (
     RecordMulticast | Deliver | InstallView | CompleteFlush | Leave | Refuse
-    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify
+    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify | RecordTogether | DeliverTogether
 )  # fmt: skip
 
 

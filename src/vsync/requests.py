@@ -45,13 +45,18 @@ class Creating:
 
 
 class Multicasting(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Multicast a message; ``cached`` has the numbers of the group views that the process knows."""
+    """Multicast a message; ``cached`` has the numbers of the group views that the process knows.
+
+    ``further`` are messages that follow it, and travel with it; they have ``further_bytes`` when they are encoded.
+    """
 
     process: Address
     to: tuple[Address, ...]
     kind: Primitive
     payload: SymbolTable
     cached: tuple[tuple[Address, int], ...]
+    further: tuple[SymbolTable, ...] = ()
+    further_bytes: int = 0
 
 
 @frozen(kw_only=True)

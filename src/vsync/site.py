@@ -14,7 +14,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Iterable, Sequence
-from typing import cast
 
 from msgspec.structs import replace
 
@@ -26,6 +25,7 @@ from vsync.effects import (
     Cease,
     CompleteFlush,
     Deliver,
+    DeliverTogether,
     FailureDetectorEffect,
     ForProcess,
     GroupsEffect,
@@ -39,6 +39,7 @@ from vsync.effects import (
     ProcessEffect,
     RecordMulticast,
     RecordSiteView,
+    RecordTogether,
     Send,
     SendToSite,
     SetTimer,
@@ -61,7 +62,6 @@ from vsync.messages import (
     KillGroup,
     LeaveGroup,
     Message,
-    Packet,
     Payload,
     ProcessMessage,
     Report,
@@ -84,7 +84,7 @@ from vsync.protocols.monitors import MonitorsMachine
 from vsync.protocols.site_views import JOIN, SiteViewsMachine
 from vsync.protocols.state_transfer import Blocks, Limits, StateTransferMachine
 from vsync.protocols.telling import Telling, Told
-from vsync.protocols.waiting_requests import travels_alone
+from vsync.protocols.waiting_requests import in_one_request, travels_alone
 from vsync.requests import (
     Changing,
     Creating,
@@ -101,7 +101,7 @@ from vsync.types import Address, Group, Kind, SiteView, Unknown, View
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size, weight
 
 _Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect
-_PLAIN = frozenset({Send, SendToSite, SetTimer, ActionTaken})
+_PLAIN = frozenset({Send, SendToSite, SetTimer, ActionTaken, RecordMulticast, Deliver})
 
 
 class Site:
@@ -110,7 +110,8 @@ class Site:
     Arguments: ``who`` is the address of the site; ``founding`` is the first view of the system, if this site is one of
     its founders; with ``recording``, actions record their trace lines; with ``pace``, the site detects failures itself,
     and every input with a ``now_ms`` must be given the time; ``limits`` are those of state transfers; a process may
-    hand in ``call_bytes_max`` bytes with one call, up to 8 MiB.
+    hand in ``call_bytes_max`` bytes with one call, up to 8 MiB; with ``together``, multicasts that travel together may
+    come as one effect for all (``RecordTogether``, ``DeliverTogether``), which is much cheaper.
     """
 
     def __init__(
@@ -122,6 +123,7 @@ class Site:
         pace: Pace | None = None,
         limits: Limits | None = None,
         call_bytes_max: int = CALL_BYTES_MAX,
+        together: bool = False,
     ) -> None:
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"expected call_bytes_max from 1 to {CALL_BYTES_LIMIT}; {call_bytes_max} came")
@@ -134,6 +136,7 @@ class Site:
         self.monitors = MonitorsMachine()
         self.detector = FailureDetectorMachine(who, pace) if pace else None
         self.call_bytes_max = call_bytes_max
+        self.together = together
         self.now_ms = 0
         self.flush_calls = FlushCalls(who)
         self.ceased = False
@@ -232,14 +235,21 @@ class Site:
         """
         if self.ceased:
             return []
-        self.check(source, payload)
-        if now_ms > self.now_ms:
-            self._tell_time(now_ms)
-        alive = self.heard(source, now_ms) if self.detector else []
         if is_packet(payload):  # the most frequent input by far
-            if type(payload) in WITH_MESSAGES:
-                alive += self._before_kills(payload)
+            self.multicasts.check(source, payload)
+            if has_messages := type(payload) in WITH_MESSAGES:
+                self.groups.check(payload)
+            if now_ms > self.now_ms:
+                self._tell_time(now_ms)
+            alive = self.heard(source, now_ms) if self.detector else []
+            if has_messages:
+                for m in messages_in(payload):
+                    if type(m.payload) is KillGroup:
+                        alive += self._before_kill(m)
             return alive + self._run(self.multicasts.take(source, payload))
+        self.check(source, payload)
+        self._tell_time(now_ms)
+        alive = self.heard(source, now_ms)
         if isinstance(payload, Heartbeat):
             return alive
         if isinstance(payload, Unheard):
@@ -420,6 +430,16 @@ class Site:
             self._tell_time(later_ms)
         return [] if waits else self._begin(request, effects, more=more)
 
+    def multicast_many(
+        self, process: Address, to: Iterable[Address], payloads: Iterable[str | SymbolTable], kind: str = "cbcast"
+    ) -> list[SiteEffect]:
+        """Multicast these messages in their order, for little more than the cost of one: they travel together.
+
+        Errors: those of ``multicast``; also for GBCASTs, and for more than 256 KiB. Then none is multicast.
+        """
+        request = in_one_request(process, to, payloads, kind, self.call_bytes_max)
+        return self._begin(request, self.groups.request(request)) if request else []
+
     def flush(self, process: Address, ticket: int) -> list[SiteEffect]:
         """Tell a process when all its multicasts so far are delivered everywhere.
 
@@ -466,12 +486,11 @@ class Site:
         self.company.hurries = False
         return begun
 
-    def _before_kills(self, packet: Packet) -> list[SiteEffect]:
-        """Begin what waits for company, if the packet has a call for the end of a group."""
-        if not (kills := [m for m in messages_in(packet) if type(m.payload) is KillGroup]):
-            return []
+    def _before_kill(self, kill: Message) -> list[SiteEffect]:
+        """Begin what waits for company: a call for the end of a group has come."""
         begun = self._hurry()
-        self.company.kills.update(m.id for m in kills if self.who in m.to and not self.multicasts.has_delivered(m.id))
+        if self.who in kill.to and not self.multicasts.has_delivered(kill.id):
+            self.company.kills.add(kill.id)
         return begun
 
     def _passed(self, effects: Iterable[TransferEffect]) -> list[SiteEffect]:
@@ -563,20 +582,24 @@ class Site:
         done = self._carry_out_plainly(effects, out) if effects and not self.ceased else 0
         if done == len(effects) and not self.multicasts.patient and self.groups.is_idle():
             return out  # mostly, nothing else is to be done
+        groups, multicasts = self.groups, self.multicasts
         work: deque[_Effect] = deque(effects[done:])
         while not self.ceased:
             if work:
                 if following := self._carry_out(work.popleft(), out):
                     work.extendleft(reversed(following))
-            elif (begun := self._take_up()) is not None:
-                work.extend(begun)
-            elif self.multicasts.patient and not self.multicasts.frozen:
-                work.extend(self.multicasts.go_on())
-            else:
+                continue
+            is_idle = groups.is_idle()
+            if multicasts.frozen:
+                multicasts.patient = not is_idle and groups.has_to_begin(self.transfers.waiting(), self._as_told)
                 break
-        self.multicasts.patient = not self.groups.is_idle() and (
-            not self.multicasts.frozen or self.groups.has_to_begin(self.transfers.waiting(), self._as_told)
-        )
+            if not is_idle and (begun := self._take_up()) is not None:
+                work.extend(begun)
+            elif multicasts.patient and (closing := multicasts.go_on()):
+                work.extend(closing)
+            else:
+                multicasts.patient = not is_idle
+                break
         return out
 
     def _carry_out_plainly(self, effects: Sequence[_Effect], out: list[SiteEffect]) -> int:
@@ -592,9 +615,16 @@ class Site:
                     break
                 if self.unrecorded or not self.telling.is_direct:
                     break
-                out += cast("list[ForProcess]", self.groups.deliver(content))
+                if self.together and type(content) is Gathered and not self.groups.newcomers.unwelcomed:
+                    for process in self.groups.reached(content.to)[1]:
+                        out.append(ForProcess(process=process, effect=DeliverTogether(gathered=content)))
+                else:
+                    out += self.groups.deliver(content)  # type: ignore[arg-type]  # all are for processes
             elif type(effect) is SendToSite or type(effect) is ActionTaken:
                 out.append(effect)
+            elif type(effect) is RecordMulticast:
+                assert isinstance(effect.message, Message)
+                self._record(effect.message, out)
             elif type(effect) is SetTimer:
                 out.append(SetTimerFor(owner=self.who, timer=effect))
             else:
@@ -608,7 +638,7 @@ class Site:
         Its destinations are fixed at this point. If the multicast then waited until the next epoch, it would go to the
         members of the epoch before.
         """
-        if self.groups.is_idle() or self.multicasts.frozen or self.multicasts.outgoing or self.multicasts.held_back():
+        if self.multicasts.outgoing or self.multicasts.held_back():
             return None
         return self.groups.take_up(
             may_begin=self.multicasts.may_begin,
@@ -622,21 +652,14 @@ class Site:
 
     def _carry_out(self, effect: _Effect, out: list[SiteEffect]) -> list[_Effect]:
         """Carry out one effect; return the effects that follow from it, which come before all others."""
-        if type(effect) in _PLAIN:
-            self._carry_out_plainly((effect,), out)
+        if type(effect) in _PLAIN and self._carry_out_plainly((effect,), out):
             return []
         if type(effect) is Deliver:
             assert isinstance(effect.message, Message)
             return self._delivered(effect.message, out)
-        if type(effect) is RecordMulticast:
-            assert isinstance(effect.message, Message)
-            if type(effect.message.payload) is KillGroup and self.who in effect.message.to:
-                self.company.kills.add(effect.message.id)
-            begun = multicasts_in(effect.message.payload)
-            out.extend([ForProcess(process=m.id.sender, effect=RecordMulticast(message=m)) for m in begun])
-            return []
         if type(effect) is MulticastToSites:
-            return self._multicast(effect)
+            begun = self._multicast(effect)
+            return begun[self._carry_out_plainly(begun, out) :]
         match effect:
             case ForProcess(process=process):
                 if process in self.groups.running:  # it may have been killed in this step
@@ -672,12 +695,24 @@ class Site:
     def _multicast(self, effect: MulticastToSites) -> list[_Effect]:
         """Multicast something to sites."""
         content = effect.content
-        if type(content) is ProcessMessage or type(content) is Gathered:
-            for sender in senders_in(content):
-                self.flush_calls.multicast(sender, effect.to)
-            if effect.kind == "cbcast" and self.company.is_timed and not travels_alone(weight(content)):
-                self.company.begun.add(content.to)
+        invites = effect.kind == "cbcast" and self.company.is_timed
+        if invites and isinstance(content, (ProcessMessage, Gathered)) and not travels_alone(weight(content)):
+            self.company.begun.add(content.to)
         return [*self.multicasts.multicast(content, effect.to, effect.kind)]
+
+    def _record(self, message: Message, out: list[SiteEffect]) -> None:
+        """Note that a multicast to sites has begun, and tell the processes whose messages are in it."""
+        content = message.payload
+        if type(content) is KillGroup and self.who in message.to:
+            self.company.kills.add(message.id)
+        senders = senders_in(content)
+        for sender in senders:
+            self.flush_calls.multicast(sender, message.to)
+        if self.together and type(content) is Gathered and len(senders) == 1:
+            out.append(ForProcess(process=senders[0], effect=RecordTogether(gathered=content)))
+        else:
+            for m in multicasts_in(content):
+                out.append(ForProcess(process=m.id.sender, effect=RecordMulticast(message=m)))
 
     def _delivered(self, message: Message, out: list[SiteEffect]) -> list[_Effect]:
         """Hand a message of a site to the groups."""
@@ -686,9 +721,6 @@ class Site:
         effects = self.groups.delivered(message)
         if self.unrecorded:
             self._record_views(out)
-        if type(message.payload) in (ProcessMessage, Gathered) and self.telling.is_direct:
-            out += cast("list[ForProcess]", effects)
-            return []
         return [*effects]
 
     def _record_views(self, out: list[SiteEffect]) -> None:

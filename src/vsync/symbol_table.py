@@ -24,7 +24,8 @@ import math
 import reprlib
 import struct
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from operator import attrgetter
 from typing import Any, TypeVar
 
 from attrs import field, frozen
@@ -132,7 +133,7 @@ class SymbolTable:
 
     __slots__ = ("_depth", "_fields", "_is_plain", "_only", "_weight")
     __match_args__ = ("fields",)
-    _fields: tuple[Field, ...] | None
+    _fields: tuple[Field, ...]  # this and the next two are not set if the table is made from `_only`
     _depth: int
     _is_plain: bool
     _only: str | bytes | None
@@ -165,21 +166,19 @@ class SymbolTable:
     @property
     def fields(self) -> tuple[Field, ...]:
         """The fields, sorted by name."""
-        if (fields := self._fields) is None:
-            assert self._only is not None
-            fields = (Field.of(TEXT if isinstance(self._only, str) else DATA, self._only),)
-            self._fields = fields
-        return fields
+        if self._only is not None and not hasattr(self, "_fields"):
+            self._fields = (Field.of(TEXT if isinstance(self._only, str) else DATA, self._only),)
+        return self._fields
 
     @property
     def depth(self) -> int:
         """How deep tables stand in this one; 1 if there are none in it."""
-        return self._depth
+        return self._depth if self._only is None else 1
 
     @property
     def is_plain(self) -> bool:
         """Whether the table can be sent without a closer look: it has no system fields, addresses or tables."""
-        return self._is_plain
+        return self._only is not None or self._is_plain
 
     @property
     def only(self) -> str | bytes | None:
@@ -202,7 +201,6 @@ class SymbolTable:
         """
         size = len(text) if text.isascii() else len(_utf8(text, f"the text in {TEXT!r}"))
         table = cls.__new__(cls)
-        table._fields, table._depth, table._is_plain = None, 1, True
         table._only, table._weight = text, _ONLY_FRAME_BYTES + size
         return table
 
@@ -215,7 +213,6 @@ class SymbolTable:
         if type(data) is not bytes:
             _check_item(DATA, FieldType.BYTES, data)
         table = cls.__new__(cls)
-        table._fields, table._depth, table._is_plain = None, 1, True
         table._only, table._weight = data, _ONLY_FRAME_BYTES + len(data)
         return table
 
@@ -382,6 +379,7 @@ _TYPES: dict[type, FieldType] = {
 }
 
 
+_WEIGHT = attrgetter("_weight")
 _PLAIN = frozenset(kind for kind in FieldType if kind.item not in (FieldType.ADDRESS, FieldType.TABLE))
 
 
@@ -396,12 +394,33 @@ def as_message(content: str | SymbolTable) -> SymbolTable:
         return content
     if isinstance(content, str):
         return SymbolTable.of({TEXT: content})
+    if not isinstance(content, SymbolTable):
+        raise LocalProtocolError(f"expected a text or a SymbolTable as a message; {type(content).__name__} came")
     if system := [each.name for each in content if each.is_system]:
         raise LocalProtocolError(
             f"only sites set system fields, but a message with {', '.join(system)} came: "
             "multicast its without_system_fields()"
         )
     return content
+
+
+def as_messages(contents: Iterable[str | SymbolTable]) -> tuple[list[SymbolTable], list[SymbolTable]]:
+    """``as_message`` for each, with no call for a usual text; and those of the tables that are not plain."""
+    tables, intricate, new = [], [], SymbolTable.__new__
+    for content in contents:
+        if type(content) is str and content.isascii():
+            table = new(SymbolTable)
+            table._only, table._weight = content, _ONLY_FRAME_BYTES + len(content)
+        elif not (table := as_message(content)).is_plain:
+            intricate.append(table)
+        tables.append(table)
+    return tables, intricate
+
+
+def weight_of_all(tables: Collection[SymbolTable]) -> int:
+    """The sum of the weights."""
+    known: list[int] = [*map(_WEIGHT, tables)]
+    return sum([table.weight for table in tables] if -1 in known else known)
 
 
 def stamped(table: SymbolTable, values: Mapping[str, Value]) -> SymbolTable:

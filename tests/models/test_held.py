@@ -19,7 +19,6 @@ from hypothesis import strategies as st
 from models.drivers import settle
 from vsync.effects import ProcessEffect
 from vsync.messages import Message
-from vsync.protocols import abcast
 from vsync.protocols.abcast import AbcastMachine, ordered
 from vsync.protocols.cbcast_lists import CbcastListsMachine, Context, in_order, merged, told_by
 from vsync.protocols.held import Held
@@ -183,9 +182,7 @@ MULTICASTS = st.tuples(
 @given(st.lists(MULTICASTS, max_size=12))
 def test_all_kinds_to_any_destinations_are_the_same_both_ways(program: Any) -> None:
     """Multicasts of all kinds that cross are delivered, and the steps are those of the plain way."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(abcast, "FEW", 1)
-        quick = played(program)
+    quick = played(program)
     with pytest.MonkeyPatch.context() as patch:
         look_at_all(patch)
         assert quick == played(program)

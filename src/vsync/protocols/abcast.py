@@ -13,13 +13,13 @@ Failures, 1987.
 from __future__ import annotations
 
 from collections.abc import Collection
-from heapq import heapify, heappop, heappush, heapreplace
+from heapq import heappop, heappush
 from typing import Any, ClassVar
 
 from msgspec.structs import replace
 
 from vsync.actions import action
-from vsync.effects import ProcessEffect
+from vsync.effects import ProcessEffect, Send
 from vsync.messages import (
     Content,
     Gathered,
@@ -38,8 +38,8 @@ from vsync.types import Address, MessageId
 
 Place = tuple[int, int, int, int]
 
-FEW = 8
-"""Among so many ABCASTs, the first is found by looking at all."""
+#: The packets about the number of a message, and whether they go to its sender; the others come from there.
+_ABOUT_NUMBERS: dict[type, bool] = {NumberProposed: True, NumberNoted: True, NumberGiven: False, Released: False}
 
 
 def ordered(m: Message) -> bool:
@@ -62,7 +62,7 @@ class AbcastMachine(CbcastListsMachine):
         Released: lambda self, q, packet: self.receive_release(q, packet.view, packet.id),
     }
 
-    __slots__ = ("_places", "clock", "noted", "proposals", "released")
+    __slots__ = ("_heap", "_places", "clock", "noted", "proposals", "released")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
@@ -70,7 +70,8 @@ class AbcastMachine(CbcastListsMachine):
         self.proposals: dict[MessageId, dict[Address, int]] = {}
         self.noted: set[tuple[MessageId, Address]] = set()
         self.released: set[MessageId] = set()
-        self._places: list[tuple[Place, MessageId]] | None = None  # of those that wait here: see _first_by_place
+        self._places: dict[MessageId, Place] = {}  # of the queue; those that are missing come last, without a number
+        self._heap: list[tuple[Place, MessageId]] = []  # the same, and places where one stood before
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -108,8 +109,16 @@ class AbcastMachine(CbcastListsMachine):
 
         The member must hold the message together with its number: otherwise its own flush could not pass the number on.
         """
-        first = self._first_by_place()
-        if first is None or not first.stamp.number or not self.deliverable(first):
+        heap, places = self._heap, self._places
+        while heap:
+            place, id = heap[0]
+            if places.get(id) == place:
+                break
+            heappop(heap)
+        else:
+            return None
+        first = self.received.numbered.get(id)
+        if first is None or not self.deliverable(first):
             return None
         return first if first.stamp.kind != "uniform" or first.id in self.released else None
 
@@ -159,12 +168,13 @@ class AbcastMachine(CbcastListsMachine):
 
     def genuine(self, q: Address, packet: Packet) -> bool:
         """Whether a correct member q may say this about the number of a message.  Spec: Abcast!GenuineNumber."""
-        if type(packet) is NumberProposed or type(packet) is NumberNoted:
-            m = self.received.get(packet.id)
-            if packet.id.sender != self.who or (m is not None and q not in m.to):
+        if type(packet) in _ABOUT_NUMBERS:
+            id: MessageId = packet.id  # type: ignore[union-attr]
+            if not _ABOUT_NUMBERS[type(packet)]:
+                if id.sender != q:
+                    return False
+            elif id.sender != self.who or (id in self.received and q not in self.received[id].to):
                 return False
-        elif (type(packet) is NumberGiven or type(packet) is Released) and packet.id.sender != q:
-            return False
         return CbcastListsMachine.genuine(self, q, packet)
 
     # -- Actions --------------------------------------------------------------------------------
@@ -182,7 +192,7 @@ class AbcastMachine(CbcastListsMachine):
         if self.who in to:
             id = next(reversed(self.received.own))
             self.proposals[id] = {self.who: self.clock}
-            self._take_place(self.received.own[id])
+            self._take_place(id, self.place(1, self.clock, self.received[id]))
         return effects
 
     @action("Abcast!Propose")
@@ -190,10 +200,10 @@ class AbcastMachine(CbcastListsMachine):
         """Propose a number that is greater than all numbers seen so far."""
         self.clock = max(self.clock, m.stamp.clock) + 1
         self.proposals.setdefault(m.id, {})[self.who] = self.clock
-        self._take_place(m)
+        self._take_place(m.id, self.place(1, self.clock, m))
         if m.stamp.kind != "uniform":
             self.received.news.pop(m.id, None)
-        return self.send((m.id.sender,), NumberProposed(view=self.current, id=m.id, number=self.clock))
+        return [Send(to=(m.id.sender,), packet=NumberProposed(view=self.current, id=m.id, number=self.clock))]
 
     @action("Abcast!ReceiveProposal")
     def receive_proposal(self, q: Address, k: int, id: MessageId, number: int) -> list[ProcessEffect]:
@@ -208,7 +218,6 @@ class AbcastMachine(CbcastListsMachine):
     @action("Abcast!Order")
     def order(self, m: Message) -> list[ProcessEffect]:
         """Give a message its number: the second phase."""
-        assert self.may_order(m)
         number = max(self.clock, m.stamp.clock, *self.proposals.get(m.id, {}).values())
         self._learn(m.id, number)
         if m.stamp.kind != "uniform":
@@ -274,9 +283,11 @@ class AbcastMachine(CbcastListsMachine):
     def complete_in_order(self, m: Message) -> list[ProcessEffect]:
         """Deliver an ABCAST with the number that this member knows.  Spec: Abcast!DeliverInOrder."""
         number = m.stamp.number or self.number(m.id)
-        self.clock = max(self.clock, m.stamp.clock, number)
+        if number > self.clock or m.stamp.clock > self.clock:
+            self.clock = max(m.stamp.clock, number)
         if m.stamp.number != number:
             m = replace(m, stamp=replace(m.stamp, number=number))
+        self._places.pop(m.id, None)
         return self.complete(m)
 
     def forget_numbers(self, ids: Collection[MessageId]) -> None:
@@ -291,13 +302,13 @@ class AbcastMachine(CbcastListsMachine):
         self.proposals = {}
         self.noted = set()
         self.released = set()
-        self._places = None
+        self._places, self._heap = {}, []
+        self._take_places(self.received.abcasts)
 
     def enter(self) -> list[ProcessEffect]:
         assert self.ready_in_order() is None
-        self.forget_all_numbers()
         effects = super().enter()
-        self._places = None
+        self.forget_all_numbers()
         return effects
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
@@ -363,7 +374,9 @@ class AbcastMachine(CbcastListsMachine):
         What has to be said about a uniform one may depend on deliveries. The others are looked at again when something
         is learned about them.
         """
-        news = in_order(filter(self.present, self.received.news.values()))
+        news = [*filter(self.present, self.received.news.values())]
+        if len(news) > 1:
+            news = in_order(news)
         for m in news:
             if m.id.sender != self.who:
                 if self.may_propose(m):
@@ -382,64 +395,35 @@ class AbcastMachine(CbcastListsMachine):
     def _unordered_of_mine(self, m: Message) -> bool:
         return m.id.sender == self.who and self.present(m) and ordered(m) and not self.number(m.id)
 
-    def _take_place(self, m: Message) -> None:
-        """Note where an ABCAST stands now among those that wait here."""
-        if self._places is not None:
-            heappush(self._places, (self.own_place(m), m.id))
+    def _take_place(self, id: MessageId, place: Place) -> None:
+        """Note the ``own_place`` of an ABCAST of the queue, which has changed."""
+        self._places[id] = place
+        heappush(self._heap, (place, id))
 
-    def _first_by_place(self) -> Message | None:
-        """The first of the queue by ``own_place``."""
-        waiting = self.received.abcasts
-        if len(waiting) > FEW:
-            return self._first_of_many()
-        self._places = None
-        first = least = None
-        for m in waiting.values():
-            if self.present(m):
-                if len(waiting) == 1:
-                    return m
-                place = self.own_place(m)
-                if least is None or place < least:
-                    first, least = m, place
-        return first
-
-    def _first_of_many(self) -> Message | None:
-        """The same from a heap, which has the place of each, and perhaps places where one stood before."""
-        waiting, places = self.received.abcasts, self._places
-        if places is None:
-            places = self._places = [(self.own_place(m), m.id) for m in self.queue()]
-            heapify(places)
-        while places:
-            place, id = places[0]
-            m = waiting.get(id)
-            if m is None or not self.present(m):
-                heappop(places)
-            elif (now := self.own_place(m)) != place:
-                heapreplace(places, (now, id))
-            else:
-                return m
-        return None
+    def _take_places(self, ids: Collection[MessageId]) -> None:
+        """The same for those of these messages that are in the queue."""
+        for id in ids:
+            if (m := self.received.abcasts.get(id)) is not None and self.present(m):
+                self._take_place(id, self.own_place(m))
 
     def _learn(self, id: MessageId, number: int) -> None:
         if (m := self.received.get(id)) is not None:
             m = replace(m, stamp=replace(m.stamp, number=number))
             self.received.learn(m)
-            if self._places is not None and id in self.received.abcasts:
-                self._take_place(m)
+            if (place := self._places.get(id)) is None:
+                self._take_places((id,))
+            elif place[1] != number:
+                self._take_place(id, (1, number, place[2], place[3]))
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
         """Hold messages; a message that is held with its number keeps the number."""
         held = self.received
-        new = [m for m in messages if m.id not in held or held[m.id].stamp.number < m.stamp.number]
+        new = []
+        for m in messages:
+            if m.id not in held or held[m.id].stamp.number < m.stamp.number:
+                new.append(m)
         if new:
             CbcastListsMachine._hold(self, tuple(new))
-        if self._places is not None:
-            self._take_places(messages)
-
-    def _take_places(self, messages: tuple[Message, ...]) -> None:
-        """Note where these messages stand, and those whose numbers they tell."""
-        held = self.received
-        for m in messages:
-            for id in (m.id, *[x.id for x in m.stamp.after if x.number]):
-                if id in held.abcasts and self.present(held[id]):
-                    self._take_place(held[id])
+        if held.moved:
+            self._take_places(held.moved)
+            held.moved.clear()

@@ -79,6 +79,7 @@ class Request(Struct, frozen=True, kw_only=True, gc=False):
 
 
 _ID = attrgetter("id")
+_NOTHING: dict[Address, int] = {}
 
 
 def in_order(messages: Iterable[Message]) -> list[Message]:
@@ -238,18 +239,17 @@ class CbcastListsMachine(FlushMachine):
 
     def lacking(self, m: Message) -> Address | None:
         """A destination that is not known to have delivered the message, if there is one."""
-        sender, number = m.id.sender, m.id.number
+        sender, number, who, heard = m.id.sender, m.id.number, self.who, self.heard
         for q in m.to:
-            delivered = self.time if q == self.who else self.heard.get(q)
-            if delivered is None or delivered.get(sender, 0) < number:
+            if (self.time if q == who else heard.get(q, _NOTHING)).get(sender, 0) < number:
                 return q
         return None
 
     def names_pending(self, m: Message) -> bool:
         """Whether the message names one that this member has yet to deliver.  Spec: CbcastLists!NamesPending."""
-        held = self.received
+        held, time = self.received, self.time
         for x in m.stamp.after:
-            if (y := held.get(x.id)) is not None and self.who in y.to and not self.has_delivered(y.id):
+            if time.get(x.id.sender, 0) < x.id.number and x.id in held and self.who in held[x.id].to:
                 return True
         return False
 
@@ -258,11 +258,7 @@ class CbcastListsMachine(FlushMachine):
 
         The specification says when ``Multicast`` may be taken, not that it must be: so this machine may wait longer.
         """
-        if self._bytes:
-            self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
-            if sum(self._bytes.values()) >= UNSTABLE_BYTES_MAX:
-                return True
-        return len(self.received.own) >= UNSTABLE_MAX
+        return len(self.received.own) >= UNSTABLE_MAX or sum(self._bytes.values()) >= UNSTABLE_BYTES_MAX
 
     def settled(self) -> bool:
         """Whether this member waits for none of its own multicasts.  Spec: CbcastLists!Settled."""
@@ -385,7 +381,6 @@ class CbcastListsMachine(FlushMachine):
 
     def complete(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message, and wait for it no longer.  Spec: CbcastLists!Complete."""
-        assert self.deliverable(m)
         self.time[m.id.sender] = m.id.number
         held = self.received
         held.delivered(m.id)
@@ -585,11 +580,13 @@ class CbcastListsMachine(FlushMachine):
     def _forgettable(self) -> Collection[MessageId]:
         """The messages that are stable, without those that name one which is still to be delivered here."""
         held = self.received
-        for m in [m for m in held.unsure.values() if m.view == self.current]:
+        for id, m in [*held.unsure.items()]:
+            if m.view != self.current:
+                continue
             if (lacks := self.lacking(m)) is not None:
-                held.wait_for(lacks, m.id)
+                held.wait_for(lacks, id)
             elif not self.names_pending(m):
-                held.settled(m.id)
+                held.settled(id)
         return held.stable
 
     def _complete_flushes(self) -> list[ProcessEffect]:

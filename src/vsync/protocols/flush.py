@@ -82,9 +82,10 @@ class FlushMachine:
             return True
         if type(packet) is Data and packet.message.id.sender != q:
             return False
-        before = type(packet) is Flush
+        if type(packet) is Flush:
+            return all([m.view < k and self._may_be_in(m.view, m.id.sender) for m in packet.unstable])
         for m in messages_in(packet):
-            if not (m.view < k if before else m.view == k) or not self._may_be_in(m.view, m.id.sender):
+            if m.view != k or (members is not None and m.id.sender not in members):
                 return False
         return True
 

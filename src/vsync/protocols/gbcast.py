@@ -182,9 +182,9 @@ class GbcastMachine(AbcastMachine):
             return taken
         if not self.current or not (self.closes or self.settles or self.known > self.current):
             return None
-        if self.to_close() and self.has_begun():
+        if not self.closing and self.to_close() and self.has_begun():
             return self.close()
-        if self.may_settle():
+        if self.closing and self.may_settle():
             return self.settle_epoch()
         all_settled = self.all_settled()
         if all_settled and (m := self.next_of_rest()) is not None:

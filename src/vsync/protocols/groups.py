@@ -46,6 +46,7 @@ Paper: Birman and Joseph 1987, sections 2.4, 3.1, 3.2 and 4.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from itertools import repeat
 from typing import Any
 
 import attrs
@@ -278,13 +279,12 @@ class GroupsMachine:
     def check(self, packet: Packet) -> None:
         """Raise ``RemoteProtocolError`` if a site speaks for processes of another site."""
         for m in messages_in(packet):
-            content = m.payload
-            if type(content) is ProcessMessage and content.id.sender.at == m.id.sender:
-                continue  # mostly it is
-            if others := [p for p in spoken_for(m.payload) if p.at != m.id.sender]:
-                raise RemoteProtocolError(
-                    f"expected {m.id.sender} to speak for processes of its own; {m.payload} came, for {others}: drop it"
-                )
+            content, site = m.payload, m.id.sender
+            for p in (content.id.sender,) if type(content) is ProcessMessage else spoken_for(content):
+                if p.at != site:
+                    raise RemoteProtocolError(
+                        f"expected {site} to speak for processes of its own; {content} came, for {p}: drop it"
+                    )
 
     def delivered(self, m: Message) -> list[GroupsEffect]:
         """Take a message that the protocols below have delivered to this site.
@@ -599,11 +599,10 @@ class GroupsMachine:
 
         Spec: Groups!MayCall, Groups!MayLeave.
         """
-        match request:
-            case Changing(change=LeaveGroup(group=g)) if self.newcomers.waits_in(g):
-                return False
-            case _:
-                return self._is_free(request.process, waiting)
+        if not self._is_free(request.process, waiting):
+            return False
+        change = request.change if type(request) is Changing else None
+        return not (type(change) is LeaveGroup and self.newcomers.waits_in(change.group))
 
     def _is_free(self, p: Address, waiting: frozenset[Address]) -> bool:
         """Whether a process may begin its next call: the one before has ended.  Spec: Groups!HasEnded."""
@@ -700,7 +699,8 @@ class GroupsMachine:
     def _multicast(self, first: Multicasting, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Begin a multicast, together with those that can travel with it."""
         if not self.reached(first.to)[0]:
-            return [ForProcess(process=first.process, effect=LackDestinations(to=first.to, payload=first.payload))]
+            lacking = [LackDestinations(to=first.to, payload=payload) for payload in (first.payload, *first.further)]
+            return [ForProcess(process=first.process, effect=effect) for effect in lacking]
         together = [first]
         if self.requests.length:
             together += self.requests.take_along(first, lambda p: self._is_free(p, waiting))
@@ -711,6 +711,10 @@ class GroupsMachine:
             running[p] = number = running[p] + 1
             ids.append(MessageId(p, number))
             payloads.append(request.payload)
+            if request.further:
+                running[p] += len(request.further)
+                ids += map(MessageId, repeat(p), range(number + 1, running[p] + 1))
+                payloads += request.further
         return self.multicast(tuple(ids), first.to, first.kind, tuple(payloads))
 
     def _begin_to_change(self, p: Address, change: LeaveGroup | EnrolProcess | Configure) -> list[GroupsEffect]:
@@ -919,7 +923,10 @@ class GroupsMachine:
 
     def _unasked(self) -> tuple[Address, Address] | None:
         """A process that is joining a group which has a member at a site not asked yet.  Spec: Groups!AskAgain."""
-        return next(((p, g) for g, p in sorted(self.asking) if self._sites_to_ask(p, g)), None)
+        for g, p in sorted(self.asking):
+            if self._sites_to_ask(p, g):
+                return p, g
+        return None
 
     def _sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
         """The sites where the group has got a member since p asked to join."""
@@ -931,7 +938,10 @@ class GroupsMachine:
 
     def _undecided(self) -> tuple[Address, Address] | None:
         """A process and the group that it asks to join, if this site must decide about it now."""
-        return next(((p, g) for g, p in sorted(self.asked) if decides(self.who, self.directory[g])), None)
+        for g, p in sorted(self.asked):
+            if decides(self.who, self.directory[g]):
+                return p, g
+        return None
 
     def snapshot(self) -> dict[str, Any]:
         """The variables of the site under their TLA+ names.

@@ -27,12 +27,13 @@ class Held(dict[MessageId, Message]):
     - ``news``: the ABCASTs about whose numbers there may be something to say;
     - ``unsure``: those that may be stable; ``stable``: those that are, and can be forgotten;
     - ``lists``: how many there are for each list of destinations;
-    - ``numbers``: for each message, its number as others say that are held.
+    - ``numbers``: for each message that may lack its number, what others say of that which are held;
+    - ``moved``: the ABCASTs whose numbers have come with the messages held last; who places them clears it.
     """
 
     __slots__ = (
-        "_lacking", "_lacks", "abcasts", "cbcasts", "lists", "news", "numbered", "numbers", "open", "own", "stable",
-        "unsure", "who",
+        "_lacking", "_lacks", "abcasts", "cbcasts", "lists", "moved", "news", "numbered", "numbers", "open", "own",
+        "stable", "unsure", "who",
     )  # fmt: skip
 
     def __init__(self, who: Address, messages: Iterable[Message] = ()) -> None:
@@ -47,6 +48,7 @@ class Held(dict[MessageId, Message]):
         self.stable: dict[MessageId, Message] = {}
         self.lists: dict[frozenset[Address], int] = {}
         self.numbers: dict[MessageId, dict[MessageId, int]] = {}
+        self.moved: set[MessageId] = set()
         self._lacks: dict[MessageId, Address] = {}  # for the messages of which it is sure: who has not delivered them
         self._lacking: dict[Address, list[MessageId]] = {}  # the same by member, for the other members
         for m in messages:
@@ -63,8 +65,10 @@ class Held(dict[MessageId, Message]):
         _store(self, id, m)
         self.lists[m.to] = self.lists.get(m.to, 0) + 1
         for x in m.stamp.after:
-            if x.number:
+            if x.number and ((named := self.get(x.id)) is None or not named.stamp.number):
                 self.numbers.setdefault(x.id, {})[id] = x.number
+                if x.id in self.abcasts:
+                    self.moved.add(x.id)
         is_own, is_for_me, kind = id.sender == self.who, self.who in m.to, m.stamp.kind
         if is_own:
             self.own[id] = m
@@ -78,6 +82,8 @@ class Held(dict[MessageId, Message]):
                 self.abcasts[id] = m
                 if m.stamp.number:
                     self.numbered[id] = m
+                if m.stamp.number or id in self.numbers:
+                    self.moved.add(id)
             if (kind == "uniform" or len(m.to) == 1) if is_own else is_for_me:
                 self.news[id] = m  # about its own, there is something to say only when others have said something
         if not is_new:
@@ -163,8 +169,7 @@ class Held(dict[MessageId, Message]):
             del self.lists[m.to]
         else:
             self.lists[m.to] -= 1
-        for x in m.stamp.after:
-            if x.number:
-                del self.numbers[x.id][m.id]
-                if not self.numbers[x.id]:
-                    del self.numbers[x.id]
+        if numbers := self.numbers:
+            for x in m.stamp.after:
+                if x.id in numbers and numbers[x.id].pop(m.id, 0) and not numbers[x.id]:
+                    del numbers[x.id]

@@ -71,6 +71,9 @@ __all__ = [
 ]  # fmt: skip
 
 
+_NOBODY = frozenset[Address]()
+
+
 @define
 class _Group:
     """What a site knows of a group.
@@ -160,7 +163,10 @@ class StateTransferMachine:
 
     def waiting(self) -> frozenset[Address]:
         """The local processes that wait for a state, or for a welcome, in a group that they have joined."""
-        return frozenset([process for process, inbox in self.inboxes.items() if inbox.waiting])
+        for inbox in self.inboxes.values():
+            if inbox.waiting:
+                return frozenset([process for process, each in self.inboxes.items() if each.waiting])
+        return _NOBODY
 
     def anyone_waits(self) -> bool:
         """Whether some local process does."""
@@ -297,7 +303,7 @@ class StateTransferMachine:
 
     def _in_group(self, group: Address) -> list[MemberMachine]:
         known = self._groups.get(group)
-        return [*(self.members[group, process] for process in self._local(group)), *(known.left if known else ())]
+        return [self.members[key] for key in sorted(self.members) if key[0] == group] + (known.left if known else [])
 
     def _member_in(self, group: Address, process: Address, view: int) -> MemberMachine | None:
         """The machine of a process as a member of this view; it may have left since, and joined again."""
@@ -373,10 +379,12 @@ class StateTransferMachine:
                             due[following] = None
                     case _:
                         out.append(effect)
-            taken = next((taken for group in due if (taken := self._next_action(group)) is not None), None)
-            if taken is None:
+            for group in due:
+                if (taken := self._next_action(group)) is not None:
+                    work.extend(taken)
+                    break
+            else:
                 return out
-            work.extend(taken)
 
     def _next_action(self, group: Address) -> list[TransferEffect] | None:
         """Take one action that is due in a group, and forget those who have left and owe nothing any more."""

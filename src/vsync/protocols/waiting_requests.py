@@ -14,16 +14,19 @@ Paper: none.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
-from typing import Final
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Final
 
-from vsync.requests import Multicasting, Request
+from vsync.errors import LocalProtocolError
+from vsync.requests import Multicasting, Request, checked, is_plain
+from vsync.symbol_table import SymbolTable, as_messages, weight_of_all
 from vsync.types import Address
+from vsync.wire.codec import encode
 
 TOGETHER_BYTES_MAX: Final = 1 << 18
 """About how many bytes of messages travel together at most."""
 TOGETHER_MAX: Final = 1 << 10
-"""How many messages travel together at most."""
+"""The messages of how many calls travel together at most."""
 ALONE_BYTES_MIN: Final = 1 << 13
 """A message of so many bytes travels alone."""
 FRAME_BYTES: Final = 1 << 5
@@ -154,7 +157,7 @@ class WaitingRequests:
         if type(first) is not Multicasting:
             return False
         line = self._lines[first.process]
-        return on_way(first) and not travels_alone(first.payload.weight) and not line.is_full()
+        return on_way(first) and not travels_alone(size_of(first) - FRAME_BYTES) and not line.is_full()
 
     def take(self, process: Address) -> Request:
         """Take the next request of a process out."""
@@ -170,7 +173,7 @@ class WaitingRequests:
         """Take out the multicasts that travel together with this one, which has been taken out."""
         taken: list[Multicasting] = []
         kind, to, size = first.kind, first.to, size_of(first)
-        if kind == "gbcast" or travels_alone(first.payload.weight):
+        if kind == "gbcast" or travels_alone(size - FRAME_BYTES):
             return taken
         left = TOGETHER_BYTES_MAX - size
         for process, line in [(process, line) for process, line in self._lines.items() if is_free(process)]:
@@ -196,6 +199,29 @@ class WaitingRequests:
         self._lines.pop(process, None)
 
 
+def in_one_request(
+    process: Address, to: Iterable[Address], payloads: Iterable[str | SymbolTable], kind: Any, bytes_max: int
+) -> Multicasting | None:
+    """The request for messages that travel together, if there are any.  Errors: ``LocalProtocolError``."""
+    if isinstance(payloads, (str, SymbolTable)):
+        raise LocalProtocolError("expected a list of messages, but a single one came: put it into a list")
+    if kind == "gbcast":
+        raise LocalProtocolError("expected messages that can travel together, but GBCASTs came: multicast each alone")
+    tables, intricate = as_messages(payloads)
+    if not tables:
+        return None
+    further = tuple(tables[1:])
+    size = weight_of_all(further) + FRAME_BYTES * len(further)
+    request = Multicasting(
+        process=process, to=tuple(to), kind=kind, payload=tables[0], cached=(), further=further, further_bytes=size
+    )
+    if (size := size_of(request)) > (most := min(bytes_max, TOGETHER_BYTES_MAX)):
+        raise LocalProtocolError(f"expected messages of at most {most} bytes together; {size} came: make several calls")
+    if intricate or not is_plain(request, bytes_max):
+        encode((checked(request).to, intricate))
+    return request
+
+
 def travels_alone(weight: int) -> bool:
     """Whether a message with a content of so many bytes is large."""
     return weight >= ALONE_BYTES_MIN
@@ -203,4 +229,4 @@ def travels_alone(weight: int) -> bool:
 
 def size_of(request: Request) -> int:
     """About how many bytes a request adds to a multicast, and takes while it waits."""
-    return FRAME_BYTES + request.payload.weight if type(request) is Multicasting else 0
+    return FRAME_BYTES + request.payload.weight + request.further_bytes if type(request) is Multicasting else 0

@@ -34,6 +34,7 @@ from random import Random
 from typing import Any
 
 import attrs
+import msgspec
 from attrs import define, field, frozen
 
 from vsync.check.judgement import Judgement
@@ -50,7 +51,7 @@ from vsync.sim.replay import in_words, replay
 from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace
-from vsync.traces.writer import TraceWriter, encoded, write_whole
+from vsync.traces.writer import TraceWriter, write_whole
 
 SOURCE = "vsync simulate"
 
@@ -452,7 +453,7 @@ def _difference_of_two(configuration: Configuration, seed: int) -> str:
 
 def _lines_of(configuration: Configuration, seed: int) -> list[bytes]:
     lines: list[bytes] = []
-    simulation_of(configuration, seed, on_line=lambda line: lines.append(encoded(line))).run()
+    simulation_of(configuration, seed, on_line=lambda line: lines.append(msgspec.json.encode(line))).run()
     return lines
 
 

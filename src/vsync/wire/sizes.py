@@ -11,7 +11,7 @@ from typing import Any, Final
 from vsync.errors import LocalProtocolError
 from vsync.messages import Content, Gathered, ProcessMessage
 from vsync.requests import Changing, Creating, Flushing, Joining, Killing, Multicasting, Request
-from vsync.symbol_table import SymbolTable
+from vsync.symbol_table import SymbolTable, weight_of_all
 from vsync.wire.codec import BYTES_MAX, PACKET_BYTES_MAX, encode
 
 CALL_BYTES_MAX: Final = 1 << 20
@@ -49,7 +49,7 @@ def weight(content: Content | SymbolTable) -> int:
     if type(content) is ProcessMessage:
         return content.payload.weight
     if type(content) is Gathered:
-        return sum([payload.weight for payload in content.payloads])
+        return weight_of_all(content.payloads)
     if isinstance(content, SymbolTable):
         return content.weight
     return len(content) if isinstance(content, str) else len(encode(content, PACKET_BYTES_MAX))

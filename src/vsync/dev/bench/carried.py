@@ -1,10 +1,11 @@
 """Three sites in one process, without a network between them: how many multicasts they carry a second.
 
-It is a program of its own, `python carried.py KIND SENDERS BYTES UNDER_WAY SECONDS`, and prints a JSON object. It uses
-only what every release of vsync offers, so that another release can run it, too.
+It is a program of its own, `python carried.py KIND SENDERS BYTES UNDER_WAY SECONDS [singly]`, and prints a JSON object.
+Every release of vsync can run it. If the release can do that, there is one call and one effect for many messages;
+`singly` asks for one for each.
 
-One process at each site is in a group, and `SENDERS` of them multicast. `UNDER_WAY` multicasts are under way, of each
-sender as many: when one has been delivered to all three, its sender makes the next. What one site sends is handed to
+One process at each site is in a group, and `SENDERS` of them multicast. `UNDER_WAY` multicasts are under way, in equal
+shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to
 the other as it is. Time is the processor time of the program; when nothing is left to do before the next timer, the
 clock jumps there.
 
@@ -23,6 +24,7 @@ from collections.abc import Iterable
 from itertools import count
 from typing import Any, Final
 
+import vsync.effects
 from vsync.effects import Deliver, ForProcess, SendToSite, SetTimerFor
 from vsync.site import Site
 from vsync.types import Address, SiteView
@@ -33,6 +35,8 @@ STEPS: Final = 16
 """After how many steps the program asks for the time again."""
 GATHERS: Final = "more" in inspect.signature(Site.multicast).parameters
 """Whether a site can be told that another multicast follows at once."""
+TOGETHER: Final = getattr(vsync.effects, "DeliverTogether", None)
+CALL_MESSAGES_MAX: Final = 200
 WARM_UP: Final = 0.3
 """The share of the time after which the measurement begins."""
 
@@ -40,10 +44,11 @@ WARM_UP: Final = 0.3
 class Carrying:
     """The sites, what is on its way between them, and their timers."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, singly: bool = False) -> None:
+        self.together: dict[str, Any] = {"together": True} if TOGETHER and not singly else {}
         self.addresses = [Address.of_site(number) for number in range(1, SITES + 1)]
         founding = SiteView(id=1, sites=tuple(self.addresses))
-        self.sites = [Site(who, founding, recording=False) for who in self.addresses]
+        self.sites = [Site(who, founding, recording=False, **self.together) for who in self.addresses]
         self.numbers = {who: number for number, who in enumerate(self.addresses)}
         self.members = [who.process(1) for who in self.addresses]
         self.on_way: deque[tuple[int, Address, Any]] = deque()
@@ -53,8 +58,8 @@ class Carrying:
         self.clock_ms = 0
         self.steps = 0
         self.sent = 0
-        self.latest = [dict.fromkeys(self.members, 0) for _ in self.sites]
-        self.news = True
+        self.latest = {member: [0] * SITES for member in self.members}  # how many of its multicasts each has delivered
+        self.news = set(self.members)  # the senders of which something was delivered
         for number, site in enumerate(self.sites):
             self.carry_out(number, site.found(0))
         for number, site in enumerate(self.sites):
@@ -69,6 +74,10 @@ class Carrying:
     def multicast(self, number: int, times: int, text: str, kind: str) -> None:
         """Lets the member at one site multicast so many times, which its site knows if it can."""
         site, member, to = self.sites[number], self.members[number], (self.group,)
+        if self.together and times > 1:
+            for left in range(times, 0, -CALL_MESSAGES_MAX):
+                self.carry_out(number, site.multicast_many(member, to, [text] * min(left, CALL_MESSAGES_MAX), kind))
+            return
         if GATHERS:
             for _ in range(times - 1):
                 if effects := site.multicast(member, to, text, kind, more=True):
@@ -80,40 +89,38 @@ class Carrying:
 
     def delivered_of(self, number: int) -> int:
         """How many multicasts of this member have been delivered to all."""
-        sender = self.members[number]
-        return min([latest[sender] for latest in self.latest])
+        return min(self.latest[self.members[number]])
 
     def delivered_everywhere(self) -> int:
         """How many multicasts have been delivered to all."""
         return sum(map(self.delivered_of, range(SITES)))
 
-    def tell_time(self) -> int:
-        """Sets the clock of all sites, but not at each step: to ask the system takes time itself."""
-        self.steps += 1
-        if self.steps % STEPS == 0 or not self.on_way:
-            self.clock_ms = int(time.process_time() * 1000) + self.skipped_ms
-        return self.clock_ms
-
     def carry_out(self, number: int, effects: Iterable[Any]) -> None:
         """Carries out the effects of one site."""
-        who, latest = self.addresses[number], self.latest[number]
         for effect in effects:
             kind = type(effect)
             if kind is ForProcess:
                 if type(effect.effect) is Deliver:
                     id = effect.effect.message.id
-                    latest[id.sender] = id.number
-                    self.news = True
+                elif type(effect.effect) is TOGETHER:
+                    id = effect.effect.gathered.ids[-1]
+                else:
+                    continue
+                self.latest[id.sender][number] = id.number
+                self.news.add(id.sender)
             elif kind is SendToSite:
                 self.sent += 1
-                self.on_way.append((self.numbers[effect.to], who, effect.payload))
+                self.on_way.append((self.numbers[effect.to], self.addresses[number], effect.payload))
             elif kind is SetTimerFor:
                 due_ms = self.clock_ms + effect.timer.min_ms
                 heapq.heappush(self.timers, (due_ms, next(self.order), number, effect.timer.timer))
 
     def step(self) -> bool:
         """Lets the next packet arrive, or the next timer go off; false if there is neither."""
-        now_ms = self.tell_time()
+        self.steps += 1
+        if self.steps % STEPS == 0 or not self.on_way:  # to ask the system takes time itself
+            self.clock_ms = int(time.process_time() * 1000) + self.skipped_ms
+        now_ms = self.clock_ms
         if self.timers and (self.timers[0][0] <= now_ms or not self.on_way):
             due_ms, _, number, timer = heapq.heappop(self.timers)
             self.skipped_ms += max(0, due_ms - now_ms)
@@ -131,9 +138,11 @@ class Carrying:
             pass
 
 
-def carried(kind: str, senders: int, size: int, under_way: int, seconds: float) -> dict[str, Any]:
+def carried(
+    kind: str, senders: int, size: int, under_way: int, seconds: float, *, singly: bool = False
+) -> dict[str, Any]:
     """Measures for so many seconds of processor time."""
-    run = Carrying()
+    run = Carrying(singly=singly)
     text = "x" * size
     shares = [under_way // senders + (number < under_way % senders) for number in range(senders)]
     made = [0] * senders
@@ -143,21 +152,20 @@ def carried(kind: str, senders: int, size: int, under_way: int, seconds: float) 
         if not measured_from and now >= begun + WARM_UP * seconds:
             measured_from, before = now, (run.delivered_everywhere(), run.sent)
         for _ in range(STEPS):
-            if run.news:
-                run.news = False
-                for number, share in enumerate(shares):
-                    if free := share - made[number] + run.delivered_of(number):
-                        made[number] += free
-                        run.multicast(number, free, text, kind)
+            while run.news:
+                number = run.members.index(run.news.pop())
+                if number < senders and (free := shares[number] - made[number] + run.delivered_of(number)):
+                    made[number] += free
+                    run.multicast(number, free, text, kind)
             assert run.step()
     spent = time.process_time() - measured_from
     delivered, sent = run.delivered_everywhere() - before[0], run.sent - before[1]
     return {"delivered": delivered, "cpu_seconds": spent, "packets": sent}
 
 
-def main(kind: str, senders: str, size: str, under_way: str, seconds: str) -> None:
+def main(kind: str, senders: str, size: str, under_way: str, seconds: str, singly: str = "") -> None:
     """Measures, and prints the result."""
-    print(json.dumps(carried(kind, int(senders), int(size), int(under_way), float(seconds))))
+    print(json.dumps(carried(kind, int(senders), int(size), int(under_way), float(seconds), singly=bool(singly))))
 
 
 if __name__ == "__main__":

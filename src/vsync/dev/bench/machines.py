@@ -29,16 +29,20 @@ BESIDE_MAX: Final = 50
 
 @attrs.frozen(kw_only=True)
 class Load:
-    """What is multicast: the kind, how many members do it, the size of a message, and how many are under way."""
+    """What is multicast: the kind, how many members do it, the size of a message, and how many are under way.
+
+    ``singly`` means a call and an effect for each message, although one for many is possible.
+    """
 
     kind: str
     senders: int
     size: int
     under_way: int
+    singly: bool = False
 
     def __str__(self) -> str:
         senders = "all send" if self.senders == carried.SITES else "one sends"
-        return f"{self.kind}, {senders}, {self.size:,} bytes, {self.under_way:,} under way"
+        return f"{self.kind}, {senders}, {self.size:,} bytes, {self.under_way:,} under way" + ", singly" * self.singly
 
 
 @attrs.frozen(kw_only=True)
@@ -66,6 +70,9 @@ def loads() -> Iterator[Load]:
             for size in SIZES:
                 for under_way in UNDER_WAY:
                     yield Load(kind=kind, senders=senders, size=size, under_way=under_way)
+    for senders in SENDERS:
+        for under_way in UNDER_WAY[1:]:
+            yield Load(kind="abcast", senders=senders, size=SIZES[0], under_way=under_way, singly=True)
 
 
 def carried_here(load: Load, seconds: float) -> Carried:
@@ -83,7 +90,7 @@ def carried_beside(python: Path, load: Load, seconds: float) -> Carried | None:
 
 def _measured(python: str, load: Load, seconds: float, environment: dict[str, str]) -> Carried:
     program = Path(carried.__file__)
-    arguments = [load.kind, load.senders, load.size, load.under_way, seconds]
+    arguments = [load.kind, load.senders, load.size, load.under_way, seconds, "singly" * load.singly]
     command = [python, "-P", str(program), *map(str, arguments)]
     try:
         done = subprocess.run(

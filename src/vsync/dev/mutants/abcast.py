@@ -20,11 +20,12 @@ from vsync.types import Address
 def ignores_what_is_pending(plant: Planting) -> None:
     """A message without a number does not delay later ones."""
 
-    def own_place(self: AbcastMachine, m: Message) -> Place:
-        number = self.number(m.id)
-        return self.place(1, number, m) if number else self.place(2, 0, m)
+    place = AbcastMachine.place
 
-    plant.setattr(AbcastMachine, "own_place", own_place)
+    def last(self: AbcastMachine, phase: int, number: int, m: Message) -> Place:
+        return place(self, 2, 0, m) if phase == 1 and not self.number(m.id) else place(self, phase, number, m)
+
+    plant.setattr(AbcastMachine, "place", last)
 
 
 @mutant("Abcast", "ordering", "WeakTotalOrder")

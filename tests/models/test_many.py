@@ -1,0 +1,109 @@
+"""One call, and one effect, for many messages: processes are told the same as with one for each.
+
+Spec: Groups!Multicast, Groups!Deliver.
+"""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from vsync.dev.driven import DrivenSites
+from vsync.effects import Deliver, DeliverTogether, LackDestinations, RecordMulticast, RecordTogether
+from vsync.errors import LocalProtocolError
+from vsync.symbol_table import SymbolTable, stamped
+from vsync.types import Address, Kind
+
+MEMBERS = ADA, BOB, EVE = [Address.parse(name) for name in ("1.1.1", "1.1.2", "2.1.1")]
+LATE = Address.parse("2.1.2")
+GROUP = Address(1, 1, 1, Kind.GROUP)
+SINGLE = {DeliverTogether: Deliver, RecordTogether: RecordMulticast}
+
+
+def join(sites, process):
+    sites.ask(process, lambda site: site.start(process) + site.join_group(process, "g", create=True))
+
+
+def founded(**given):
+    sites = DrivenSites(2, **given)
+    for process in MEMBERS:
+        join(sites, process)
+        sites.run()
+    sites.told.clear()
+    return sites
+
+
+def told(sites, process):
+    """What a process was told, with one effect for each message."""
+    effects = []
+    for effect in (effect for who, effect in sites.told if who == process):
+        single = SINGLE.get(type(effect))
+        effects += [single(message=m) for m in effect.gathered.messages] if single else [effect]
+    return effects
+
+
+TABLES = st.sampled_from(["", "a", "größer", "x" * 9000, SymbolTable.of({"who": ADA}), SymbolTable.of_bytes(b"b")])
+KINDS = st.sampled_from(["cbcast", "abcast", "uniform"])
+CALLS = st.tuples(st.sampled_from(MEMBERS), st.lists(TABLES, max_size=4), KINDS, st.integers(0, 12))
+
+
+@given(st.lists(CALLS, max_size=8))
+def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
+    plain, together = founded(), founded(together=True)
+    for sites in (plain, together):
+        join(sites, LATE)
+        for p, payloads, kind, pause_ms in calls:
+            sites.ask(p, lambda site, call=(p, [GROUP], payloads, kind): site.multicast_many(*call))
+            sites.run(pause_ms)
+        sites.run()
+    assert not [effect for _, effect in plain.told if type(effect) in SINGLE]
+    for process in (*MEMBERS, LATE):
+        assert told(together, process) == told(plain, process)
+    came = [effect.message for effect in told(together, EVE) if isinstance(effect, Deliver)]
+    for sender in MEMBERS:
+        sent = [each for p, payloads, *_ in calls if p == sender for each in payloads]
+        tables = [SymbolTable.of({"text": each}) if isinstance(each, str) else each for each in sent]
+        assert [(m.id.number, m.payload) for m in came if m.id.sender == sender] == list(enumerate(tables, 1))
+
+
+def test_many_messages_have_one_effect():
+    sites = founded(together=True)
+    sites.ask(ADA, lambda site: site.multicast(ADA, [GROUP], "the first after a join comes alone"))
+    sites.run()
+    sites.told.clear()
+    sites.ask(ADA, lambda site: site.multicast_many(ADA, [GROUP], ["m"] * 2000, "abcast"))
+    sites.run()
+    assert [type(effect) for _, effect in sites.told] == [RecordTogether, *[DeliverTogether] * 3]
+
+
+def test_each_message_that_goes_to_nobody_comes_back():
+    sites, gone = founded(), Address(1, 1, 9, Kind.GROUP)
+    sites.ask(ADA, lambda site: site.multicast_many(ADA, [gone], ["a", "b"]))
+    assert told(sites, ADA) == [LackDestinations(to=(gone,), payload=SymbolTable.of_text(text)) for text in "ab"]
+
+
+@pytest.mark.parametrize(
+    ("wrong", "words"),
+    [
+        ({"payloads": "text"}, "put it into a list"),
+        ({"payloads": ["a", None]}, "NoneType came"),
+        ({"payloads": ["a", "\ud800"]}, "text"),
+        ({"payloads": ["a", stamped(SymbolTable(), {"$sender": EVE})]}, "system fields"),
+        ({"payloads": ["a", SymbolTable.of({"who": Address(0, 0)})]}, "travels"),
+        ({"payloads": ["x" * 1000] * 300}, "several calls"),
+        ({"kind": "gbcast"}, "each alone"),
+        ({"kind": "fast"}, "do not fit"),
+        ({"to": ["g"]}, "do not fit"),
+        ({"process": EVE}, "no process"),
+    ],
+)
+def test_a_refused_call_multicasts_none(wrong, words):
+    site = founded().site(ADA)
+    with pytest.raises(LocalProtocolError, match=words):
+        site.multicast_many(**{"process": ADA, "to": [GROUP], "payloads": ["a", "b"]} | wrong)
+    assert (site.groups.running[ADA], site.groups.waits_for()) == (0, [])
+
+
+def test_only_so_many_bytes_wait():
+    site, payloads = founded().site(ADA), ["x" * 100_000] * 2
+    with pytest.raises(LocalProtocolError, match="wait at"):
+        [site.multicast_many(ADA, [GROUP], payloads) for _ in range(1100)]
