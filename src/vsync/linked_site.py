@@ -29,7 +29,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterable
-from typing import get_args
+from typing import Any, get_args
 
 from msgspec.structs import replace
 
@@ -80,6 +80,9 @@ LINK = "link "
 NOTED_MAX = 16
 
 _ABOUT_VIEWS = frozenset(get_args(SiteMessage))
+
+_INCOMPLETE = WITH_MESSAGES | {Part}
+_NONE = frozenset[MessageId]()
 
 PROBE = encode(Heartbeat())
 
@@ -196,7 +199,7 @@ class LinkedSite:
 
     def _encoded(self, to: Address, payload: Payload, encoded: dict[frozenset[MessageId], list[bytes]]) -> list[bytes]:
         """What to send to this site for a packet; ``encoded`` keeps it for other sites that have had the same."""
-        known = self._known_to(to, payload) if type(payload) in WITH_MESSAGES else frozenset()
+        known = self._known_to(to, payload) if type(payload) in WITH_MESSAGES else _NONE
         if known not in encoded:
             left = abridged(payload, known) if known and is_packet(payload) else payload
             encoded[known] = in_parts(encode(left, PACKET_BYTES_MAX))
@@ -204,7 +207,10 @@ class LinkedSite:
 
     def _send(self, to: Address, data: bytes, *, about_views: bool) -> None:
         """Let data wait for its link, behind earlier data."""
-        self.waiting.setdefault(to, deque()).append((data, about_views))
+        if to in self.waiting:
+            self.waiting[to].append((data, about_views))
+        else:
+            self.waiting[to] = deque([(data, about_views)])
         self.due[to] = None
 
     def _beat(self, sites: list[Address], now_ms: int, out: list[LinkedEffect]) -> None:
@@ -253,10 +259,10 @@ class LinkedSite:
         for effect in effects:
             if type(effect) is SendDatagram:
                 out.append(effect)
+            elif type(effect) is DeliverPayload:
+                for_site.append(effect)
             elif type(effect) is SetTimer:  # the prefix tells it from the site's own timers
                 out.append(SetTimerFor(owner=self.site.who, timer=replace(effect, timer=LINK + effect.timer)))
-            elif isinstance(effect, DeliverPayload):
-                for_site.append(effect)
             elif isinstance(effect, ActionTaken):
                 out.append(effect)
             elif isinstance(effect, ResumeSending):
@@ -270,11 +276,12 @@ class LinkedSite:
     def _hand_over(self, source: Address, data: bytes, now_ms: int, out: list[LinkedEffect]) -> None:
         """Hand the site the packets in what a link has delivered."""
         site = self.site
+        packet: Any
         for packet in unbundled(data):
-            if isinstance(packet, Vouch):
+            if type(packet) is Vouch:
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
-            elif (whole := self._whole(source, packet)) is not None:
+            elif (whole := self._whole(source, packet) if type(packet) in _INCOMPLETE else packet) is not None:
                 effects = site.received(source, whole, now_ms)
                 if type(whole) is Report and self.heartbeats:
                     self.heartbeats.doubt(whom(whole.wanted, "fail"))
@@ -290,17 +297,17 @@ class LinkedSite:
             return frozenset()
         multicasts = self.site.multicasts
         had = self.had.setdefault(to, set())
-        known = frozenset(
-            m.id
-            for m in held_in(payload)
-            if m.id in had or m.id.sender == to or (to in m.to and multicasts.delivered_at(to, m.id))
-        )
+        known = []
+        for m in held_in(payload):
+            if m.id in had or m.id.sender == to or (to in m.to and multicasts.delivered_at(to, m.id)):
+                known.append(m.id)
         self._note(had, messages)
-        return known
+        return frozenset(known)
 
     def _note(self, had: set[MessageId], messages: Iterable[Message]) -> None:
         """Note that a site has had these messages; forget it of those that no packet can pass on any more."""
-        had.update([m.id for m in messages])
+        for m in messages:
+            had.add(m.id)
         held = self.site.multicasts.received
         if len(had) > NOTED_MAX + 2 * len(held):
             had.intersection_update(held)

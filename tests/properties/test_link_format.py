@@ -234,9 +234,23 @@ if __name__ == "__main__":
 def test_wide_links_send_version_2_and_any_link_reads_it() -> None:
     """A short datagram keeps version 1."""
     one, two = Address.of_site(1), Address.of_site(2)
-    message, reader = bytes(range(256)) * 129, Links(two, recording=False)
+    message, reader = bytes(range(256)) * 501, Links(two, recording=False)
     sent = [e.data for e in Links(one, recording=False, wide=True).send(two, message, 0) if hasattr(e, "data")]
-    assert [(data[0], len(data)) for data in sent] == [(2, 16_424), (2, 16_424), (1, 296)]
+    assert [(data[0], len(data)) for data in sent] == [(2, 64_040), (2, 64_040), (1, 296)]
     assert [e.payload for data in sent for e in reader.datagram_received(data, 0) if hasattr(e, "payload")] == [message]
-    with pytest.raises(RemoteProtocolError, match="to 16424 bytes"):
+    with pytest.raises(RemoteProtocolError, match="to 64040 bytes"):
         decode(sent[0] + b"x")
+
+
+@pytest.mark.parametrize(("size", "at_once"), [(16_000, 20), (16_001, 8), (64_000, 8)])
+def test_few_heavy_fragments_are_in_flight_and_the_rest_needs_no_timer(size: int, at_once: int) -> None:
+    """The receiver acknowledges before the smaller window is used up."""
+    one, two = Address.of_site(1), Address.of_site(2)
+    ends = {who: Links(who, recording=False, wide=True) for who in (one, two)}
+    messages = [bytes([number]) * size for number in range(20)]
+    effects = [effect for message in messages for effect in ends[one].send(two, message, 0)]
+    assert sum(hasattr(effect, "data") for effect in effects) == at_once
+    for effect in effects:
+        if hasattr(effect, "data"):
+            effects += ends[effect.to].datagram_received(effect.data, 0)
+    assert [effect.payload for effect in effects if hasattr(effect, "payload")] == messages

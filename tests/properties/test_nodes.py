@@ -139,14 +139,14 @@ async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(
     one, _ = await live.start(1, 2, new=True)
     (other,) = await live.start(3, cluster=live.addresses[::2])
     await until(lambda: "another list of nodes" in trouble(other, one))
-    for versions in ((3, 4), (2, 3)):
+    for versions in ((4, 5), (3, 4)):
         live.crash(3)
         (newer,) = await live.start(3)
         discovery = newer._access.lives.discovery
         discovery.hello = lambda hello=discovery.hello, own=versions: msgspec.structs.replace(hello(), versions=own)
         newer._access.lives.reconsider()
-        if versions == (3, 4):
-            await until(lambda node=newer: trouble(node, one).endswith("2 to 2, and this node 3 to 4: upgrade it"))
+        if versions == (4, 5):
+            await until(lambda node=newer: trouble(node, one).endswith("3 to 3, and this node 4 to 5: upgrade it"))
             await until(lambda node=newer: trouble(one, node).endswith("upgrade this node"))
     await newer.ready()
 
@@ -290,3 +290,23 @@ def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch
     assert 0 < median <= high
     assert system.throughput("abcast", 1, 64, 1) > 0
     assert not system.outlives_a_member or system.gap().view_seconds > 0
+
+
+@story(worlds=("virtual",))
+async def test_lone_messages_are_acknowledged_late_but_in_the_end(live: Live) -> None:
+    """A heavy one, or one that a flush waits for, is acknowledged soon."""
+    member, *_ = await live.members()
+    held, clock = live.lives(1).driver.site.multicasts.received, asyncio.get_running_loop().time
+
+    async def seconds_until_stable(size: int, *, flush: bool = False) -> float:
+        await asyncio.sleep(1)
+        began = clock()
+        await member.group.cbcast("x" * size)
+        await (member.group.flush() if flush else asyncio.sleep(0.001))
+        while held:
+            await asyncio.sleep(0.001)
+        return clock() - began
+
+    assert 0.04 <= await seconds_until_stable(1) < 0.1
+    assert await seconds_until_stable(1, flush=True) < 0.03
+    assert await seconds_until_stable(100_000) < 0.03

@@ -5,6 +5,9 @@ inside a step: events go to queues, and who waits is woken afterwards.
 
 What the site has promised is stored before anything is sent.
 
+A site acknowledges deliveries as late as it may while it holds little and nobody flushes: these packets would get in
+the way of lone messages.
+
 While a process is far behind with reading, the site does not acknowledge deliveries. So nothing becomes stable,
 and the senders have to wait; heartbeats go on, and nobody takes the site for failed.
 
@@ -42,7 +45,7 @@ from vsync.node.calls import Call, Hearer, Majority
 from vsync.node.log import Log
 from vsync.node.recorder import Recorder
 from vsync.node.waiters import Waiters
-from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS
+from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
 from vsync.protocols.company import GATHER
 from vsync.protocols.failure_detector import Pace
 from vsync.site import Site
@@ -50,6 +53,10 @@ from vsync.types import Address, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
 EXCLUDED: Final = "the other nodes have gone on without this one: it was cut off, or too slow"
+
+LIGHT_MESSAGES_MAX: Final = UNSTABLE_MAX // 4
+LIGHT_BYTES_MAX: Final = 1 << 16
+"""While a site holds so few messages, and so little has come, senders do not wait for its acknowledgement."""
 
 Told = ToProcess | TakeState | GiveState | StateLost
 
@@ -102,6 +109,7 @@ class Driver:
         self.ended = ""
         self._loop = asyncio.get_running_loop()
         self._now_ms = 0
+        self._waited_ms = self._came_bytes = 0  # since the last acknowledgement of deliveries
         self._unsent: dict[int, list[bytes]] = {}
         self._busy: dict[Client, None] = {}
         self._directory = self.site.groups.directory
@@ -124,7 +132,8 @@ class Driver:
 
     def now_ms(self) -> int:
         """The time by the loop's clock, which nobody sets."""
-        self._now_ms = max(self._now_ms, int(self._loop.time() * 1000))
+        if (now_ms := int(self._loop.time() * 1000)) > self._now_ms:
+            self._now_ms = now_ms
         return self._now_ms
 
     def do(self, effects: Iterable[SiteEffect]) -> None:
@@ -139,6 +148,7 @@ class Driver:
         def take() -> None:
             now_ms = self.now_ms()
             for data in datagrams:
+                self._came_bytes += len(data)
                 self._carry_out(self.linked.datagram_received(data, now_ms, more=True))
 
         self.step(take)
@@ -165,7 +175,9 @@ class Driver:
                 take()
             if self._busy:
                 busy, self._busy = self._busy, {}
-                self._busy.update({client: None for client in busy if client.go_on()})
+                for client in busy:
+                    if client.go_on():
+                        self._busy[client] = None
             if self._gathers and not self.ended:
                 self._gathers = False
                 self._carry_out(self.linked.timer_fired(GATHER, self._now_ms))
@@ -267,7 +279,20 @@ class Driver:
 
     def _fire(self, timer: str, due_ms: int) -> None:
         self._now_ms = max(self.now_ms(), due_ms)  # the loop may be a little early, and an early timer is ignored
-        if timer == ACKNOWLEDGE and self.is_behind():
-            self._set_timer(timer, ACKNOWLEDGE_MS[0])
-        else:
-            self._carry_out(self.linked.timer_fired(timer, self._now_ms))
+        if timer == ACKNOWLEDGE:
+            self._waited_ms += ACKNOWLEDGE_MS[0]
+            if self._may_wait() or self.is_behind():
+                self._set_timer(timer, ACKNOWLEDGE_MS[0])
+                return
+            self._waited_ms = self._came_bytes = 0
+            self.site.flush_calls.is_waited_for = False
+        self._carry_out(self.linked.timer_fired(timer, self._now_ms))
+
+    def _may_wait(self) -> bool:
+        """Whether the acknowledgement of deliveries is not urgent."""
+        return (
+            self._waited_ms < ACKNOWLEDGE_MS[1]
+            and self._came_bytes <= LIGHT_BYTES_MAX
+            and len(self.site.multicasts.received) <= LIGHT_MESSAGES_MAX
+            and not self.site.flush_calls.is_waited_for
+        )

@@ -18,11 +18,12 @@ from vsync.errors import RemoteProtocolError
 from vsync.node.bodies import decoder_of, encoded
 from vsync.types import SITE_MAX, Address, SiteView
 
-VERSIONS = (2, 2)
+VERSIONS = (3, 3)
 """The oldest and the newest version that this release speaks with other nodes."""
 
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
+_COPIED_BYTES_MAX: Final = 1 << 12
 
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
@@ -125,7 +126,7 @@ def framed(frame: object) -> bytes:
     return len(body).to_bytes(LENGTH_BYTES) + body
 
 
-def taken(buffer: bytearray, decode: Callable[[bytearray], Any] = decoded, bytes_max: int = BYTES_MAX) -> Any:
+def taken(buffer: bytearray, decode: Callable[[Any], Any] = decoded, bytes_max: int = BYTES_MAX) -> Any:
     """Take the first frame out of what has come, if it is complete.
 
     Errors: ``RemoteProtocolError`` for anything but a frame.
@@ -138,7 +139,7 @@ def taken(buffer: bytearray, decode: Callable[[bytearray], Any] = decoded, bytes
     if len(buffer) < end:
         return None
     try:
-        frame = decode(buffer[LENGTH_BYTES:end])
+        frame = decode(buffer[LENGTH_BYTES:end] if end < _COPIED_BYTES_MAX else memoryview(buffer)[LENGTH_BYTES:end])
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise RemoteProtocolError(f"expected a frame of vsync, but: {error}") from None
     del buffer[:end]

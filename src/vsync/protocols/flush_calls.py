@@ -60,6 +60,7 @@ class FlushCalls:
         self.who = who
         self.reached: dict[Address, set[Address]] = {}  # by process: where its multicasts since its last call went
         self.calls: list[_Call] = []
+        self.is_waited_for = False  # set at each question, for a driver that acknowledges sooner then, and resets it
         self.made = 0  # how many calls there have been
         self.asked: set[tuple[Address, Address, int]] = set()  # site, process, and how many multicasts it asks about
 
@@ -97,6 +98,7 @@ class FlushCalls:
     def packet_received(self, site: Address, packet: FlushPacket) -> None:
         """Take a question of another site, or its answer."""
         if isinstance(packet, DeliveryAsked):
+            self.is_waited_for = True
             self.asked.add((site, packet.process, packet.number))
         else:
             self._confirmed(site, packet.process, packet.number)

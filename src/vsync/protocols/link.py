@@ -12,6 +12,7 @@ of a peer, it ignores the older ones from then on. When it is told to forget an 
 Flow control: at most ``window`` fragments are in flight, so the receiver buffers at most that many out of order. While
 ``queue_max`` fragments are unacknowledged, the link is full and accepts no message. Both ends must use the same window.
 The window does not adapt: the only congestion control is that time-outs back off.
+A wide link has larger fragments; a heavy one waits while ``HEAVY_WINDOW`` fragments are in flight.
 
 Time-outs: the time-out follows the round-trip time by Jacobson's estimator (mean plus four deviations). By Karn's rule,
 no round trip is measured while a fragment was sent again. Each time-out doubles the next one. Unlike Karn and
@@ -41,8 +42,8 @@ from vsync.wire.link_format import (
     WIDE_BYTES_MAX,
     Fragment,
     LinkPacket,
+    datagram,
     decode,
-    encode,
     shown,
 )
 
@@ -56,7 +57,12 @@ TIMEOUT_MS_MIN = 100
 TIMEOUT_MS_MAX = 8000
 ACKNOWLEDGE_MS = 20
 ACKNOWLEDGE_EVERY = 2
+WIDE_ACKNOWLEDGE_EVERY = 4  # streams lose no acknowledgements
 REPEATS_MAX = 3
+
+#: A fragment of more bytes is heavy. It waits while so many are in flight: else a slow network would be full for long.
+LIGHT_BYTES_MAX = WIDE_BYTES_MAX // 4
+HEAVY_WINDOW = 8
 
 RETRANSMIT = "retransmit"
 ACKNOWLEDGE = "acknowledge"
@@ -138,7 +144,7 @@ class LinkMachine:
     Inputs: ``send``, ``datagram_received``, ``packet_received``, ``timer_fired``, ``remind``. Each takes the time in
     milliseconds, which must never go back, and returns its effects, to be carried out in that order.
     Arguments: ``who`` is this end and ``peer`` the other; ``window`` and ``queue_max`` are counted in fragments;
-    a ``wide`` link sends larger ones.
+    a ``wide`` link sends larger ones, and acknowledges less often.
     """
 
     def __init__(
@@ -160,6 +166,7 @@ class LinkMachine:
         self.queue_max = queue_max
         self.recording = recording
         self.fragment_bytes = WIDE_BYTES_MAX if wide else FRAGMENT_BYTES_MAX
+        self.acknowledge_every = min(WIDE_ACKNOWLEDGE_EVERY, window // 2) if wide else ACKNOWLEDGE_EVERY
         # The sender.
         self.queue: deque[Fragment] = deque()  # the unacknowledged fragments
         self.acknowledged = 0
@@ -216,7 +223,7 @@ class LinkMachine:
         self._tell_time(now_ms)
         if packet.fragment is None and not self.queue and not self.owing:
             return self.receive(self.peer, packet)  # a heartbeat on an idle link: nothing follows
-        was_full, acknowledged, taken = not self.may_send(), self.acknowledged, self.taken
+        was_full, acknowledged, taken = len(self.queue) >= self.queue_max, self.acknowledged, self.taken
         effects = self.receive(self.peer, packet)
         while self.taken + 1 in self.early:
             effects += self.assemble(self.peer)
@@ -262,7 +269,9 @@ class LinkMachine:
     def may_transmit(self) -> bool:
         """Whether a fragment is waiting and the window has room for it.  Spec: Link!MayTransmit."""
         under_way = self.sent - self.acknowledged
-        return under_way < len(self.queue) and under_way < self.window
+        if under_way >= len(self.queue) or under_way >= self.window:
+            return False
+        return under_way < HEAVY_WINDOW or len(self.queue[under_way].part) <= LIGHT_BYTES_MAX
 
     def check(self, packet: LinkPacket) -> None:
         """Raise ``RemoteProtocolError`` for a packet that no correct peer sends."""
@@ -300,12 +309,12 @@ class LinkMachine:
     @action("Link!Transmit")
     def transmit(self, q: Address) -> list[LinkEffect]:
         """Send the next fragment, with an acknowledgement."""
-        assert self.may_transmit()
         self.sent += 1
         if self.timed is None:
             self.timed = self.sent, self.now_ms
         self.spoke_ms = self.now_ms
-        self.deadlines.setdefault(RETRANSMIT, self.now_ms + self.round_trip.timeout_ms)
+        if RETRANSMIT not in self.deadlines:
+            self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
         return [self._datagram(self.sent)]
 
     @action("Link!Retransmit")
@@ -347,6 +356,8 @@ class LinkMachine:
         """Take the next fragment in order; if it is the last of its message, deliver the message."""
         fragment = self.early.pop(self.taken + 1)
         self.taken += 1
+        if fragment.last and not self.partial:
+            return [DeliverPayload(source=self.peer, payload=fragment.part)]
         self.partial.append(fragment.part)
         if not fragment.last:
             return []
@@ -365,14 +376,8 @@ class LinkMachine:
         self.owing = False
         self.told = self.taken
         self.deadlines.pop(ACKNOWLEDGE, None)
-        packet = LinkPacket(
-            source=self.who,
-            to=self.peer,
-            number=number,
-            fragment=self.queue[number - self.acknowledged - 1] if number else None,
-            acknowledgement=self.taken,
-        )
-        return SendDatagram(to=self.peer, data=encode(packet))
+        fragment = self.queue[number - self.acknowledged - 1] if number else None
+        return SendDatagram(to=self.peer, data=datagram(self.who, self.peer, number, fragment, self.taken))
 
     def _advanced(self) -> list[LinkEffect]:
         """React to an acknowledgement of new fragments; after a loss, send the next missing one at once."""
@@ -404,25 +409,22 @@ class LinkMachine:
     def _settle(self, *, at_once: bool = False) -> list[LinkEffect]:
         """Send what may be sent, acknowledge what must be, and set the timers."""
         effects: list[LinkEffect] = []
-        while self.queue and self.may_transmit():
+        while self.sent - self.acknowledged < len(self.queue) and self.may_transmit():
             effects += self.transmit(self.peer)
-        if self.owing and (at_once or self.taken - self.told >= ACKNOWLEDGE_EVERY):
-            effects += self.acknowledge(self.peer)
-        elif self.owing:
-            self.deadlines.setdefault(ACKNOWLEDGE, self.now_ms + ACKNOWLEDGE_MS)
-        if RETRANSMIT in self.deadlines:
-            effects += self._set_timer(RETRANSMIT)
-        if ACKNOWLEDGE in self.deadlines:
-            effects += self._set_timer(ACKNOWLEDGE)
+        deadlines, timers = self.deadlines, self.timers
+        if self.owing:
+            if at_once or self.taken - self.told >= self.acknowledge_every:
+                effects += self.acknowledge(self.peer)
+            elif ACKNOWLEDGE not in deadlines:
+                deadlines[ACKNOWLEDGE] = self.now_ms + ACKNOWLEDGE_MS
+        for kind in (RETRANSMIT, ACKNOWLEDGE):
+            if kind in deadlines and (kind not in timers or timers[kind][1] > deadlines[kind]):
+                effects += self._set_timer(kind)
         return effects
 
     def _set_timer(self, kind: str) -> list[LinkEffect]:
-        """Set a timer, unless one is already set that fires early enough."""
-        if kind not in self.deadlines:
-            return []
+        """Set a timer: none is set that fires early enough."""
         due_ms = self.deadlines[kind]
-        if kind in self.timers and self.timers[kind][1] <= due_ms:
-            return []
         self.timers_set += 1
         name = f"{kind} {self.peer!s} {self.timers_set}"
         self.timers[kind] = name, due_ms

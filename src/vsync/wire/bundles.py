@@ -26,6 +26,8 @@ read_once = lru_cache(maxsize=1024)(decode)
 def bundled(waiting: deque[tuple[bytes, bool]]) -> bytes:
     """Take the first encoding out, and as many of the next as fit into a datagram with it; return what to send."""
     first, _ = waiting.popleft()
+    if not waiting:
+        return first
     taken, room = [first], FRAGMENT_BYTES_MAX - HEAD_BYTES - FRAME_BYTES - len(first)
     while waiting and (room := room - FRAME_BYTES - len(waiting[0][0])) >= 0:
         taken.append(waiting.popleft()[0])

@@ -32,6 +32,9 @@ BYTES_MAX: Final = 1 << 24
 PACKET_BYTES_MAX: Final = 1 << 30
 """The largest encoding that sites send each other, 1 GiB; they send large ones in parts."""
 
+_COPIED_BYTES_MAX: Final = 1 << 12
+
+Body = bytes | memoryview
 Packets = Payload | Part | Bundle | Vouch
 """What sites send each other."""
 
@@ -64,15 +67,15 @@ def decode(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
     return packet
 
 
-def _body(data: bytes, bytes_max: int) -> bytes:
+def _body(data: bytes, bytes_max: int) -> Body:
     if len(data) > bytes_max:
         raise _refusal(f"expected at most {bytes_max} bytes, but {len(data)} came")
     if data[:1] != _PREFIX:
         raise _refusal(f"expected version {VERSION}, but {data[:1].hex() or 'nothing'} came")
-    return data[1:]
+    return data[1:] if len(data) < _COPIED_BYTES_MAX else memoryview(data)[1:]
 
 
-def _packet(body: bytes) -> Packets:
+def _packet(body: Body) -> Packets:
     try:
         packet: Packets = _DECODER.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
@@ -80,9 +83,10 @@ def _packet(body: bytes) -> Packets:
     return packet
 
 
-def _encodes(body: bytes, packet: Packets) -> bool:
+def _encodes(body: Body, packet: Packets) -> bool:
     """Whether these are the bytes that ``encode`` gives for the packet: no longer form, no other order of a set."""
-    return _ENCODER.encode(packet) == body
+    again = _ENCODER.encode(packet)
+    return len(again) == len(body) and again.startswith(body)  # `==` would compare a view byte by byte
 
 
 def _refusal(reason: str) -> RemoteProtocolError:

@@ -18,7 +18,7 @@ Every datagram carries an acknowledgement. Every fragment but the last has 4096 
 one way. A pure acknowledgement has no message bytes. Source and destination are different sites. The reader rejects
 everything else: each packet has one encoding, and each encoding stands for one packet.
 
-Version 2 is the same with fragments of 16,384 bytes, for links over streams. A datagram has it exactly if its length is
+Version 2 is the same with fragments of 64,000 bytes, for links over streams. A datagram has it exactly if its length is
 more than 4096.
 
 The fragment numbers of a link never wrap around: 64 bits last longer than any incarnation.
@@ -42,13 +42,14 @@ from vsync.types import Address, Kind
 VERSION = 1
 FRAGMENT_BYTES_MAX = 4096
 WIDE_VERSION = 2
-WIDE_BYTES_MAX = 16_384
+WIDE_BYTES_MAX = 64_000
 NUMBER_MAX = 2**64 - 1
 
 ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
 
 _HEADER = struct.Struct(">BBHQQQQ")
 _CRC = struct.Struct(">I")
+_READ = struct.Struct(">BBH16sQQI").unpack_from  # both, with the two addresses as one field
 HEADER_BYTES = _HEADER.size + _CRC.size
 DATAGRAM_BYTES_MAX = HEADER_BYTES + FRAGMENT_BYTES_MAX
 
@@ -92,12 +93,17 @@ def shown(part: bytes) -> str:
 
 def encode(packet: LinkPacket) -> bytes:
     """Encode a packet as a datagram."""
-    if packet.fragment is None:
+    return datagram(packet.source, packet.to, packet.number, packet.fragment, packet.acknowledgement)
+
+
+def datagram(source: Address, to: Address, number: int, fragment: Fragment | None, acknowledgement: int) -> bytes:
+    """The datagram of the packet with these fields."""
+    if fragment is None:
         kind, part = ACKNOWLEDGEMENT, b""
     else:
-        kind, part = (LAST_FRAGMENT if packet.fragment.last else FRAGMENT), packet.fragment.part
+        kind, part = (LAST_FRAGMENT if fragment.last else FRAGMENT), fragment.part
     version = VERSION if len(part) <= FRAGMENT_BYTES_MAX else WIDE_VERSION
-    header = _HEADER.pack(version, kind, len(part), packet.source, packet.to, packet.number, packet.acknowledgement)
+    header = _HEADER.pack(version, kind, len(part), source, to, number, acknowledgement)
     return header + _CRC.pack(zlib.crc32(part, zlib.crc32(header))) + part
 
 
@@ -107,43 +113,44 @@ def decode(data: bytes) -> LinkPacket:
     Errors: ``RemoteProtocolError`` unless ``data`` is exactly what ``encode`` gives for some packet. No allocation is
     larger than ``data``.
     """
-    is_wide = len(data) > DATAGRAM_BYTES_MAX and data[0] == WIDE_VERSION
-    most = HEADER_BYTES + WIDE_BYTES_MAX if is_wide else DATAGRAM_BYTES_MAX
-    if not HEADER_BYTES <= len(data) <= most:
-        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {most} bytes; {len(data)} came")
-    version, kind, length, source, to, number, acknowledgement = _HEADER.unpack_from(data)
+    size = len(data) - HEADER_BYTES
+    is_wide = size > FRAGMENT_BYTES_MAX and data[0] == WIDE_VERSION
+    most = WIDE_BYTES_MAX if is_wide else FRAGMENT_BYTES_MAX
+    if size < 0 or size > most:
+        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {HEADER_BYTES + most} bytes; {len(data)} came")
+    version, kind, length, ends, number, acknowledgement, came = _READ(data)
     if version != VERSION and not is_wide:
         raise RemoteProtocolError(f"the version of a datagram is {VERSION}; {version} came")
-    if length != len(data) - HEADER_BYTES:
-        raise RemoteProtocolError(f"{length} bytes should follow the header; {len(data) - HEADER_BYTES} came")
-    header, part = data[: _HEADER.size], data[HEADER_BYTES:]
-    expected, (came,) = zlib.crc32(part, zlib.crc32(header)), _CRC.unpack_from(data, _HEADER.size)
-    if came != expected:
+    if length != size:
+        raise RemoteProtocolError(f"{length} bytes should follow the header; {size} came")
+    part = data[HEADER_BYTES:]
+    if came != (expected := zlib.crc32(part, zlib.crc32(data[: _HEADER.size]))):
         raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}; {came:#010x} came")
-    source, to, fragment = _site(source), _site(to), _fragment(kind, part)
-    if source.site == to.site:
-        raise RemoteProtocolError(f"a datagram goes from one site to another; this one from {source} to {to}")
+    source, to = _ends(ends)
+    if kind == LAST_FRAGMENT or (kind == FRAGMENT and size == most):
+        fragment = Fragment(part=part, last=kind == LAST_FRAGMENT)
+    elif kind == ACKNOWLEDGEMENT and not size:
+        fragment = None
+    else:
+        raise RemoteProtocolError(f"no datagram has type {kind} and {size} bytes of a message")
     if (number == 0) != (fragment is None):
         raise RemoteProtocolError(f"a fragment has a number from 1, an acknowledgement 0; {number} came")
     return LinkPacket(source=source, to=to, number=number, fragment=fragment, acknowledgement=acknowledgement)
 
 
 @lru_cache(maxsize=1 << 9)  # the same few come again and again
-def _site(number: int) -> Address:
+def _ends(both: bytes) -> tuple[Address, Address]:
+    source, to = _site(both[:8]), _site(both[8:])
+    if source.site == to.site:
+        raise RemoteProtocolError(f"a datagram goes from one site to another; this one from {source} to {to}")
+    return source, to
+
+
+def _site(data: bytes) -> Address:
     try:
-        address = Address.of_bytes(number.to_bytes(8, "big"))
+        address = Address.of_bytes(data)
     except InputError as error:
         raise RemoteProtocolError(f"a datagram names two sites; instead: {error}") from error
     if address.kind is not Kind.SITE or address.incarnation == 0:
         raise RemoteProtocolError(f"the ends of a link are sites, of incarnation 1 or more; {address} came")
     return address
-
-
-def _fragment(kind: int, part: bytes) -> Fragment | None:
-    if kind == ACKNOWLEDGEMENT and not part:
-        return None
-    if kind == FRAGMENT and len(part) in (FRAGMENT_BYTES_MAX, WIDE_BYTES_MAX):
-        return Fragment(part=part, last=False)
-    if kind == LAST_FRAGMENT:
-        return Fragment(part=part, last=True)
-    raise RemoteProtocolError(f"no datagram has type {kind} and {len(part)} bytes of a message")

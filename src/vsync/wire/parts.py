@@ -45,7 +45,7 @@ def abridged(packet: Packet, had: Collection[MessageId]) -> Packet:
 def completed(packet: Packet, received: Mapping[MessageId, Message]) -> Packet:
     """The packet with the contents that its sender has left out, as far as the receiver still holds them."""
     held = held_in(packet)
-    if Omitted not in [type(m.payload) for m in held]:
+    if not held or Omitted not in [type(m.payload) for m in held]:
         return packet
     return _holding(packet, tuple(_completed(m, received.get(m.id)) for m in held))
 

@@ -44,6 +44,8 @@ GATHERED = "at least two multicasts that travel together, each with its payload"
 GROUP = "a group: its address, and members, at least one, each once"
 NEWCOMERS = "newcomers that are members of their groups"
 
+_GROUP: Final = Kind.GROUP  # an enumeration is slow to ask
+
 
 def broken_rule(packet: Any) -> str | None:
     """The first rule that a packet breaks, in words that follow "expected"; None if it keeps all."""
@@ -79,7 +81,10 @@ def _may_change(change: Change) -> bool:
 
 
 def _of_messages(packet: Data | Flush | Close) -> str | None:
-    return next(filter(None, map(_of_message, messages_in(packet))), None)
+    for message in messages_in(packet):
+        if rule := _of_message(message):
+            return rule
+    return None
 
 
 def _of_message(message: Message) -> str | None:
@@ -106,7 +111,10 @@ def _of_message(message: Message) -> str | None:
 
 
 def _of_senders(senders: list[Address]) -> str | None:
-    return SENDER if Kind.GROUP in [sender.kind for sender in senders] else None
+    for sender in senders:
+        if sender.kind is _GROUP:
+            return SENDER
+    return None
 
 
 def _is_group(group: Group) -> bool:

@@ -93,7 +93,7 @@ def loses_the_timer(plant: Planting) -> None:
 def never_sends_again(plant: Planting) -> None:
     """There is no retransmission timer."""
     set_timer = LinkMachine._set_timer
-    plant.setattr(LinkMachine, "_set_timer", lambda self, kind: set_timer(self, "acknowledge"))
+    plant.setattr(LinkMachine, "_set_timer", lambda self, kind: set_timer(self, kind) if kind == "acknowledge" else [])
 
 
 @mutant("Link", "link", "DeliveryIntegrity")
