@@ -10,7 +10,6 @@ Spec: Flush!Message, Flush!Packet, Cbcast!AcknowledgementPacket, StateTransfer!P
 from __future__ import annotations
 
 from functools import cached_property
-from operator import attrgetter
 from typing import Literal, TypeGuard, get_args
 
 from vsync.symbol_table import PRIMITIVE, SENDER, SESSION, TO, SymbolTable, Value, stamped
@@ -252,9 +251,6 @@ Content = str | SiteContent | Omitted
 """What sites multicast. It is plain text when a machine runs by itself, in examples and tests."""
 
 
-_SENDER = attrgetter("sender")
-
-
 def multicasts_in(content: Content) -> tuple[ProcessMessage, ...]:
     """The multicasts of processes in this content."""
     if isinstance(content, ProcessMessage):
@@ -266,7 +262,7 @@ def senders_in(content: Content) -> tuple[Address, ...]:
     """The processes that have multicasts in this content."""
     if type(content) is ProcessMessage:
         return (content.id.sender,)
-    return tuple({*map(_SENDER, content.ids)}) if type(content) is Gathered else ()
+    return tuple({id.sender for id in content.ids}) if type(content) is Gathered else ()
 
 
 def spoken_for(content: Content) -> tuple[Address, ...]:
@@ -492,13 +488,13 @@ FlushPacket = DeliveryAsked | DeliveryConfirmed
 TransferPacket = StateAsked | StateBlock | BlockReceived | TransferDone | StateDeclined
 OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | Close | Settled
 Packet = Data | Flush | Ready | Acknowledgement | OrderPacket
-_PACKETS = frozenset(get_args(Packet))
+PACKETS = frozenset(get_args(Packet))
 WITH_MESSAGES = frozenset({Data, Flush, Close})
 
 
 def is_packet(payload: object) -> TypeGuard[Packet]:
     """Whether this is a packet of the multicast protocols; ``isinstance`` with all their classes is much slower."""
-    return type(payload) in _PACKETS
+    return type(payload) in PACKETS
 
 
 def messages_in(packet: Packet) -> tuple[Message, ...]:

@@ -9,18 +9,22 @@ Spec: the decisions of CbcastLists, Abcast and Gbcast.
 from __future__ import annotations
 
 import pickle
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from models.drivers import settle
 from vsync.effects import ProcessEffect
-from vsync.messages import Message
+from vsync.messages import Message, Predecessor
 from vsync.protocols.abcast import AbcastMachine, ordered
-from vsync.protocols.cbcast_lists import CbcastListsMachine, Context, in_order, merged, told_by
+from vsync.protocols.cbcast_lists import CbcastListsMachine, in_order
+from vsync.protocols.context import behind, merged, told_by
+from vsync.protocols.gbcast import GbcastMachine
+from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.held import Held
 from vsync.sim import moves
 from vsync.sim.campaign import configuration_for, simulation_of
@@ -40,9 +44,24 @@ def forgettable(self: CbcastListsMachine) -> set[MessageId]:
     return {id for id, m in self.received.items() if self.stable(m) and not self.names_pending(m)}
 
 
-def context_after(self: CbcastListsMachine, m: Message) -> Context:
+def pending(machine: CbcastListsMachine, context: Iterable[Predecessor]) -> dict[MessageId, Predecessor]:
+    """Spec: CbcastLists!Pending."""
+    left = (replace(x, to=x.to - {machine.who}) if machine.has_delivered(x.id) else x for x in context)
+    return {x.id: x for x in left if x.to}
+
+
+def complete(self: CbcastListsMachine, m: Message, *, quick: Any = CbcastListsMachine.complete) -> Any:
     """Spec: CbcastLists!Complete."""
-    return self._pending(x for x in merged(self.context, told_by(m)) if x.id in self.received)
+    before, effects = self.context, quick(self, m)
+    self._context.named = pending(self, [x for x in merged(before, told_by(m)) if x.id in self.received])
+    return effects
+
+
+def begin(self: CbcastListsMachine, *arguments: Any, at_once: bool, quick: Any = CbcastListsMachine.begin) -> Any:
+    """Spec: CbcastLists!Begin."""
+    before, effects = self.context, quick(self, *arguments, at_once=at_once)
+    self._context.named = pending(self, behind(before, effects[0].message))
+    return effects
 
 
 def carried(self: CbcastListsMachine, to: frozenset[Address]) -> tuple[Message, ...]:
@@ -89,8 +108,8 @@ def may_order(self: AbcastMachine, m: Message) -> bool:
 
 def act_on_messages(self: AbcastMachine) -> list[ProcessEffect] | None:
     """Look for each action at each step."""
-    if (taken := CbcastListsMachine.act_on_messages(self)) is not None:
-        return taken
+    if ready := self.ready():
+        return self.deliver(ready[0])
     if (m := self.ready_in_order()) is not None:
         return self.deliver_in_order(m)
     if self.frozen:
@@ -109,7 +128,7 @@ def act_on_messages(self: AbcastMachine) -> list[ProcessEffect] | None:
 
 
 PLAIN: dict[type, tuple[Callable[..., Any], ...]] = {
-    CbcastListsMachine: (ready, carried, next_action),
+    CbcastListsMachine: (ready, carried, next_action, complete, begin),
     AbcastMachine: (number, queue, next_by_number, may_order, act_on_messages),
 }
 
@@ -127,7 +146,8 @@ def look_at_all(patch: pytest.MonkeyPatch) -> None:
         for decision in decisions:
             patch.setattr(machine, decision.__name__, decision)
     patch.setattr(CbcastListsMachine, "_forgettable", forgettable)
-    patch.setattr(CbcastListsMachine, "_context_after", context_after)
+    patch.setattr(GbcastMachine, "settle", CbcastListsMachine.settle)
+    patch.setattr(GroupsMachine, "is_next", lambda self, p: False)  # each multicast takes its turn
 
 
 @pytest.mark.parametrize("seed", range(1, 13))

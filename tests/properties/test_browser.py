@@ -12,7 +12,7 @@ from vsync.show.markup import escape, quoteattr
 
 SOURCE = Path(vsync.__file__).parent
 PROGRAM = Path(__file__).with_name("as_in_a_browser.py")
-ROOMS = ["traces", "check", "show", "wire", "protocols", "site", "linked_site", "sim"]
+ROOMS = ["traces", "check", "show", "wire", "protocols", "layers", "site", "linked_site", "sim"]
 
 
 def run_in_a_browser(*rooms):

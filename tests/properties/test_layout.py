@@ -16,7 +16,7 @@ SOURCE = Path(vsync.__file__).parent
 
 PLAN = (
     "moved errors locate types actions symbol_table messages effects requests jobs traces check show wire protocols "
-    "site linked_site engines node tools sim testing examples prove dev learn cli __main__"
+    "layers site linked_site engines node tools sim testing examples prove dev learn cli __main__"
 )
 """What stands in src/vsync/, from the ground up."""
 ROOMS = PLAN.split()

@@ -99,7 +99,7 @@ def _total(next_to_deliver: Function, plant: Planting) -> None:
         return held[name] if name and self.deliverable(held[name]) else None
 
     plant.setattr(AbcastMachine, "next_by_number", chosen)
-    plant.setattr(GbcastMachine, "is_quiet", lambda self: False)
+    plant.setattr(GbcastMachine, "settle", AbcastMachine.settle)
 
 
 def _majority(enough: Function, plant: Planting) -> None:

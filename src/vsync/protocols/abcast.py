@@ -33,6 +33,7 @@ from vsync.messages import (
     Released,
 )
 from vsync.protocols.cbcast_lists import CbcastListsMachine, Handlers, in_order
+from vsync.protocols.flush import FlushMachine
 from vsync.protocols.waiting_requests import travels_alone
 from vsync.types import Address, MessageId
 
@@ -112,7 +113,7 @@ class AbcastMachine(CbcastListsMachine):
         heap, places = self._heap, self._places
         while heap:
             place, id = heap[0]
-            if places.get(id) == place:
+            if places.get(id) is place:
                 break
             heappop(heap)
         else:
@@ -168,14 +169,14 @@ class AbcastMachine(CbcastListsMachine):
 
     def genuine(self, q: Address, packet: Packet) -> bool:
         """Whether a correct member q may say this about the number of a message.  Spec: Abcast!GenuineNumber."""
-        if type(packet) in _ABOUT_NUMBERS:
+        to_sender = _ABOUT_NUMBERS.get(type(packet))
+        if to_sender is not None:
             id: MessageId = packet.id  # type: ignore[union-attr]
-            if not _ABOUT_NUMBERS[type(packet)]:
-                if id.sender != q:
-                    return False
-            elif id.sender != self.who or (id in self.received and q not in self.received[id].to):
+            if id.sender != (self.who if to_sender else q):
                 return False
-        return CbcastListsMachine.genuine(self, q, packet)
+            if to_sender and (m := self.received.get(id)) is not None and q not in m.to:
+                return False
+        return FlushMachine.genuine(self, q, packet)
 
     # -- Actions --------------------------------------------------------------------------------
 
@@ -211,8 +212,8 @@ class AbcastMachine(CbcastListsMachine):
         if k == self.current:
             proposals = self.proposals.setdefault(id, {})
             proposals[q] = number
-            if id in self.received and len(proposals) >= len(self.received[id].to):
-                self.received.look_at(id)
+            if (m := self.received.get(id)) is not None and len(proposals) >= len(m.to):
+                self.received.news[id] = m
         return []
 
     @action("Abcast!Order")
@@ -291,9 +292,10 @@ class AbcastMachine(CbcastListsMachine):
         return self.complete(m)
 
     def forget_numbers(self, ids: Collection[MessageId]) -> None:
-        for id in ids:
-            self.proposals.pop(id, None)
-            self.released.discard(id)
+        if self.proposals:
+            for id in self.proposals.keys() & ids:
+                del self.proposals[id]
+        self.released.difference_update(ids)
         if self.noted:
             self.noted = {(id, q) for id, q in self.noted if id not in ids}
 
@@ -313,7 +315,7 @@ class AbcastMachine(CbcastListsMachine):
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
         held = self.received
-        if held.cbcasts and (taken := super().act_on_messages()) is not None:
+        if held.cbcasts and (taken := CbcastListsMachine.act_on_messages(self)) is not None:
             return taken
         frozen = self.closing or self.known > self.current
         if held.abcasts and (held.numbered or frozen):
@@ -328,9 +330,7 @@ class AbcastMachine(CbcastListsMachine):
         It has no number yet, or has still to be delivered here. A large one does not count: nobody waits for that.
         """
         held = self.received
-        if not held.open and not held.abcasts:
-            return False
-        for id in (*held.open, *(held.own.keys() & held.abcasts.keys())):
+        for id in held.open.keys() | (held.own.keys() & held.abcasts.keys()) if held.abcasts else held.open:
             m = held[id]
             if not m.stamp.number or id in held.abcasts:
                 content = m.payload
@@ -374,17 +374,17 @@ class AbcastMachine(CbcastListsMachine):
         What has to be said about a uniform one may depend on deliveries. The others are looked at again when something
         is learned about them.
         """
-        news = [*filter(self.present, self.received.news.values())]
+        who, news = self.who, [*filter(self.present, self.received.news.values())]
         if len(news) > 1:
             news = in_order(news)
         for m in news:
-            if m.id.sender != self.who:
+            if m.id.sender != who:
                 if self.may_propose(m):
                     return self.propose(m)
                 if self.may_note(m):
                     return self.note(m)
         for m in news:
-            if m.id.sender == self.who:
+            if m.id.sender == who:
                 if self.may_order(m):
                     return self.order(m)
                 if self.may_release(m):

@@ -24,7 +24,6 @@ from operator import attrgetter
 from typing import Any, ClassVar
 
 from msgspec import Struct
-from msgspec.structs import replace
 
 from vsync.actions import action
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, SetTimer
@@ -42,13 +41,13 @@ from vsync.messages import (
     Stability,
     Stamp,
 )
+from vsync.protocols.context import Context, Predecessors
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.held import Held
 from vsync.protocols.lent import Lent
 from vsync.types import Address, MessageId, View
 from vsync.wire.sizes import weight
 
-Context = frozenset[Predecessor]
 Handlers = dict[type, Callable[[Any, Address, Any], list[ProcessEffect]]]
 """For each class of packets, the action that a machine takes when one comes from a member."""
 
@@ -78,6 +77,7 @@ class Request(Struct, frozen=True, kw_only=True, gc=False):
     kind: Primitive
 
 
+_ACKNOWLEDGE_LATER = SetTimer(timer=ACKNOWLEDGE, min_ms=ACKNOWLEDGE_MS[0], max_ms=ACKNOWLEDGE_MS[1])
 _ID = attrgetter("id")
 _NOTHING: dict[Address, int] = {}
 
@@ -88,31 +88,6 @@ def in_order(messages: Iterable[Message]) -> list[Message]:
     if len(found) > 1:
         found.sort(key=_ID)
     return found
-
-
-def beyond(context: Iterable[Predecessor], to: frozenset[Address]) -> Context:
-    """The context without these destinations, for which a later message stands in.  Spec: CbcastLists!Beyond."""
-    return frozenset([x if x.to.isdisjoint(to) else replace(x, to=x.to - to) for x in context if not x.to <= to])
-
-
-def behind(context: Iterable[Predecessor], m: Message) -> Context:
-    """The context after a message has been added to it.  Spec: CbcastLists!Behind."""
-    return beyond(context, m.to) | {Predecessor(id=m.id, to=m.to, number=m.stamp.number)}
-
-
-def merged(one: Iterable[Predecessor], other: Iterable[Predecessor]) -> Context:
-    """Merge two contexts, without the destinations that either of them knows as covered.  Spec: CbcastLists!Merged."""
-    both: dict[MessageId, Predecessor] = {}
-    for x in (*one, *other):
-        y = both.get(x.id, x)
-        both[x.id] = Predecessor(id=x.id, to=x.to & y.to, number=max(x.number, y.number))
-    return frozenset(x for x in both.values() if x.to)
-
-
-def told_by(m: Message) -> list[Predecessor]:
-    """What a message says about itself and its causes to who delivers it.  Spec: CbcastLists!ToldBy."""
-    causes = [Predecessor(id=x.id, to=x.to - m.to, number=x.number) for x in m.stamp.after]
-    return [*causes, Predecessor(id=m.id, to=m.to, number=m.stamp.number)]
 
 
 class CbcastListsMachine(FlushMachine):
@@ -132,15 +107,15 @@ class CbcastListsMachine(FlushMachine):
     }
 
     __slots__ = (
-        "_bytes", "_routes", "closing", "context", "epoch", "flush_tickets", "heard", "large", "lent", "outgoing",
-        "sent", "time", "timer_set",
+        "_bytes", "_context", "_routes", "_stable", "closing", "epoch", "flush_tickets", "heard", "large", "lent",
+        "outgoing", "sent", "time", "timer_set",
     )  # fmt: skip
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
         self.received: Held = Held(who)
         self.time: dict[Address, int] = {}
-        self.context: Context = frozenset()
+        self._context = Context(who)
         self.heard: dict[Address, dict[Address, int]] = {}
         self.lent = Lent(who)
         self.large = False  # Spec: CbcastLists!Large
@@ -151,6 +126,7 @@ class CbcastListsMachine(FlushMachine):
         self.flush_tickets: deque[tuple[int, int]] = deque()  # (ticket, number of the last multicast)
         self.timer_set = False
         self._routes: dict[frozenset[Address], tuple[Address, ...]] = {}  # other destinations, in the order of the view
+        self._stable: set[MessageId] = set()  # the messages that were found stable, until they are forgotten
         self._bytes: dict[MessageId, int] = {}  # how many bytes its own unstable multicasts have, if they are large
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -165,10 +141,10 @@ class CbcastListsMachine(FlushMachine):
         """
         if kind not in self.kinds:
             raise InputError(f"expected one of the kinds {', '.join(self.kinds)}; {kind!r} came")
-        request = Request(payload=payload, to=None if to is None else frozenset(to), kind=kind)
-        if not self.outgoing and self.may_begin_now(request):
-            return self._begin(request) + self.settle()
-        self.outgoing.append(request)
+        wanted = None if to is None else frozenset(to)
+        if not self.outgoing and self.current and self.may_begin_now(kind, members := self._destinations(wanted)):
+            return self.begin_request(kind, members, payload) + self.settle()
+        self.outgoing.append(Request(payload=payload, to=wanted, kind=kind))
         return self.settle()
 
     def flush(self, ticket: int) -> list[ProcessEffect]:
@@ -210,6 +186,11 @@ class CbcastListsMachine(FlushMachine):
         return m.view == self.current and m.stamp.epoch == self.epoch
 
     @property
+    def context(self) -> Predecessors:
+        """What the next multicast has to wait for, and where."""
+        return frozenset(self._context.named.values())
+
+    @property
     def frozen(self) -> bool:
         """Whether no multicast may begin now.  Spec: CbcastLists!Frozen."""
         return self.closing or self.blocked
@@ -239,9 +220,9 @@ class CbcastListsMachine(FlushMachine):
 
     def lacking(self, m: Message) -> Address | None:
         """A destination that is not known to have delivered the message, if there is one."""
-        sender, number, who, heard = m.id.sender, m.id.number, self.who, self.heard
-        for q in m.to:
-            if (self.time if q == who else heard.get(q, _NOTHING)).get(sender, 0) < number:
+        sender, number, heard = m.id.sender, m.id.number, self.heard
+        for q in m.to:  # what a member has heard of itself, it has delivered
+            if heard.get(q, _NOTHING).get(sender, 0) < number and (q != self.who or self.time.get(sender, 0) < number):
                 return q
         return None
 
@@ -258,16 +239,21 @@ class CbcastListsMachine(FlushMachine):
 
         The specification says when ``Multicast`` may be taken, not that it must be: so this machine may wait longer.
         """
-        return len(self.received.own) >= UNSTABLE_MAX or sum(self._bytes.values()) >= UNSTABLE_BYTES_MAX
+        if len(self.received.own) >= UNSTABLE_MAX:
+            return True
+        return sum(self._bytes.values()) >= UNSTABLE_BYTES_MAX if self._bytes else False
 
     def settled(self) -> bool:
         """Whether this member waits for none of its own multicasts.  Spec: CbcastLists!Settled."""
-        return all(self.who not in x.to for x in self.context)
+        for x in self._context.named.values():
+            if self.who in x.to:
+                return False
+        return True
 
     def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
         """The messages that a multicast to these destinations carries.  Spec: CbcastLists!Carried."""
         lists = self.received.lists
-        if (len(lists) == 1 and to in lists) or all([to <= others for others in lists]):
+        if not lists or (len(lists) == 1 and to in lists) or all([to <= others for others in lists]):
             return ()
         unstable = [m for m in self.received.values() if m.view == self.current and not self.stable(m)]
         return tuple(in_order(unstable)) if any(not to <= m.to for m in unstable) else ()
@@ -323,11 +309,11 @@ class CbcastListsMachine(FlushMachine):
     @action("CbcastLists!Forget")
     def forget(self) -> list[ProcessEffect]:
         """Forget the stable messages."""
-        stable = tuple(self._forgettable())
-        for id in stable:
-            self.received.forget(id)
-            self._bytes.pop(id, None)
-        self.context = frozenset([x for x in self.context if x.id in self.received])
+        stable, self._stable = self._forgettable(), set()
+        self.received.forget(stable)
+        self._context.forget(stable)
+        for id in self._bytes.keys() & stable:
+            del self._bytes[id]
         self.forget_numbers(stable)
         if self.large:
             self.lent.forgotten(stable)
@@ -353,18 +339,21 @@ class CbcastListsMachine(FlushMachine):
         effects: list[ProcessEffect] = [RecordMulticast(message=m)]
         if at_once:
             self.time[self.who] = n
-            self.received.delivered(m.id)
+            self._delivered(m)
             effects.append(Deliver(message=m))
-        context = behind(self.context, m)
-        self.context = self._pending(context) if at_once or not to else context
+        self._context.multicast(m, at_once=at_once)
         return effects + self.send(self._in_order(to), Data(view=self.current, message=m, carried=carried))
 
     def keep(self, messages: Iterable[Message]) -> None:
+        """Hold these messages and no others, with nothing to wait for."""
+        messages = tuple(messages)
         self.received = Held(self.who)
+        self._context = Context(self.who)
         if self.large:
             self.lent = Lent(self.who)
-        self._hold(tuple(messages))
-        self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
+        self._hold(messages)
+        if self._bytes:
+            self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
         for m in messages:
@@ -372,6 +361,7 @@ class CbcastListsMachine(FlushMachine):
                 self.received.hold(m.id, m)
                 if self.has_delivered(m.id):
                     self.received.delivered(m.id)
+                    self.received.unsure[m.id] = m
 
     def hold_own(self, m: Message) -> None:
         """Hold a multicast of this member until it is stable."""
@@ -382,11 +372,8 @@ class CbcastListsMachine(FlushMachine):
     def complete(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message, and wait for it no longer.  Spec: CbcastLists!Complete."""
         self.time[m.id.sender] = m.id.number
-        held = self.received
-        held.delivered(m.id)
-        if m.id in held.unsure and (lacks := self.lacking(m)) is not None:
-            held.wait_for(lacks, m.id)
-        self.context = self._context_after(m)
+        self._delivered(m)
+        self._context.delivered(m, self.received)
         return [Deliver(message=m)]
 
     def enter(self) -> list[ProcessEffect]:
@@ -398,7 +385,6 @@ class CbcastListsMachine(FlushMachine):
         self.heard[self.who] = dict(self.time)
         self._routes.clear()
         self.large = len(view.members) > ACKNOWLEDGE_SITES
-        self.context = frozenset()
         self.epoch = 0
         self.closing = False
         return [InstallView(view=view)]
@@ -414,15 +400,17 @@ class CbcastListsMachine(FlushMachine):
         """Take one action that is due, if there is one."""
         if (taken := self.act_on_messages()) is not None:
             return taken
-        held = self.received
-        if (self.known > self.current or held.unsure or held.stable) and (taken := self.act_on_flush()) is not None:
+        if (self.known > self.current or self.received.unsure) and (taken := self.act_on_flush()) is not None:
             return taken
         return self.act_on_requests() if self.outgoing else None
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
-        """Take one action with a message that is held, if one is due."""
-        ready = self.ready()
-        return self.deliver(ready[0]) if ready else None
+        """Take one action with a message that is held, if one is due: deliver the first of those that are ready."""
+        first = None
+        for m in self.received.cbcasts.values():
+            if (first is None or m.id < first.id) and self.present(m) and self.deliverable(m):
+                first = m
+        return None if first is None else self.deliver(first)
 
     def act_on_flush(self) -> list[ProcessEffect] | None:
         """Take one action of the flush, or forget what is stable, if one is due."""
@@ -435,15 +423,20 @@ class CbcastListsMachine(FlushMachine):
 
     def act_on_requests(self) -> list[ProcessEffect] | None:
         """Begin the multicast that has waited longest, if it may begin."""
-        return self._begin(self.outgoing.popleft()) if self.may_begin_next() else None
+        if not self.may_begin_next():
+            return None
+        request = self.outgoing.popleft()
+        return self.begin_request(request.kind, self._destinations(request.to), request.payload)
 
     def may_begin_next(self) -> bool:
         """Whether there is a multicast that waits, and the one that has waited longest may begin."""
-        return bool(self.outgoing) and self.may_begin_now(self.outgoing[0])
+        if not self.outgoing or not self.current:
+            return False
+        return self.may_begin_now(self.outgoing[0].kind, self._destinations(self.outgoing[0].to))
 
-    def may_begin_now(self, request: Request) -> bool:
-        """Whether this multicast may begin, if none waits before it."""
-        return not self.frozen and not self.held_back() and self.may_begin(request.kind, self._destinations(request))
+    def may_begin_now(self, kind: str, to: frozenset[Address]) -> bool:
+        """Whether a multicast of this kind to these members may begin, if none waits before it."""
+        return not (self.closing or self.blocked or self.held_back()) and self.may_begin(kind, to)
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether a multicast of this kind may begin, as far as this member's earlier multicasts are concerned."""
@@ -456,18 +449,18 @@ class CbcastListsMachine(FlushMachine):
     def settle(self) -> list[ProcessEffect]:
         """Take every action that is due, until none is left."""
         effects: list[ProcessEffect] = []
-        while not self.is_quiet() and (taken := self.next_action()) is not None:
+        while (taken := self.next_action()) is not None:
             effects += taken
+        return self.follow_up(effects)
+
+    def follow_up(self, effects: list[ProcessEffect]) -> list[ProcessEffect]:
+        """Add what follows when no action is due: calls of ``flush`` return, and an acknowledgement is planned."""
         if self.flush_tickets:
             effects += self._complete_flushes()
         if not self.timer_set and self.may_acknowledge():
             self.timer_set = True
-            effects.append(SetTimer(timer=ACKNOWLEDGE, min_ms=ACKNOWLEDGE_MS[0], max_ms=ACKNOWLEDGE_MS[1]))
+            effects.append(_ACKNOWLEDGE_LATER)
         return effects
-
-    def is_quiet(self) -> bool:
-        """Whether certainly no action is due."""
-        return False
 
     def may_acknowledge(self) -> bool:
         """Whether there is something new to tell the other members."""
@@ -490,49 +483,16 @@ class CbcastListsMachine(FlushMachine):
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _begin(self, request: Request) -> list[ProcessEffect]:
-        return self.begin_request(request.kind, self._destinations(request), request.payload)
-
-    def _destinations(self, request: Request) -> frozenset[Address]:
+    def _destinations(self, to: frozenset[Address] | None) -> frozenset[Address]:
+        """Those of these that are members; all members for None."""
         members = self._members[self.current]
-        if request.to is None or request.to <= members:
-            return members if request.to is None else request.to
-        return request.to & members
+        return members if to is None else to if to <= members else to & members
 
-    def _pending(self, context: Iterable[Predecessor]) -> Context:
-        """The context without the messages that this member has delivered.  Spec: CbcastLists!Pending."""
-        found = []
-        for x in context:
-            if self.who in x.to and self.has_delivered(x.id):
-                x = Predecessor(id=x.id, to=x.to - {self.who}, number=x.number)
-            if x.to:
-                found.append(x)
-        return frozenset(found)
-
-    def _context_after(self, m: Message) -> Context:
-        """The context after the delivery of a message: merged with what it tells, of what is still held.
-
-        Spec: CbcastLists!Complete.
-        """
-        held, covered, told = self.received, m.to, {}
-        for x in m.stamp.after:
-            told[x.id] = x
-        own = Predecessor(id=m.id, to=covered - {self.who}, number=m.stamp.number)
-        found: list[Predecessor] = []
-        for x in self.context:
-            if (same := told.pop(x.id, None)) is not None:
-                if not same.to <= covered and (left := x.to & same.to - covered):
-                    found.append(Predecessor(id=x.id, to=left, number=max(x.number, same.number)))
-            elif x.id == m.id:
-                own = Predecessor(id=x.id, to=x.to & own.to, number=max(x.number, own.number))
-            else:
-                found.append(x)
-        for x in told.values():
-            if not x.to <= covered and x.id in held:
-                found.append(Predecessor(id=x.id, to=x.to - covered, number=x.number))
-        if own.to:
-            found.append(own)
-        return frozenset(found)
+    def _delivered(self, m: Message) -> None:
+        """Note that a message was delivered here, so that it may be stable."""
+        held = self.received
+        held.delivered(m.id)
+        (held.unsure if (q := self.lacking(m)) is None else held.lacking[q])[m.id] = m
 
     def _forget_departed(self, before: View | None, view: View) -> None:
         """Forget how much was delivered of the members that are gone.  Spec: CbcastLists!Departed."""
@@ -577,17 +537,25 @@ class CbcastListsMachine(FlushMachine):
             route = self._routes[to] = tuple([q for q in self.views[self.current].members if q in to and q != self.who])
         return route
 
-    def _forgettable(self) -> Collection[MessageId]:
-        """The messages that are stable, without those that name one which is still to be delivered here."""
-        held = self.received
-        for id, m in [*held.unsure.items()]:
+    def _forgettable(self) -> set[MessageId]:
+        """The messages that are stable, without those that name one which is still to be delivered here.
+
+        A message that was delivered here names none: its causes have come first.
+        """
+        held, stable = self.received, self._stable
+        unsure, held.unsure = held.unsure, {}
+        for id, m in unsure.items():
+            if id not in held:
+                continue  # it was held twice, and is forgotten already
             if m.view != self.current:
-                continue
-            if (lacks := self.lacking(m)) is not None:
-                held.wait_for(lacks, id)
-            elif not self.names_pending(m):
-                held.settled(id)
-        return held.stable
+                held.unsure[id] = m
+            elif (q := self.lacking(m)) is not None:
+                held.lacking[q][id] = m
+            elif self.who in m.to or not self.names_pending(m):
+                stable.add(id)
+            else:
+                held.unsure[id] = m
+        return stable
 
     def _complete_flushes(self) -> list[ProcessEffect]:
         """Complete the calls of ``flush`` whose multicasts are stable.  Spec: CbcastLists!Flushed."""

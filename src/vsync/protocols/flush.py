@@ -19,6 +19,7 @@ Paper: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper, Stephenson
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import attrgetter
 from typing import Any
 
 from vsync.actions import action, as_json
@@ -28,6 +29,8 @@ from vsync.messages import WITH_MESSAGES, Data, Flush, Message, Packet, Ready, m
 from vsync.types import Address, MessageId, View
 
 Mark = tuple[Address, int]
+
+_ID = attrgetter("id")
 
 
 class FlushMachine:
@@ -80,8 +83,11 @@ class FlushMachine:
             return False
         if type(packet) not in WITH_MESSAGES:
             return True
-        if type(packet) is Data and packet.message.id.sender != q:
-            return False
+        if type(packet) is Data:
+            if packet.message.id.sender != q:
+                return False
+            if not packet.carried:
+                return packet.message.view == k
         if type(packet) is Flush:
             return all([m.view < k and self._may_be_in(m.view, m.id.sender) for m in packet.unstable])
         for m in messages_in(packet):
@@ -115,7 +121,7 @@ class FlushMachine:
 
     def held(self, view: int) -> list[Message]:
         """The messages of one view that the process holds, ordered by identifier."""
-        return [m for _, m in sorted(self.received.items()) if m.view == view]
+        return sorted([m for m in self.received.values() if m.view == view], key=_ID)
 
     # -- Actions --------------------------------------------------------------------------------
 

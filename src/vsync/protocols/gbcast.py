@@ -14,6 +14,7 @@ Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communic
 
 from __future__ import annotations
 
+from itertools import filterfalse
 from typing import Any, ClassVar
 
 from vsync.actions import action
@@ -38,13 +39,14 @@ class GbcastMachine(AbcastMachine):
         Settled: lambda self, q, packet: self.receive_settle(q, packet.view, packet.epoch),
     }
 
-    __slots__ = ("closes", "patient", "settles")
+    __slots__ = ("_marks", "closes", "patient", "settles")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
         self.closes: set[Mark] = set()
         self.settles: set[Mark] = set()
         self.patient = False  # whether the protocols above may have something to begin first (``go_on``)
+        self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -52,7 +54,7 @@ class GbcastMachine(AbcastMachine):
         """Whether another member is closing the epoch and this one has not joined in yet.  Spec: Gbcast!ToClose."""
         if not self.closes or self.closing or self.blocked:
             return False
-        return not self.closes.isdisjoint(self._marks())
+        return not self.closes.isdisjoint(self._marks)
 
     def has_begun(self) -> bool:
         """Whether this member has begun what it was to multicast while it could not.  Spec: Gbcast!HasBegun."""
@@ -61,18 +63,12 @@ class GbcastMachine(AbcastMachine):
     def may_settle(self) -> bool:
         """Whether all members have sent their messages of the epoch.  Spec: Gbcast!MaySettle."""
         return (
-            self.closing
-            and len(self.closes) >= len(self._members[self.current])
-            and self._mark(self.who) not in self.settles
-            and not self.blocked
-            and self.closes.issuperset(self._marks())
+            self.closing and self.closes >= self._marks and not (self._mark(self.who) in self.settles or self.blocked)
         )
 
     def all_settled(self) -> bool:
         """Whether every member has announced that it has the whole epoch.  Spec: Gbcast!AllSettled."""
-        if not self.current or len(self.settles) < len(self._members[self.current]):
-            return False
-        return self.settles.issuperset(self._marks())
+        return self.settles >= self._marks and self.current > 0
 
     def closed(self) -> bool:
         """Whether all remaining members have the same messages of the epoch.  Spec: Gbcast!Closed."""
@@ -80,8 +76,8 @@ class GbcastMachine(AbcastMachine):
 
     def gbcasts(self) -> list[Message]:
         """The GBCASTs of the epoch, that of the oldest sender first.  Spec: Gbcast!Gbcasts, InTurn."""
-        held = [m for m in self.received.values() if self.present(m) and m.stamp.kind == "gbcast"]
-        return sorted(held, key=lambda m: self.place(0, 0, m))
+        held = [m for m in self.received.values() if m.stamp.kind == "gbcast" and self.present(m)]
+        return sorted(held, key=lambda m: self.place(0, 0, m)) if len(held) > 1 else held
 
     def beginnings(self) -> bool:
         """Whether a message of a later epoch of the view is held.  Spec: Gbcast!Beginnings."""
@@ -152,14 +148,13 @@ class GbcastMachine(AbcastMachine):
         mine = [m for m in self.gbcasts() if self.who in m.to]
         for m in mine:
             self.time[m.id.sender] = max(self.time.get(m.id.sender, 0), m.id.number)
-        self.keep(m for m in self.received.values() if not self.present(m))
+        self.keep([*filterfalse(self.present, self.received.values())])
         self.heard[self.who] = dict(self.time)
-        self.context = frozenset()
         self.epoch += 1
         self.closing = False
         self._forget_marks()
         self.forget_all_numbers()
-        return [*(Deliver(message=m) for m in mine), BeginEpoch(epoch=self.epoch)]
+        return [*[Deliver(message=m) for m in mine], BeginEpoch(epoch=self.epoch)]
 
     @action("Gbcast!InstallNext")
     def install(self) -> list[ProcessEffect]:
@@ -191,12 +186,19 @@ class GbcastMachine(AbcastMachine):
             return self.deliver_rest(m)
         return self.end() if (all_settled or self.known > self.current) and self.may_end() else None
 
-    def is_quiet(self) -> bool:
+    def settle(self) -> list[ProcessEffect]:
+        """Take every action that is due. Amid an epoch, as mostly, only those with single messages can be."""
+        if self.closes or self.settles or self.outgoing or not 0 < self.current == self.known:
+            return super().settle()
         held = self.received
-        return self.known == self.current > 0 and not (
-            held.cbcasts or held.numbered or held.news or held.unsure or held.stable
-            or self.outgoing or self.closes or self.settles
-        )  # fmt: skip
+        effects: list[ProcessEffect] = []
+        while (held.news or held.numbered or held.cbcasts) and (
+            taken := AbcastMachine.act_on_messages(self)
+        ) is not None:
+            effects += taken
+        if held.unsure and self._forgettable():
+            effects += self.forget()
+        return self.follow_up(effects) if self.flush_tickets or not self.timer_set else effects
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
         return kind == "gbcast" or AbcastMachine.may_begin(self, kind, to)
@@ -204,7 +206,7 @@ class GbcastMachine(AbcastMachine):
     def begin_request(self, kind: Primitive, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
         if kind == "gbcast":
             return self.begin_alone(self.sent + 1, to, payload)
-        return super().begin_request(kind, to, payload)
+        return AbcastMachine.begin_request(self, kind, to, payload)
 
     def snapshot(self) -> dict[str, Any]:
         return super().snapshot() | {
@@ -217,18 +219,15 @@ class GbcastMachine(AbcastMachine):
     def _mark(self, q: Address) -> Mark:
         return (q, self.current, self.epoch)
 
-    def _marks(self) -> list[Mark]:
-        """The marks of all members for this epoch."""
-        k, e = self.current, self.epoch
-        return [(q, k, e) for q in self._members[k]]
-
     def _tell_all(self) -> list[ProcessEffect]:
         self.closing = True
         self.closes.add(self._mark(self.who))
-        held = tuple(m for _, m in sorted(self.received.items()) if m.view == self.current)
+        held = tuple(self.held(self.current))
         return self.send(self.views[self.current].members, Close(view=self.current, epoch=self.epoch, messages=held))
 
     def _forget_marks(self) -> None:
-        past = (self.current, self.epoch)
-        self.closes = {mark for mark in self.closes if mark[1:] >= past}
-        self.settles = {mark for mark in self.settles if mark[1:] >= past}
+        """Keep only the marks of this epoch, which has just begun, and of later ones."""
+        k, e = past = self.current, self.epoch
+        self.closes = {mark for mark in self.closes - self._marks if mark[1:] >= past}
+        self.settles = {mark for mark in self.settles - self._marks if mark[1:] >= past}
+        self._marks = frozenset([(q, k, e) for q in self._members[k]])

@@ -264,20 +264,26 @@ class GroupsMachine:
     def request(self, request: Request) -> list[GroupsEffect]:
         """Take a request of a process of this site; the requests of each process are carried out in order.
 
-        Errors: ``LocalProtocolError`` for a multicast when too many requests of the process are waiting.
+        Errors: those of ``admit``.
         """
+        self.admit(request)
+        self.has_news = self.requests.append(request)
+        return []
+
+    def admit(self, request: Request) -> None:
+        """Raise ``LocalProtocolError`` if its process does not run, or for a multicast when too many requests wait."""
         p = request.process
-        self._runs(p)
-        if isinstance(request, Multicasting) and not self.requests.has_room(p):
+        if p not in self.running:
+            self._runs(p)
+        if self.requests.length and isinstance(request, Multicasting) and not self.requests.has_room(p):
             raise LocalProtocolError(
                 f"{self.requests.of(p)} requests of {p} wait at {self.who} already, and a further multicast came: "
                 "multicast again when earlier multicasts are stable (Site.may_multicast)"
             )
-        self.has_news = self.requests.append(request)
-        return []
 
-    def check(self, packet: Packet) -> None:
-        """Raise ``RemoteProtocolError`` if a site speaks for processes of another site."""
+    def check(self, packet: Packet) -> list[Message]:
+        """Raise ``RemoteProtocolError`` if a site speaks for processes of another; return the calls to kill in it."""
+        kills = []
         for m in messages_in(packet):
             content, site = m.payload, m.id.sender
             for p in (content.id.sender,) if type(content) is ProcessMessage else spoken_for(content):
@@ -285,6 +291,9 @@ class GroupsMachine:
                     raise RemoteProtocolError(
                         f"expected {site} to speak for processes of its own; {content} came, for {p}: drop it"
                     )
+            if type(content) is KillGroup:
+                kills.append(m)
+        return kills
 
     def delivered(self, m: Message) -> list[GroupsEffect]:
         """Take a message that the protocols below have delivered to this site.
@@ -378,6 +387,32 @@ class GroupsMachine:
             or self.newcomers.unwelcomed
             or self.uninformed
         )
+
+    def is_next(self, p: Address) -> bool:
+        """Whether a request that this process makes now comes before all else, and its call before has ended."""
+        return self.is_idle() and p not in self.calling and p not in self.killed
+
+    def begin_multicast(self, request: Multicasting, waiting: frozenset[Address] = frozenset()) -> list[GroupsEffect]:
+        """Begin a multicast whose turn it is, together with those that can travel with it."""
+        effects = self._correct(request.process, request.cached) if request.cached else []
+        if not self.reached(request.to)[0]:
+            lacking = [LackDestinations(to=request.to, payload=each) for each in (request.payload, *request.further)]
+            return effects + [ForProcess(process=request.process, effect=effect) for effect in lacking]
+        together = [request]
+        if self.requests.length:
+            together += self.requests.take_along(request, lambda p: self._is_free(p, waiting))
+            self.ahead = max(0, self.ahead + 1 - len(together))
+        running, ids, payloads = self.running, [], []
+        for each in together:
+            p = each.process
+            running[p] = number = running[p] + 1
+            ids.append(MessageId(p, number))
+            payloads.append(each.payload)
+            if each.further:
+                running[p] += len(each.further)
+                ids += map(MessageId, repeat(p), range(number + 1, running[p] + 1))
+                payloads += each.further
+        return effects + self.multicast(tuple(ids), request.to, request.kind, tuple(payloads))
 
     def has_to_begin(self, waiting: frozenset[Address], as_told: AsTold = as_known) -> bool:
         """Whether ``take_up`` has something to begin as soon as the protocols below accept it."""
@@ -675,8 +710,7 @@ class GroupsMachine:
         self.requests.take(request.process)
         self.ahead = max(0, self.ahead - 1)
         if isinstance(request, Multicasting):
-            corrected = self._correct(request.process, request.cached) if request.cached else []
-            return corrected + self._multicast(request, waiting)
+            return self.begin_multicast(request, waiting)
         if not isinstance(request, Flushing):
             self.calling[request.process] = request
         match request:
@@ -695,27 +729,6 @@ class GroupsMachine:
                 return self.ask_to_kill(p, g, sealed(credentials, g))
             case Flushing(process=p, ticket=ticket):
                 return [CallFlush(process=p, ticket=ticket)]
-
-    def _multicast(self, first: Multicasting, waiting: frozenset[Address]) -> list[GroupsEffect]:
-        """Begin a multicast, together with those that can travel with it."""
-        if not self.reached(first.to)[0]:
-            lacking = [LackDestinations(to=first.to, payload=payload) for payload in (first.payload, *first.further)]
-            return [ForProcess(process=first.process, effect=effect) for effect in lacking]
-        together = [first]
-        if self.requests.length:
-            together += self.requests.take_along(first, lambda p: self._is_free(p, waiting))
-            self.ahead = max(0, self.ahead + 1 - len(together))
-        running, ids, payloads = self.running, [], []
-        for request in together:
-            p = request.process
-            running[p] = number = running[p] + 1
-            ids.append(MessageId(p, number))
-            payloads.append(request.payload)
-            if request.further:
-                running[p] += len(request.further)
-                ids += map(MessageId, repeat(p), range(number + 1, running[p] + 1))
-                payloads += request.further
-        return self.multicast(tuple(ids), first.to, first.kind, tuple(payloads))
 
     def _begin_to_change(self, p: Address, change: LeaveGroup | EnrolProcess | Configure) -> list[GroupsEffect]:
         """Begin to leave a group, to add another process to it, or to configure it."""

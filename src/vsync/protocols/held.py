@@ -10,7 +10,8 @@ Paper: none.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Collection, Iterable
 
 from vsync.messages import Message
 from vsync.types import Address, MessageId
@@ -25,15 +26,16 @@ class Held(dict[MessageId, Message]):
     - ``numbered``: the ABCASTs among them that are held with their numbers;
     - ``own``: those of this member, the oldest first; ``open``: its ABCASTs that may lack a number or a release;
     - ``news``: the ABCASTs about whose numbers there may be something to say;
-    - ``unsure``: those that may be stable; ``stable``: those that are, and can be forgotten;
+    - ``unsure``: those that may be stable; ``lacking``: by another member, those that are not stable before it has
+      delivered them; a message that this member has yet to deliver is in neither;
     - ``lists``: how many there are for each list of destinations;
     - ``numbers``: for each message that may lack its number, what others say of that which are held;
     - ``moved``: the ABCASTs whose numbers have come with the messages held last; who places them clears it.
     """
 
     __slots__ = (
-        "_lacking", "_lacks", "abcasts", "cbcasts", "lists", "moved", "news", "numbered", "numbers", "open", "own",
-        "stable", "unsure", "who",
+        "abcasts", "cbcasts", "lacking", "lists", "moved", "news", "numbered", "numbers", "open", "own", "unsure",
+        "who",
     )  # fmt: skip
 
     def __init__(self, who: Address, messages: Iterable[Message] = ()) -> None:
@@ -45,12 +47,10 @@ class Held(dict[MessageId, Message]):
         self.open: dict[MessageId, Message] = {}
         self.news: dict[MessageId, Message] = {}
         self.unsure: dict[MessageId, Message] = {}
-        self.stable: dict[MessageId, Message] = {}
+        self.lacking: defaultdict[Address, dict[MessageId, Message]] = defaultdict(dict)
         self.lists: dict[frozenset[Address], int] = {}
         self.numbers: dict[MessageId, dict[MessageId, int]] = {}
         self.moved: set[MessageId] = set()
-        self._lacks: dict[MessageId, Address] = {}  # for the messages of which it is sure: who has not delivered them
-        self._lacking: dict[Address, list[MessageId]] = {}  # the same by member, for the other members
         for m in messages:
             self[m.id] = m
 
@@ -59,70 +59,60 @@ class Held(dict[MessageId, Message]):
 
     def hold(self, id: MessageId, m: Message) -> None:
         """Hold a message, or another copy of it."""
-        is_new = id not in self
-        if not is_new:
-            self._uncount(self[id])
+        if id in self:
+            self._uncount((self[id],))
         _store(self, id, m)
-        self.lists[m.to] = self.lists.get(m.to, 0) + 1
-        for x in m.stamp.after:
+        to, stamp, lists = m.to, m.stamp, self.lists
+        lists[to] = lists.get(to, 0) + 1
+        for x in stamp.after:
             if x.number and ((named := self.get(x.id)) is None or not named.stamp.number):
                 self.numbers.setdefault(x.id, {})[id] = x.number
                 if x.id in self.abcasts:
                     self.moved.add(x.id)
-        is_own, is_for_me, kind = id.sender == self.who, self.who in m.to, m.stamp.kind
-        if is_own:
+        if is_own := id.sender == self.who:
             self.own[id] = m
-        if kind == "cbcast":
+        if not (is_for_me := self.who in to):
+            self.unsure[id] = m
+        if (kind := stamp.kind) == "cbcast":
             if is_for_me:
                 self.cbcasts[id] = m
         elif kind != "gbcast":
-            if is_own:
-                self.open[id] = m
             if is_for_me:
                 self.abcasts[id] = m
-                if m.stamp.number:
+                if stamp.number:
                     self.numbered[id] = m
-                if m.stamp.number or id in self.numbers:
+                if stamp.number or id in self.numbers:
                     self.moved.add(id)
-            if (kind == "uniform" or len(m.to) == 1) if is_own else is_for_me:
+            if is_own:
+                self.open[id] = m
+            if (kind == "uniform" or len(to) == 1) if is_own else is_for_me:
                 self.news[id] = m  # about its own, there is something to say only when others have said something
-        if not is_new:
-            if id not in self._lacks:
-                self.unsure[id] = m
-        elif is_for_me:
-            self._lacks[id] = self.who
-        else:
-            self.unsure[id] = m
 
     __setitem__ = hold
 
-    def forget(self, id: MessageId) -> None:
-        """Forget a stable message: this member has delivered it, if it was a destination."""
-        self._uncount(self.pop(id))
-        self.stable.pop(id, None)
-        self.unsure.pop(id, None)
-        if id in self.own:
+    def forget(self, ids: Collection[MessageId]) -> None:
+        """Forget stable messages: this member has delivered them, if it was a destination."""
+        self._uncount(map(self.pop, ids))
+        for id in self.own.keys() & ids:
             del self.own[id]
-            self.closed(id)
+            if id in self.open:
+                self.closed(id)
 
     def learn(self, m: Message) -> None:
         """Hold a message with the number that this member has learned."""
         id = m.id
         _store(self, id, m)
-        if id in self.own:
-            self.own[id] = m
-            if id in self.open:
-                self.open[id] = self.news[id] = m
-                for following in self.open.values():
-                    if not following.stamp.number:
-                        self.news[following.id] = following  # it may have waited for the number of this one
-                        break
+        is_uniform = m.stamp.kind == "uniform"
         if id in self.abcasts:
             self.abcasts[id] = self.numbered[id] = m
-            if m.stamp.kind == "uniform" or id in self.news:
+            if is_uniform or id in self.news:
                 self.news[id] = m
-        if id in self.unsure:
-            self.unsure[id] = m
+        if id in self.open:
+            self.own[id] = self.open[id] = self.news[id] = m
+            for following in self.open.values():
+                if not following.stamp.number:
+                    self.news[following.id] = following  # it may have waited for the number of this one
+                    break
 
     def look_at(self, id: MessageId) -> None:
         """Note that there may be something to say about the number of this message."""
@@ -136,40 +126,24 @@ class Held(dict[MessageId, Message]):
 
     def delivered(self, id: MessageId) -> None:
         """Note that this member has delivered a message."""
-        if id in self.abcasts:
-            del self.abcasts[id]
+        if self.abcasts.pop(id, None):
             self.numbered.pop(id, None)
         else:
             self.cbcasts.pop(id, None)
-        if id not in self.own:
+        if self.news and id not in self.own:
             self.news.pop(id, None)
-        if self._lacks.get(id) == self.who:
-            del self._lacks[id]
-            self.unsure[id] = self[id]
-
-    def settled(self, id: MessageId) -> None:
-        """Note that a message is stable, and can be forgotten."""
-        self.stable[id] = self.unsure.pop(id)
-
-    def wait_for(self, q: Address, id: MessageId) -> None:
-        """Note that a message is not stable before this member has delivered it."""
-        del self.unsure[id]
-        self._lacks[id] = q
-        if q != self.who:
-            self._lacking.setdefault(q, []).append(id)
 
     def heard_from(self, q: Address) -> None:
         """Note that a member may have delivered more."""
-        for id in self._lacking.pop(q, ()):
-            del self._lacks[id]
-            self.unsure[id] = self[id]
+        if q in self.lacking:
+            self.unsure |= self.lacking.pop(q)
 
-    def _uncount(self, m: Message) -> None:
-        if self.lists[m.to] == 1:
-            del self.lists[m.to]
-        else:
-            self.lists[m.to] -= 1
-        if numbers := self.numbers:
-            for x in m.stamp.after:
-                if x.id in numbers and numbers[x.id].pop(m.id, 0) and not numbers[x.id]:
-                    del numbers[x.id]
+    def _uncount(self, messages: Iterable[Message]) -> None:
+        lists, numbers = self.lists, self.numbers
+        for m in messages:
+            if left := lists.pop(m.to) - 1:
+                lists[m.to] = left
+            if numbers:
+                for x in m.stamp.after:
+                    if x.id in numbers and numbers[x.id].pop(m.id, 0) and not numbers[x.id]:
+                        del numbers[x.id]

@@ -135,7 +135,7 @@ class MonitorsMachine:
         _follows(view.id, previous.id)
         return [
             Notify(ticket=ticket, event=event)
-            for event in site_events(view, previous)
+            for event in (site_events(view, previous) if self.of_sites else ())
             for ticket, number in self.of_sites.items()
             if number in (None, event.site.site)
         ]
@@ -150,7 +150,7 @@ class MonitorsMachine:
         _follows(view.id, previous.id)
         return [
             Notify(ticket=ticket, event=event)
-            for event in process_events(group, view, previous, left)
+            for event in (process_events(group, view, previous, left) if self.of_groups else ())
             for ticket, (of, process) in self.of_groups.items()
             if of == group and process in (None, event.process)
         ]

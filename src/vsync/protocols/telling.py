@@ -63,7 +63,6 @@ class Telling:
             self._forget(process)
         return self.handed_over(self.transfers.pass_on(effect))
 
-    @property
     def is_direct(self) -> bool:
         """Whether processes are told everything at once: none waits, and nobody records what they hear."""
         return not (self.known or self.held or self.transfers.recording or self.transfers.anyone_waits())

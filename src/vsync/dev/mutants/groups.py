@@ -81,7 +81,7 @@ def failed_sites_keep_their_processes(plant: Planting) -> None:
 @mutant("Groups", "system", "VirtualSynchrony")
 def trusts_the_cache(plant: Planting) -> None:
     """A message goes to those who were members when it was requested, not when it begins."""
-    multicast, begin, reached = Site.multicast, GroupsMachine._begin, GroupsMachine.reached
+    multicast, begin, reached = Site.multicast, GroupsMachine.begin_multicast, GroupsMachine.reached
     believed: dict[SymbolTable, frozenset[Address]] = {}
 
     def remembered(
@@ -90,8 +90,10 @@ def trusts_the_cache(plant: Planting) -> None:
         believed[as_message(payload)] = self.groups.recipients(to)
         return multicast(self, process, to, payload, *arguments, **named)
 
-    def begun(self: GroupsMachine, asked: Request, waiting: frozenset[Address]) -> list[GroupsEffect]:
-        if isinstance(asked, Multicasting) and (to := believed[asked.payload]):
+    def begun(
+        self: GroupsMachine, asked: Multicasting, waiting: frozenset[Address] = frozenset()
+    ) -> list[GroupsEffect]:
+        if to := believed[asked.payload]:
             sites = frozenset(p.at for p in to)
             plant.setattr(GroupsMachine, "reached", lambda self, to: (sites, reached(self, to)[1]))
             effects = begin(self, asked, waiting)
@@ -100,7 +102,7 @@ def trusts_the_cache(plant: Planting) -> None:
         return begin(self, asked, waiting)
 
     plant.setattr(Site, "multicast", remembered)
-    plant.setattr(GroupsMachine, "_begin", begun)
+    plant.setattr(GroupsMachine, "begin_multicast", begun)
 
 
 @mutant("Groups", "system", "Admission")

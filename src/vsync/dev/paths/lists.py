@@ -22,7 +22,8 @@ from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Deliver, InstallView, ProcessEffect, RecordMulticast
 from vsync.messages import Delivered, Message, NumberGiven, NumberNoted, NumberProposed, Packet, Primitive, Released
 from vsync.protocols.abcast import AbcastMachine, ordered
-from vsync.protocols.cbcast_lists import CbcastListsMachine, Context
+from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.protocols.context import Predecessors
 from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId
 
@@ -174,7 +175,7 @@ class ListsStage(FlushStage):
     def set_value(self, to: frozenset[Address]) -> Value:
         return frozenset(self.names[q] for q in to)
 
-    def context_value(self, context: Context) -> Value:
+    def context_value(self, context: Predecessors) -> Value:
         return frozenset(record(id=self.id_value(x.id), to=self.set_value(x.to), number=x.number) for x in context)
 
     def time_value(self, m: Message) -> Value:
