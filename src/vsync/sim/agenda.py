@@ -12,10 +12,10 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
-import heapq
 from collections import Counter, deque
 from collections.abc import Callable
 from functools import lru_cache, partial
+from heapq import heappop, heappush
 from operator import call
 from random import Random
 from typing import Any, TypeVar
@@ -35,7 +35,7 @@ T = TypeVar("T")
 
 #: An event: its time, its number, a function with its argument, the site that takes it, whether it is of a link.
 _Entry = tuple[int, int, Callable[[Any], None], Any, Address | None, bool]
-_COUNTED = {kind: f"move {name}" for name, kind in moves.MOVES.items()}
+COUNTED = {kind: f"move {name}" for name, kind in moves.MOVES.items()}
 
 
 @define
@@ -74,7 +74,8 @@ class Agenda:
 
     def processes(self) -> list[Address]:
         """The processes whose sites are not paused."""
-        return [process for process in self.world.processes() if process.at not in self.world.paused]
+        processes, paused = self.world.processes(), self.world.paused
+        return [process for process in processes if process.at not in paused] if paused else processes
 
     def memberships(self) -> list[tuple[Address, Address]]:
         """The memberships, as pairs of process and group, of processes whose sites are not paused."""
@@ -82,7 +83,8 @@ class Agenda:
 
     def operational(self) -> list[Address]:
         """The sites that are in a view and not paused."""
-        return [site for site in self.world.operational() if site not in self.world.paused]
+        sites, paused = self.world.operational(), self.world.paused
+        return [site for site in sites if site not in paused] if paused else sites
 
     def choose(self, options: list[T]) -> T | None:
         """Choose one of the options at random; None if there are none."""
@@ -99,7 +101,7 @@ class Agenda:
     def _enter(self, time_ms: int, what: Callable[[T], None], about: T, site: Address | None, of_link: bool) -> None:
         self.entered += 1
         self.of_links += of_link
-        heapq.heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
+        heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
 
     def _between(self, least: int, most: int) -> int:
         """Draw a number, as ``randint`` does, but without its checks: there is one for each packet and timer."""
@@ -144,7 +146,7 @@ class Agenda:
         """Carry out the events up to this time, in order."""
         entries = self.entries
         while entries and entries[0][0] <= until_ms:
-            time_ms, _, what, about, site, of_link = heapq.heappop(entries)
+            time_ms, _, what, about, site, of_link = heappop(entries)
             if time_ms > self.now_ms:
                 self.now_ms = time_ms
             self.of_links -= of_link
@@ -159,23 +161,24 @@ class Agenda:
 
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
-        self.counts[_COUNTED[type(move)]] += 1
-        for news in self._made(move):
+        self.counts[COUNTED[type(move)]] += 1
+        if news := self.world.make(move, at_ms=self.now_ms):
+            self._schedule(news)
+
+    def _schedule(self, all_news: list[News]) -> None:
+        """Schedule the consequences of a move."""
+        for news in all_news:
             if type(news) is Sent:
                 if news.datagram is None:
                     self.schedule_arrival(news.source, news.destination)
                 else:
                     self._schedule_datagram((news.source, news.destination), news.datagram)
             elif type(news) is TimerSet:
-                timer = news.timer
+                timer, owner = news.timer, news.owner
                 due_ms = self.now_ms + self._between(timer.min_ms, timer.max_ms)
-                self._enter(due_ms, self._fire, (news.owner, timer.timer), news.owner, of_link(timer.timer))
+                self._enter(due_ms, self._fire, (owner, timer.timer), owner, of_link(timer.timer))
             elif type(news) is BulkOpened:
                 self._schedule_blocks(news)
-
-    def _made(self, move: Move) -> list[News]:
-        """Have the world make a move now."""
-        return self.world.make(move, at_ms=self.now_ms)
 
     def hold(self, channel: Channel, delay_ms: int) -> None:
         """Delay the packets under way in a channel, and those behind them."""
@@ -186,11 +189,14 @@ class Agenda:
         """Schedule the arrival of one more packet, after those before it in the channel."""
         channel = source, destination
         arrival_ms = self._in_order(channel, self.now_ms + self._latency_ms(channel))
-        self._enter(arrival_ms, self._arrive, channel, destination, False)
+        self.entered += 1
+        heappush(self.entries, (arrival_ms, self.entered, self._arrive, channel, destination, False))
 
     def _latency_ms(self, channel: Channel) -> int:
-        latency_ms = self._between(1, self.configuration.latency_ms_max)
-        return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
+        most = self.configuration.latency_ms_max
+        while (drawn := self.chance.getrandbits(most.bit_length())) >= most:  # as `_between` does
+            pass
+        return 1 + drawn + self.clogged.get(channel, 0) if self.clogged else 1 + drawn
 
     def _in_order(self, channel: Channel, arrival_ms: int) -> int:
         """When something arrives that is due at this time, but overtakes nothing in its channel."""
@@ -202,7 +208,7 @@ class Agenda:
     def _schedule_datagram(self, channel: Channel, number: int) -> None:
         """Schedule a datagram: usually after the previous ones; if it overtakes them, it delays no others."""
         arrival_ms = self.now_ms + self._latency_ms(channel)
-        if not self._happens(self.configuration.reordering):
+        if not ((percent := self.configuration.reordering) and self.chance.random() * 100 < percent):
             arrival_ms = self._in_order(channel, arrival_ms)
         self._enter(arrival_ms, self._datagram, number, channel[1], True)
 
@@ -212,29 +218,27 @@ class Agenda:
         if datagram is None:
             return  # lost by a crash or a cut
         source, to, network = datagram.source, datagram.destination, self.configuration
-        if network.loss and self._happens(network.loss):
+        draw = self.chance.random
+        if network.loss and draw() * 100 < network.loss:
             self.make(moves.LoseDatagram(source=source, destination=to, datagram=number))
             return
-        if network.duplication and self._happens(network.duplication):
+        if network.duplication and draw() * 100 < network.duplication:
             self.make(moves.DuplicateDatagram(source=source, destination=to, datagram=number))
-        if network.corruption and self._happens(network.corruption):
+        if network.corruption and draw() * 100 < network.corruption:
             length = len(datagram.data)
-            left = length if self.chance.random() < 0.5 else self.chance.randint(0, length)
+            left = length if draw() < 0.5 else self.chance.randint(0, length)
             bit = self.chance.randint(0, 8 * DATAGRAM_BYTES_MAX)
             self.make(moves.DamageDatagram(source=source, destination=to, datagram=number, left=left, bit=bit))
         self.make(moves.ArriveDatagram(source=source, destination=to, datagram=number))
 
-    def _happens(self, percent: int) -> bool:
-        return percent > 0 and self.chance.random() * 100 < percent
-
     def _arrive(self, channel: Channel) -> None:
-        if not self.world.network.channels.get(channel) or channel in self.world.cut:
+        world = self.world
+        if channel not in world.network.channels or (world.cut and channel in world.cut):
             return  # lost by a crash, or held back until the cut is healed
-        held_until = self.held_until_ms.get(channel, 0)
-        if held_until > self.now_ms + self.configuration.latency_ms_max:
-            self._enter(held_until, self._arrive, channel, channel[1], False)
-            return
-        self.make(_arrival(channel))
+        if self.held_until_ms and self.held_until_ms.get(channel, 0) > self.now_ms + self.configuration.latency_ms_max:
+            self._enter(self.held_until_ms[channel], self._arrive, channel, channel[1], False)
+        else:
+            self.make(_arrival(channel))
 
     def _schedule_blocks(self, opened: BulkOpened) -> None:
         """Schedule the arrival of the blocks of a state, in order; sometimes the channel breaks first."""

@@ -80,7 +80,9 @@ class DatagramNetwork:
 
     def send(self, source: Address, destination: Address, data: bytes) -> int:
         """Send a datagram and return its number.  Spec: Network!Send."""
-        return self._add(Datagram(source=source, destination=destination, data=data))
+        self.sent += 1
+        self.in_flight[self.sent] = Datagram(source=source, destination=destination, data=data)
+        return self.sent
 
     def take(self, number: int) -> Datagram:
         """Remove the datagram with this number and return it.  Spec: Network!Take."""
@@ -88,7 +90,8 @@ class DatagramNetwork:
 
     def duplicate(self, number: int) -> int:
         """Duplicate a datagram and return the number of the copy.  Spec: Network!Faulty."""
-        return self._add(self.in_flight[number])
+        datagram = self.in_flight[number]
+        return self.send(datagram.source, datagram.destination, datagram.data)
 
     def damage(self, number: int, left: int, bit: int) -> None:
         """Cut a datagram to this many bytes, and flip one bit of them."""
@@ -106,11 +109,6 @@ class DatagramNetwork:
     def cut(self, source: Address, destination: Address) -> None:
         """Lose the datagrams under way from one site to another."""
         self._lose(lambda datagram: (datagram.source, datagram.destination) == (source, destination))
-
-    def _add(self, datagram: Datagram) -> int:
-        self.sent += 1
-        self.in_flight[self.sent] = datagram
-        return self.sent
 
     def _lose(self, is_lost: Callable[[Datagram], bool]) -> None:
         for number in [number for number, datagram in self.in_flight.items() if is_lost(datagram)]:

@@ -97,8 +97,12 @@ class Simulation:
 
     def _detect(self, calm: bool) -> None:
         """Let sites suspect crashed sites after a short time, and in the calm phase trust working ones."""
+        world = self.world
+        is_all_heard = not world.paused and not world.cut
         for site in self.agenda.operational():
-            state = self.world.sites[site].views
+            state = world.sites[site].views
+            if is_all_heard and not state.wanted and all(map(world.sites.__contains__, state.current.sites)):
+                continue
             suspects = state.suspects
             for other in state.current.sites:
                 works, suspected = self._heard(site, other), other in suspects
@@ -139,9 +143,10 @@ class Simulation:
 
     def _count(self, on_line: Callable[[Line], None] | None) -> Callable[[Line], None]:
         def counted(line: Line) -> None:
-            kind = "event" if "event" in line else "action" if "action" in line else None
-            if kind:
-                self.counts[f"{kind} {line[kind]}"] += 1
+            if "event" in line:
+                self.counts["event " + line["event"]] += 1
+            elif "action" in line:
+                self.counts["action " + line["action"]] += 1
             if on_line is not None:
                 on_line(line)
 

@@ -10,8 +10,8 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Sequence
+from typing import Any, get_args
 
 from msgspec import Struct
 
@@ -166,7 +166,7 @@ class World:
 
     def processes(self) -> list[Address]:
         """The running processes, members of groups or not."""
-        return sorted(process for site in self.sites.values() for process in site.processes)
+        return sorted([process for site in self.sites.values() for process in site.groups.running])
 
     def memberships(self) -> list[tuple[Address, Address]]:
         """All memberships, as pairs of process and group."""
@@ -178,7 +178,7 @@ class World:
 
     def operational(self) -> list[Address]:
         """The running sites that are in a view."""
-        return sorted(site for site, state in self.sites.items() if state.views.known)
+        return sorted([site for site, state in self.sites.items() if state.views.known])
 
     def look_up(self, process: Address, group: Address) -> int:
         """The number of the group's view that a process knows. It is looked up once, and then cached.
@@ -216,7 +216,7 @@ class World:
             times = {name: ms for name, ms in (("at_ms", at_ms), ("clock_ms", clock_ms)) if ms is not None}
             self._record(move_as_json(move) | times | notes)
         try:
-            self._dispatch(move)
+            _MAKERS.get(type(move), World._happen)(self, move)
         except KeyError as error:
             raise InputError(f"this move cannot be made here: {move}; there is no {error}") from error
         except (LocalProtocolError, RemoteProtocolError) as error:
@@ -232,29 +232,34 @@ class World:
         reason = f"{type(error).__name__}: {error}"[:WORDS_MAX]
         self._event("mark", who, label="is told of an error", error=reason)
 
-    def _dispatch(self, move: Move) -> None:
-        """Let a packet arrive or a timer fire, as nearly all moves do; or else let something happen."""
-        if type(move) is moves.ArriveDatagram:
-            datagram = self.datagrams.take(move.datagram)
-            if effects := self.linked[datagram.destination].datagram_received(datagram.data, self.now_ms):
-                self._perform(datagram.destination, effects)
-        elif type(move) is moves.Arrive:
-            source, destination = move.source, move.destination
-            if self.cut and (source, destination) in self.cut:
-                raise InputError(f"nothing passes from {source} to {destination} until it is healed")
-            payload = self.network.take(source, destination)
-            self._carry_out(destination, self.sites[destination].received(source, payload, self.now_ms))
-        elif type(move) is moves.Fire:
-            owner, timer = move.owner, move.timer
-            self.timers.discard((owner, timer))
-            if owner in self.linked:
-                self._perform(owner, self.linked[owner].timer_fired(timer, self.now_ms))
-            elif owner in self.sites:
-                self._carry_out(owner, self.sites[owner].timer_fired(timer, self.now_ms))
-        elif isinstance(move, Asked):
-            self._carry_out(move.process.at, self._asked(self.sites[move.process.at], move))
-        else:
-            self._happen(move)
+    def _arrive(self, move: moves.Arrive) -> None:
+        source, to = move.source, move.destination
+        if self.cut and (source, to) in self.cut:
+            raise InputError(f"nothing passes from {source} to {to} until it is healed")
+        payload = self.network.take(source, to)
+        effects = self.sites[to].received(source, payload, self.now_ms)
+        if effects or self.linked:
+            self._carry_out(to, effects)
+
+    def _arrive_datagram(self, move: moves.ArriveDatagram) -> None:
+        datagram = self.datagrams.take(move.datagram)
+        if effects := self.linked[datagram.destination].datagram_received(datagram.data, self.now_ms):
+            self._perform(datagram.destination, effects)
+
+    def _lose_datagram(self, move: moves.LoseDatagram) -> None:
+        self.datagrams.take(move.datagram)
+
+    def _fire(self, move: moves.Fire) -> None:
+        owner, timer = move.owner, move.timer
+        self.timers.discard((owner, timer))
+        if owner in self.linked:
+            if effects := self.linked[owner].timer_fired(timer, self.now_ms):
+                self._perform(owner, effects)
+        elif owner in self.sites:
+            self._perform(owner, self.sites[owner].timer_fired(timer, self.now_ms))
+
+    def _ask(self, move: Asked) -> None:
+        self._carry_out(move.process.at, self._asked(self.sites[move.process.at], move))
 
     def _happen(self, move: Move) -> None:
         match move:
@@ -274,8 +279,6 @@ class World:
                 self._carry_out(process.at, self.sites[process.at].bulk_broken(process, group, kept=kept))
             case moves.Delay() | moves.Clog() | moves.Overload():
                 pass  # the order of the later moves contains the effect
-            case moves.LoseDatagram(datagram=number):
-                self.datagrams.take(number)
             case moves.DuplicateDatagram(source=source, destination=destination, datagram=number):
                 other = self.datagrams.duplicate(number)
                 self._news.append(Sent(source=source, destination=destination, datagram=other))
@@ -383,25 +386,16 @@ class World:
 
     def _carry_out(self, site: Address, effects: list[SiteEffect]) -> None:
         """Carry out the effects of a site's step; packets to other sites go over its links, if it has any."""
-        linked = self.linked.get(site)
-        self._perform(site, linked.outgoing(effects, self.now_ms) if linked else [*effects])
+        self._perform(site, self.linked[site].outgoing(effects, self.now_ms) if site in self.linked else effects)
 
-    def _perform(self, site: Address, effects: list[LinkedEffect]) -> None:
-        """Carry out the effects of a step, in order, up to a crash that is planned for this step.
-
-        Effects that are only records do not count towards the crash, so that recording changes nothing.
-        """
-        strike = None
-        if self.crash_after and not all(isinstance(effect, ActionTaken) for effect in effects):
-            strike = self.crash_after.pop(site, None)
-        for effect in effects:
-            if strike == 0:
-                break
-            if strike is not None and not isinstance(effect, ActionTaken):
-                strike -= 1
-            self._effect(site, effect)
-        if strike is not None and site in self.sites:
-            self._crash_site(site)
+    def _perform(self, site: Address, effects: Sequence[LinkedEffect]) -> None:
+        """Carry out the effects of a step, in order, up to a crash that is planned for this step."""
+        if site in self.crash_after and not all(isinstance(effect, ActionTaken) for effect in effects):
+            self._effects(site, _first(effects, self.crash_after.pop(site)))
+            if site in self.sites:
+                self._crash_site(site)
+        else:
+            self._effects(site, effects)
         while self._cut:
             taking, blocks = self._cut.pop(0)
             if site in self.sites:
@@ -420,28 +414,28 @@ class World:
                 f"and others in that of {first.sites}"
             )
 
-    def _effect(self, site: Address, effect: LinkedEffect) -> None:
-        if type(effect) is SendDatagram:
-            to = effect.to
-            if to not in self.sites:  # a later incarnation may run on that machine
-                to = max([to, *(other for other in self.sites if other.site == effect.to.site)])
-            if to in self.sites and not (self.cut and (site, to) in self.cut):
-                self._news.append(
-                    Sent(source=site, destination=to, datagram=self.datagrams.send(site, to, effect.data))
-                )
-        elif type(effect) is SendToSite:
-            if effect.to in self.sites:
-                self.network.send(site, effect.to, effect.payload)
-                self._news.append(Sent(source=site, destination=effect.to))
-        elif type(effect) is SetTimerFor:
-            self.timers.add((effect.owner, effect.timer.timer))
-            self._news.append(TimerSet(owner=effect.owner, timer=effect.timer))
-        elif type(effect) is ForProcess:
-            self._for_process(effect.process, effect.effect)
-        elif type(effect) is ActionTaken:
-            self._record(action_line(effect))
-        else:
-            self._rare_effect(site, effect)
+    def _effects(self, site: Address, effects: Sequence[Any]) -> None:
+        sites, news = self.sites, self._news
+        for effect in effects:
+            kind = type(effect)
+            if kind is SendToSite:
+                if (to := effect.to) in sites:
+                    self.network.send(site, to, effect.payload)
+                    news.append(Sent(source=site, destination=to))
+            elif kind is SendDatagram:
+                if (to := effect.to) not in sites:  # a later incarnation may run on that machine
+                    to = max([to, *[other for other in sites if other.site == effect.to.site]])
+                if to in sites and not (self.cut and (site, to) in self.cut):
+                    news.append(Sent(source=site, destination=to, datagram=self.datagrams.send(site, to, effect.data)))
+            elif kind is SetTimerFor:
+                self.timers.add((effect.owner, effect.timer.timer))
+                news.append(TimerSet(owner=effect.owner, timer=effect.timer))
+            elif kind is ForProcess:
+                self._for_process(effect.process, effect.effect)
+            elif kind is ActionTaken:
+                self._record(action_line(effect))
+            else:
+                self._rare_effect(site, effect)
 
     def _rare_effect(self, site: Address, effect: LinkedEffect) -> None:
         match effect:
@@ -586,8 +580,25 @@ class World:
             raise InputError(f"{who} has run before; after a crash a new incarnation or number is needed")
 
     def _event(self, event: str, process: Address, **fields: Any) -> None:
-        self._record({"event": event, "process": str(process)} | fields)
+        if self.on_line is not None:
+            self.on_line({"event": event, "process": str(process), **fields})
 
     def _record(self, line: Line) -> None:
         if self.on_line is not None and (self.recording or "event" in line):
             self.on_line(line)
+
+
+def _first(effects: Sequence[LinkedEffect], count: int) -> Sequence[LinkedEffect]:
+    """The first so many effects. Those that are only records do not count, so that recording changes nothing."""
+    ends = [0, *(place for place, effect in enumerate(effects, 1) if not isinstance(effect, ActionTaken))]
+    return effects[: ends[count]] if 0 <= count < len(ends) else effects
+
+
+#: What carries out the moves that are frequent; `World._happen` does the others.
+_MAKERS: dict[type, Callable[[World, Any], None]] = {
+    moves.Arrive: World._arrive,
+    moves.ArriveDatagram: World._arrive_datagram,
+    moves.LoseDatagram: World._lose_datagram,
+    moves.Fire: World._fire,
+    **dict.fromkeys(get_args(Asked), World._ask),
+}

@@ -16,7 +16,7 @@ from functools import partial
 from random import Random
 
 from vsync.sim import rest
-from vsync.sim.agenda import Agenda
+from vsync.sim.agenda import COUNTED, Agenda
 from vsync.sim.moves import Move, acting_site
 from vsync.sim.network import Channel
 from vsync.sim.nodes.configuration import NodeConfiguration
@@ -49,14 +49,15 @@ class NodeAgenda(Agenda):
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
         before = self.progress.before(move, self.now_ms)
-        Agenda.make(self, move)
+        self.counts[COUNTED[type(move)]] += 1
+        self._schedule(self._made(move))
         self.progress.after(move, before)
 
     def _made(self, move: Move) -> list[News]:
         """Have the world make a move now, which is another time by the clock of the site that acts."""
         site = acting_site(move) or getattr(move, "site", None)
         if site is None:
-            return super()._made(move)
+            return self.world.make(move, at_ms=self.now_ms)
         if site not in self.clocks:
             self.clocks[site] = self.chance.randint(0, CLOCK_MS_MAX)
         return self.world.make(move, at_ms=self.now_ms, clock_ms=self.now_ms + self.clocks[site])
