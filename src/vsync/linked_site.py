@@ -38,7 +38,6 @@ from vsync.effects import (
     Cease,
     DeliverPayload,
     EndLink,
-    ForProcess,
     LinkEffect,
     RecordSiteView,
     ResumeSending,
@@ -50,16 +49,17 @@ from vsync.effects import (
 )
 from vsync.messages import (
     WITH_MESSAGES,
+    Data,
     Heartbeat,
     JoinRequest,
     Message,
+    Packet,
     Part,
     Payload,
     Report,
     SiteMessage,
     Vouch,
     is_packet,
-    messages_in,
 )
 from vsync.protocols.failure_detector import BEAT
 from vsync.protocols.heartbeats import Heartbeats
@@ -107,9 +107,10 @@ class LinkedSite:
         wide: bool = False,
     ) -> None:
         self.site = site
+        self.wide = wide
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide)
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
-        self.had: dict[Address, set[MessageId]] = {}  # messages that went to another site, or came from there
+        self.had: dict[Address, set[MessageId]] = {}  # messages that were passed on to another site, or by it
         self.due: dict[Address, None] = {}  # the peers whose links may take something of what waits
         self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
         self._has_heard = False  # whether the site has got something of the last datagram
@@ -164,46 +165,41 @@ class LinkedSite:
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _pass_on(self, effects: Iterable[SiteEffect], now_ms: int, out: list[LinkedEffect]) -> None:
+    def _pass_on(self, effects: Iterable[Any], now_ms: int, out: list[LinkedEffect]) -> None:
         """Let the packets among the site's effects wait for their links; the other effects go out."""
-        payload = None
+        payload: Any = None
         encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
         beats: list[Address] = []
         for effect in effects:
-            if type(effect) is ForProcess or type(effect) is SetTimerFor:
-                out.append(effect)
-            elif type(effect) is not SendToSite:
-                self._note_effect(effect, now_ms, out)
-            elif effect.to.site == self.site.who.site:
-                pass  # an earlier incarnation of this site, which a view may still contain
-            elif type(effect.payload) is Heartbeat or (
-                type(effect.payload) is JoinRequest and self._is_over(effect.to)
-            ):
-                beats.append(effect.to)
-            else:
-                if effect.payload is not payload:
-                    payload, encoded = effect.payload, {}
-                for data in self._encoded(effect.to, payload, encoded):
-                    self._send(effect.to, data, about_views=type(payload) in _ABOUT_VIEWS)
+            if type(effect) is not SendToSite:
+                if type(effect) is RecordSiteView or type(effect) is Cease:
+                    self._end_links(effect, now_ms, out)
+                else:
+                    out.append(effect)
+                continue
+            to, kind = effect.to, type(effect.payload)
+            if to.site == self.site.who.site:
+                continue  # an earlier incarnation of this site, which a view may still contain
+            if kind is Heartbeat or (kind is JoinRequest and self._is_over(to)):
+                beats.append(to)
+                continue
+            if effect.payload is not payload:
+                payload, encoded = effect.payload, {}
+            known = self._known_to(to, payload) if kind in WITH_MESSAGES and held_in(payload) else _NONE
+            if known not in encoded:
+                encoded[known] = in_parts(encode(abridged(payload, known) if known else payload, PACKET_BYTES_MAX))
+            for data in encoded[known]:
+                self._send(to, data, about_views=kind in _ABOUT_VIEWS)
         if beats and not self.site.ceased:
             self._beat(beats, now_ms, out)
 
-    def _note_effect(self, effect: SiteEffect, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Let an effect go out. If links end with it, they take first what waits for them."""
-        if isinstance(effect, (RecordSiteView, Cease)):
-            self._transmit(now_ms, out)
+    def _end_links(self, effect: RecordSiteView | Cease, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Let an effect go out with which links end. They take first what waits for them."""
+        self._transmit(now_ms, out)
         out.append(effect)
         if isinstance(effect, RecordSiteView):
             self._leave_behind(effect.view)
             self._forget(effect.view, now_ms, out)
-
-    def _encoded(self, to: Address, payload: Payload, encoded: dict[frozenset[MessageId], list[bytes]]) -> list[bytes]:
-        """What to send to this site for a packet; ``encoded`` keeps it for other sites that have had the same."""
-        known = self._known_to(to, payload) if type(payload) in WITH_MESSAGES else _NONE
-        if known not in encoded:
-            left = abridged(payload, known) if known and is_packet(payload) else payload
-            encoded[known] = in_parts(encode(left, PACKET_BYTES_MAX))
-        return encoded[known]
 
     def _send(self, to: Address, data: bytes, *, about_views: bool) -> None:
         """Let data wait for its link, behind earlier data."""
@@ -241,9 +237,9 @@ class LinkedSite:
         links, due, self.due = self.links, self.due, {}
         for to in due:
             waiting = self.waiting.get(to)
-            while waiting and links.may_send(to):
+            while waiting and ((link := links.linked.get(to)) is None or link.may_send()):
                 out += self._linked(links.send(to, bundled(waiting), now_ms), now_ms)
-                if link := links.linked.get(to):
+                if link := link or links.linked.get(to):
                     self.said[to] = link.acknowledged + len(link.queue)
             if not waiting:
                 self.waiting.pop(to, None)
@@ -277,10 +273,12 @@ class LinkedSite:
         """Hand the site the packets in what a link has delivered."""
         site = self.site
         packet: Any
-        for packet in unbundled(data):
+        for packet in unbundled(data, shared=not self.wide):
             if type(packet) is Vouch:
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
+            elif type(packet) is Data and not packet.carried:
+                effects = site.received(source, packet, now_ms)
             elif (whole := self._whole(source, packet) if type(packet) in _INCOMPLETE else packet) is not None:
                 effects = site.received(source, whole, now_ms)
                 if type(whole) is Report and self.heartbeats:
@@ -291,17 +289,21 @@ class LinkedSite:
             if effects:
                 self._pass_on(effects, now_ms, out)
 
-    def _known_to(self, to: Address, payload: Payload) -> frozenset[MessageId]:
-        """The messages that a packet passes on although its receiver has had them; note that it gets the others."""
-        if not is_packet(payload) or not (messages := messages_in(payload)):
-            return frozenset()
-        multicasts = self.site.multicasts
-        had = self.had.setdefault(to, set())
+    def _known_to(self, to: Address, packet: Packet) -> frozenset[MessageId]:
+        """The messages that a packet passes on although its receiver has had them; note that it gets the others.
+
+        A site has had its own messages, and those that this site has multicast to it; but a GBCAST goes out only with
+        the messages of its epoch.
+        """
+        who, multicasts = self.site.who, self.site.multicasts
+        had, held = self.had.setdefault(to, set()), held_in(packet)
         known = []
-        for m in held_in(payload):
-            if m.id in had or m.id.sender == to or (to in m.to and multicasts.delivered_at(to, m.id)):
+        for m in held:
+            sender = m.id.sender
+            is_sent = sender == who and m.stamp.kind != "gbcast"
+            if m.id in had or sender == to or (to in m.to and (is_sent or multicasts.delivered_at(to, m.id))):
                 known.append(m.id)
-        self._note(had, messages)
+        self._note(had, held)
         return frozenset(known)
 
     def _note(self, had: set[MessageId], messages: Iterable[Message]) -> None:
@@ -320,8 +322,8 @@ class LinkedSite:
                 return None
             del self.parts[source]
             packet = whole
-        if is_packet(packet) and (messages := messages_in(packet)):
-            self._note(self.had.setdefault(source, set()), messages)
+        if is_packet(packet) and (held := held_in(packet)):
+            self._note(self.had.setdefault(source, set()), held)
             return completed(packet, self.site.multicasts.received)
         return packet
 

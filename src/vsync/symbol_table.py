@@ -24,7 +24,7 @@ import math
 import reprlib
 import struct
 from bisect import bisect_left
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 from typing import Any, TypeVar
 
@@ -193,6 +193,17 @@ class SymbolTable:
             self._weight = _HEADER_BYTES + sum(fields)
         return self._weight
 
+    @property
+    def encodable(self) -> Sequence[tuple[str, int, Any]]:
+        """The fields as they travel: name, type, value.  Errors: ``ValueError`` for system fields."""
+        if (only := self._only) is not None:
+            return ((TEXT, TEXT_CODE, only) if type(only) is str else (DATA, BYTES_CODE, only),)
+        if not self.is_plain and (system := [each.name for each in self if each.is_system]):
+            came = ", ".join(system)
+            raise ValueError(f"system fields do not travel, and {came} came: send its without_system_fields()")
+        # There are many NaNs, and one encoding.
+        return [(each.name, int(each.type), math.nan if each.value != each.value else each.value) for each in self]
+
     @classmethod
     def of_text(cls, text: str) -> SymbolTable:
         """Make a table with one text; its field is made when somebody looks at it.
@@ -354,6 +365,7 @@ TEXT = "text"
 """The name of the field, for a message that is only one text."""
 DATA = "data"
 """The same for one that is only bytes."""
+TEXT_CODE, BYTES_CODE = int(FieldType.TEXT), int(FieldType.BYTES)
 
 SENDER = "$sender"
 SESSION = "$session"

@@ -115,6 +115,13 @@ class Address(int):
         """Whether a site, a process or a group can have this address: most numbers begin at 1."""
         return bool(self.site and self.incarnation) and (self.kind is Kind.SITE) == (self.number == 0)
 
+    @functools.cached_property
+    def encodable(self) -> int:
+        """The plain number that stands for the address in an encoding.  Errors: ``ValueError`` if it names nothing."""
+        if not self.names_something:
+            raise ValueError(f"expected the address of a site, a process or a group; {self} came")
+        return int(self)
+
     def __bytes__(self) -> bytes:
         return self.to_bytes(8, "big")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import itertools
 import json
 import logging
 import re
@@ -26,7 +27,7 @@ from vsync.locate import examples_directory
 from vsync.node import frames, tape
 from vsync.node.keys import write_key
 from vsync.node.local import free_addresses
-from vsync.node.network import Network
+from vsync.node.network import Connection, Network
 from vsync.node.settings import Settings, settings_of, split
 from vsync.node.status import status_of
 from vsync.testing import crashes, simulate
@@ -66,12 +67,37 @@ def test_arguments_go_before_the_environment_and_that_before_the_file(encoding: 
 
 @given(st.binary(max_size=40), st.integers(0, 60))
 def test_any_bytes_are_a_frame_or_are_refused(noise: bytes, place: int) -> None:
-    """A frame that is taken is gone from the buffer."""
+    """Reading goes on behind a frame, and stays before an incomplete one."""
     whole = frames.framed(frames.Bulk("system", "1.1.1", "g1.1.1", 3))
     buffer = bytearray(whole[:place] + noise + whole[place + len(noise) :])
-    before = len(buffer)
     with contextlib.suppress(RemoteProtocolError):
-        assert (frames.taken(buffer) is None) == (len(buffer) == before)
+        frame, end = frames.frame_at(buffer, 0, frames.decoded, frames.BYTES_MAX)
+        assert (frame is None) == (end == 0)
+
+
+@given(st.lists(st.lists(st.binary(max_size=9) | st.just(bytes(5000)), max_size=3), max_size=4), st.data())
+def test_frames_come_whole_however_their_bytes_are_cut(said: list[list[bytes]], data: st.DataObject) -> None:
+    """Each is handed over once, in order, also from a buffer that the next read overwrites."""
+    sent = [frames.Datagrams(datagrams) for datagrams in said]
+    whole = b"".join(map(frames.framed, sent))
+    cuts = sorted(data.draw(st.lists(st.integers(0, len(whole)), max_size=5)))
+
+    async def read() -> list[frames.Frame]:
+        came: list[frames.Frame] = []
+        connection = Connection(lambda _, frame: came.append(frame))
+        connection.connection_made(Unwritten())
+        for start, end in itertools.pairwise([0, *cuts, len(whole)]):
+            space = bytearray(whole[start:end])
+            connection.data_received(memoryview(space))
+            space[:] = bytes(len(space))
+        return came
+
+    assert asyncio.run(read()) == sent
+
+
+class Unwritten(asyncio.Transport):
+    def set_write_buffer_limits(self, high=None, low=None) -> None:
+        pass
 
 
 def trouble(node: vsync.Node, other: vsync.Node) -> str:

@@ -25,7 +25,7 @@ ROOM_IN_CALLS: Final = 4
 """How many times as much may be unread while the reader itself waits in a call."""
 UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
 
-_SHORT_ARRAYS: Final = range(0x90, 0xA0)
+_SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]
 _COUNT_BYTES: Final = {0xDC: 2, 0xDD: 4}
 _NO_BODY: Final = b"\xc1"
 
@@ -33,14 +33,14 @@ _NO_BODY: Final = b"\xc1"
 def parcel_of(bodies: list[bytes]) -> bytes:
     """The parcel with these encoded bodies."""
     count = len(bodies)
-    head = _SHORT_ARRAYS[count].to_bytes() if count < len(_SHORT_ARRAYS) else b"\xdd" + count.to_bytes(4)
+    head = _SHORT_ARRAYS[count] if count < len(_SHORT_ARRAYS) else b"\xdd" + count.to_bytes(4)
     return b"".join([head, *bodies])
 
 
 def count_of(parcel: bytes) -> int:
     """How many bodies a parcel has.  Errors: ``LocalProtocolError`` if it is none."""
     first = parcel[0] if parcel else 0
-    count = first & 0x0F if first in _SHORT_ARRAYS else int.from_bytes(parcel[1 : 1 + _COUNT_BYTES.get(first, 0)])
+    count = first - 0x90 if 0x90 <= first < 0xA0 else int.from_bytes(parcel[1 : 1 + _COUNT_BYTES.get(first, 0)])
     if not 0 < count < len(parcel):
         raise LocalProtocolError(f"expected a MessagePack array with one or more bodies; {parcel[:16]!r} came")
     return count

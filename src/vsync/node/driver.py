@@ -163,7 +163,10 @@ class Driver:
 
     def is_behind(self) -> bool:
         """Whether a process is so far behind with reading that senders have to wait."""
-        return any([client.hearer.is_behind() for client in self.clients.values()])
+        for client in self.clients.values():
+            if client.hearer.is_behind():
+                return True
+        return False
 
     def step(self, take: Callable[[], object] | None = None) -> None:
         """Take an input, and send what follows. A site that cannot do that stops: the others can cope with a crash."""

@@ -9,6 +9,7 @@ Paper: none.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Callable
 from typing import Annotated, Any, Final
 
@@ -24,6 +25,9 @@ VERSIONS = (3, 3)
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
 _COPIED_BYTES_MAX: Final = 1 << 12
+_COUNT: Final = struct.Struct(">I")
+_BYTES: Final = struct.Struct(">BI")  # MessagePack: what stands before bytes
+_DATAGRAMS: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd"  # and before the number of the datagrams
 
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
@@ -122,25 +126,38 @@ decoded: Final = decoder_of(Frame)
 
 def framed(frame: object) -> bytes:
     """The bytes of a frame."""
+    if type(frame) is Datagrams:
+        return _framed_datagrams(frame.datagrams)
     body = encoded(frame)
     return len(body).to_bytes(LENGTH_BYTES) + body
 
 
-def taken(buffer: bytearray, decode: Callable[[Any], Any] = decoded, bytes_max: int = BYTES_MAX) -> Any:
-    """Take the first frame out of what has come, if it is complete.
+def frame_at(
+    data: bytes | bytearray | memoryview, start: int, decode: Callable[[Any], Any], bytes_max: int
+) -> tuple[Any, int]:
+    """The frame that begins here, and where it ends; None and its start if it is not complete.
 
     Errors: ``RemoteProtocolError`` for anything but a frame.
     """
-    if len(buffer) < LENGTH_BYTES:
-        return None
-    end = LENGTH_BYTES + int.from_bytes(buffer[:LENGTH_BYTES])
-    if end > bytes_max:
+    body = start + LENGTH_BYTES
+    if len(data) < body:
+        return None, start
+    end = body + _COUNT.unpack_from(data, start)[0]
+    if end - start > bytes_max:
         raise RemoteProtocolError("expected the length of a frame, but other bytes came: has only one end a key?")
-    if len(buffer) < end:
-        return None
+    if len(data) < end:
+        return None, start
     try:
-        frame = decode(buffer[LENGTH_BYTES:end] if end < _COPIED_BYTES_MAX else memoryview(buffer)[LENGTH_BYTES:end])
+        return decode(data[body:end] if end - body < _COPIED_BYTES_MAX else memoryview(data)[body:end]), end
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise RemoteProtocolError(f"expected a frame of vsync, but: {error}") from None
-    del buffer[:end]
-    return frame
+
+
+def _framed_datagrams(datagrams: list[bytes]) -> bytes:
+    """Datagrams are most of what nodes say. This copies them once; the encoder would do it twice or more."""
+    pieces, size = [b""], len(_DATAGRAMS) + _COUNT.size
+    for data in datagrams:
+        pieces += (_BYTES.pack(0xC6, len(data)), data)
+        size += _BYTES.size + len(data)
+    pieces[0] = _COUNT.pack(size) + _DATAGRAMS + _COUNT.pack(len(datagrams))
+    return b"".join(pieces)

@@ -19,13 +19,13 @@ from collections.abc import Callable, Sequence
 from typing import Final, cast
 
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.node.frames import BYTES_MAX, Frame, Ping, decoded, framed, taken
+from vsync.node.frames import BYTES_MAX, Frame, Ping, decoded, frame_at, framed
 from vsync.node.keys import context_of
 from vsync.node.settings import split
 
 DIAL_SECONDS: Final = 3.0
 UNSENT_BYTES_MAX: Final = 1 << 20
-SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 18
+SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 20
 
 #: Options of TCP on Linux, if the kernel has them: THIN_LINEAR_TIMEOUTS, RTO_MIN_US, DELACK_MAX_US. Without them,
 #: it waits 200 ms after a loss, and doubles that: three losses in a row look like a failure.
@@ -102,19 +102,31 @@ class Connection(asyncio.BufferedProtocol):
     def buffer_updated(self, nbytes: int) -> None:
         self.data_received(self._space[:nbytes])
         if nbytes == len(self._space) < SPACE_BYTES_MAX:
-            self._space = memoryview(bytearray(SPACE_BYTES_MAX))
+            self._space = memoryview(bytearray(4 * nbytes))
 
     def data_received(self, data: bytes | memoryview) -> None:
         """Take bytes that have come."""
         self.silent = 0
-        self._buffer += data
+        if self._buffer:
+            self._buffer += data
+            del self._buffer[: self._hand_over(self._buffer)]
+        elif (end := self._hand_over(data)) < len(data):
+            self._buffer += data[end:]
+
+    def _hand_over(self, data: bytes | bytearray | memoryview) -> int:
+        """Hand over the frames that are complete; return where they end."""
+        end = 0
         try:
-            while self._buffer and self._transport and (frame := taken(self._buffer, self.decode, self.bytes_max)):
+            while end < len(data) and self._transport:
+                frame, end = frame_at(data, end, self.decode, self.bytes_max)
+                if frame is None:
+                    break
                 if self.clock and type(frame) is Ping:
                     self.clock.tick(frame.clock)
                 self.on_frame(self, frame)
         except RemoteProtocolError as error:
             self.close(str(error))
+        return end
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._transport = None

@@ -66,15 +66,15 @@ HEAVY_WINDOW = 8
 
 RETRANSMIT = "retransmit"
 ACKNOWLEDGE = "acknowledge"
+_NEVER = ("", 1 << 63)  # in place of a timer that is not set
 
 
 def fragments(payload: bytes, size: int = FRAGMENT_BYTES_MAX) -> tuple[Fragment, ...]:
     """Cut a message into fragments: all are full but the last.  Spec: Link!Fragments."""
     if len(payload) <= size:
         return (Fragment(part=payload, last=True),)
-    return tuple(
-        Fragment(part=payload[i : i + size], last=i + size >= len(payload)) for i in range(0, len(payload), size)
-    )
+    whole = payload if size <= FRAGMENT_BYTES_MAX else memoryview(payload)
+    return tuple([Fragment(part=whole[i : i + size], last=i + size >= len(whole)) for i in range(0, len(whole), size)])
 
 
 def check_size(payload: bytes) -> None:
@@ -174,7 +174,7 @@ class LinkMachine:
         # The receiver.
         self.taken = 0
         self.early: dict[int, Fragment] = {}
-        self.partial: list[bytes] = []
+        self.partial: list[bytes | memoryview] = []
         self.owing = False
         # Time-outs; the specification leaves them open.
         self.now_ms = 0
@@ -357,7 +357,7 @@ class LinkMachine:
         fragment = self.early.pop(self.taken + 1)
         self.taken += 1
         if fragment.last and not self.partial:
-            return [DeliverPayload(source=self.peer, payload=fragment.part)]
+            return [DeliverPayload(source=self.peer, payload=bytes(fragment.part))]
         self.partial.append(fragment.part)
         if not fragment.last:
             return []
@@ -417,9 +417,10 @@ class LinkMachine:
                 effects += self.acknowledge(self.peer)
             elif ACKNOWLEDGE not in deadlines:
                 deadlines[ACKNOWLEDGE] = self.now_ms + ACKNOWLEDGE_MS
-        for kind in (RETRANSMIT, ACKNOWLEDGE):
-            if kind in deadlines and (kind not in timers or timers[kind][1] > deadlines[kind]):
-                effects += self._set_timer(kind)
+        if RETRANSMIT in deadlines and timers.get(RETRANSMIT, _NEVER)[1] > deadlines[RETRANSMIT]:
+            effects += self._set_timer(RETRANSMIT)
+        if ACKNOWLEDGE in deadlines and timers.get(ACKNOWLEDGE, _NEVER)[1] > deadlines[ACKNOWLEDGE]:
+            effects += self._set_timer(ACKNOWLEDGE)
         return effects
 
     def _set_timer(self, kind: str) -> list[LinkEffect]:

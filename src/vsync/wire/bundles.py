@@ -34,12 +34,12 @@ def bundled(waiting: deque[tuple[bytes, bool]]) -> bytes:
     return first if len(taken) == 1 else encode(Bundle(packets=tuple(taken)))
 
 
-def unbundled(data: bytes) -> list[Payload | Part | Vouch]:
-    """The packets in what a link has delivered.
+def unbundled(data: bytes, *, shared: bool = True) -> list[Payload | Part | Vouch]:
+    """The packets in what a link has delivered; ``shared`` says that other sites of this program may get the same.
 
     Errors: ``RemoteProtocolError`` for what no correct site sends.
     """
-    read = read_once if len(data) <= FRAGMENT_BYTES_MAX else decode
+    read = read_once if shared and len(data) <= FRAGMENT_BYTES_MAX else decode
     whole = read(data)
     if not isinstance(whole, Bundle):
         return [whole]

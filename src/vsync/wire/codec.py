@@ -15,13 +15,14 @@ Paper: Birman and Joseph 1987, section 4.
 from __future__ import annotations
 
 from functools import lru_cache
+from operator import attrgetter
 from typing import Any, Final
 
 import msgspec
 
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
 from vsync.messages import Bundle, Part, Payload, Vouch
-from vsync.symbol_table import DATA, DEPTH_MAX, SYSTEM, TEXT, Field, FieldType, SymbolTable
+from vsync.symbol_table import BYTES_CODE, DEPTH_MAX, SYSTEM, TEXT_CODE, Field, FieldType, SymbolTable
 from vsync.types import Address
 from vsync.wire.rules import broken_rule
 
@@ -46,6 +47,8 @@ def encode(value: Any, bytes_max: int = BYTES_MAX) -> bytes:
     """
     try:
         data = _PREFIX + _ENCODER.encode(value)
+    except AttributeError as error:  # neither msgspec knows it, nor is it an address or a symbol table
+        raise LocalProtocolError(f"expected something that travels, but {type(error.obj).__name__} came") from None
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
         raise LocalProtocolError(f"expected something that travels, but {error}") from error
     if len(data) > bytes_max:
@@ -100,57 +103,35 @@ _KNOWN: Final = 1 << 9  # addresses: the same few come again and again, and othe
 
 
 @lru_cache(maxsize=_KNOWN)
-def _number(address: Address) -> int:
-    """The number that stands for an address: its 8 bytes, most significant first."""
-    if not address.names_something:
-        raise ValueError(f"expected the address of a site, a process or a group; {address} came")
-    return int(address)
-
-
-@lru_cache(maxsize=_KNOWN, typed=True)
 def _address(number: object) -> Address:
     if type(number) is not int or not 0 <= number < 1 << 64:
         raise ValueError("expected the number of an address")
     try:
         address = Address.of_bytes(number.to_bytes(8, "big"))
-        _number(address)
     except InputError as error:
         raise ValueError(str(error)) from None
+    if not address.names_something:
+        raise ValueError(f"expected the address of a site, a process or a group; {address} came")
     return address
 
 
 # -- Symbol tables --------------------------------------------------------------------------------
 
 
-def _fields_of(table: SymbolTable) -> list[tuple[str, int, Any]]:
-    """The fields as they travel: name, type, value."""
-    if (only := table.only) is not None:
-        return [(TEXT, _TEXT_TYPE, only) if type(only) is str else (DATA, _BYTES_TYPE, only)]
-    if not table.is_plain and (system := [each.name for each in table if each.is_system]):
-        raise ValueError(f"system fields do not travel, and {', '.join(system)} came: send its without_system_fields()")
-    return [(each.name, int(each.type), _sent(each.value)) for each in table]
-
-
-def _sent(value: Any) -> Any:
-    return float("nan") if value != value else value  # there are many, and one encoding
-
-
 _EMPTY: Final = SymbolTable()
-_TEXT_TYPE: Final = int(FieldType.TEXT)
-_BYTES_TYPE: Final = int(FieldType.BYTES)
 
 
 def _table(fields: object, depth: int = 1) -> SymbolTable:
-    if not isinstance(fields, list):
+    if type(fields) is not list:
         raise ValueError("expected the fields of a symbol table")
     if not fields:
         return _EMPTY
     if depth > DEPTH_MAX:  # looked for on the way down: a packet may have thousands
         raise ValueError(f"expected symbol tables at most {DEPTH_MAX} deep in each other")
     match fields:
-        case [["data", code, data]] if code == _BYTES_TYPE and type(data) is bytes:
+        case [["data", code, data]] if code == BYTES_CODE and type(data) is bytes:
             return SymbolTable.of_bytes(data)
-        case [["text", code, text]] if code == _TEXT_TYPE and type(text) is str:
+        case [["text", code, text]] if code == TEXT_CODE and type(text) is str:
             return SymbolTable.of_text(text)
     try:
         return SymbolTable(_fields(fields, depth))
@@ -186,20 +167,11 @@ def _item(kind: FieldType, value: Any, depth: int) -> Any:
 # -- msgspec --------------------------------------------------------------------------------------
 
 
-def _write(value: Any) -> Any:
-    """What stands for a value that msgspec does not know."""
-    if type(value) is Address:
-        return _number(value)
-    if type(value) is SymbolTable:
-        return _fields_of(value)
-    raise TypeError(f"{type(value).__name__} came")
-
-
 def _read(python: type, value: Any) -> Any:
     """The value that this stands for."""
     return _address(value) if python is Address else _table(value)
 
 
 _PREFIX: Final = bytes([VERSION])
-_ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=_write, order="deterministic")
+_ENCODER: Final = msgspec.msgpack.Encoder(enc_hook=attrgetter("encodable"), order="deterministic")
 _DECODER: Final = msgspec.msgpack.Decoder(Packets, dec_hook=_read)

@@ -31,7 +31,8 @@ from __future__ import annotations
 
 import struct
 import zlib
-from functools import lru_cache
+from collections.abc import Callable
+from functools import cache, lru_cache
 from typing import Any
 
 from msgspec import Struct
@@ -50,14 +51,15 @@ ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
 _HEADER = struct.Struct(">BBHQQQQ")
 _CRC = struct.Struct(">I")
 _READ = struct.Struct(">BBH16sQQI").unpack_from  # both, with the two addresses as one field
-HEADER_BYTES = _HEADER.size + _CRC.size
+_CRC_AT = _HEADER.size
+HEADER_BYTES = _CRC_AT + _CRC.size
 DATAGRAM_BYTES_MAX = HEADER_BYTES + FRAGMENT_BYTES_MAX
 
 
 class Fragment(Struct, frozen=True, kw_only=True, gc=False):
     """A part of a message, and whether it is the last one.  Spec: Link!Fragments."""
 
-    part: bytes
+    part: bytes | memoryview  # a wide one is not copied out of its message or its datagram
     last: bool
 
     def as_json(self) -> dict[str, Any]:
@@ -86,7 +88,7 @@ class LinkPacket(Struct, frozen=True, kw_only=True, gc=False):
         }
 
 
-def shown(part: bytes) -> str:
+def shown(part: bytes | memoryview) -> str:
     """A part of a message as it appears in a trace: its length and its CRC-32."""
     return f"{len(part)}:{zlib.crc32(part):08x}"
 
@@ -99,12 +101,12 @@ def encode(packet: LinkPacket) -> bytes:
 def datagram(source: Address, to: Address, number: int, fragment: Fragment | None, acknowledgement: int) -> bytes:
     """The datagram of the packet with these fields."""
     if fragment is None:
-        kind, part = ACKNOWLEDGEMENT, b""
-    else:
-        kind, part = (LAST_FRAGMENT if fragment.last else FRAGMENT), fragment.part
-    version = VERSION if len(part) <= FRAGMENT_BYTES_MAX else WIDE_VERSION
+        header = _HEADER.pack(VERSION, ACKNOWLEDGEMENT, 0, source, to, number, acknowledgement)
+        return header + _CRC.pack(zlib.crc32(header))
+    part, kind = fragment.part, LAST_FRAGMENT if fragment.last else FRAGMENT
+    version, crc32 = (VERSION, zlib.crc32) if len(part) <= FRAGMENT_BYTES_MAX else (WIDE_VERSION, _wide_crc32())
     header = _HEADER.pack(version, kind, len(part), source, to, number, acknowledgement)
-    return header + _CRC.pack(zlib.crc32(part, zlib.crc32(header))) + part
+    return header + _CRC.pack(crc32(part, crc32(header))) + part
 
 
 def decode(data: bytes) -> LinkPacket:
@@ -123,8 +125,8 @@ def decode(data: bytes) -> LinkPacket:
         raise RemoteProtocolError(f"the version of a datagram is {VERSION}; {version} came")
     if length != size:
         raise RemoteProtocolError(f"{length} bytes should follow the header; {size} came")
-    part = data[HEADER_BYTES:]
-    if came != (expected := zlib.crc32(part, zlib.crc32(data[: _HEADER.size]))):
+    part, crc32 = (memoryview(data)[HEADER_BYTES:], _wide_crc32()) if is_wide else (data[HEADER_BYTES:], zlib.crc32)
+    if came != (expected := crc32(part, crc32(data[:_CRC_AT]))):
         raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}; {came:#010x} came")
     source, to = _ends(ends)
     if kind == LAST_FRAGMENT or (kind == FRAGMENT and size == most):
@@ -136,6 +138,14 @@ def decode(data: bytes) -> LinkPacket:
     if (number == 0) != (fragment is None):
         raise RemoteProtocolError(f"a fragment has a number from 1, an acknowledgement 0; {number} came")
     return LinkPacket(source=source, to=to, number=number, fragment=fragment, acknowledgement=acknowledgement)
+
+
+@cache
+def _wide_crc32() -> Callable[..., int]:
+    """The same CRC-32, by a faster library. It is imported late: a browser lacks it, and has no wide links."""
+    from zlib_ng import zlib_ng
+
+    return zlib_ng.crc32
 
 
 @lru_cache(maxsize=1 << 9)  # the same few come again and again

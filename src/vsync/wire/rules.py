@@ -88,14 +88,18 @@ def _of_messages(packet: Data | Flush | Close) -> str | None:
 
 
 def _of_message(message: Message) -> str | None:
-    after = message.stamp.after
+    after, content = message.stamp.after, message.payload
     if len(after) > 1 and len({x.id for x in after}) < len(after):
         return PREDECESSORS
-    content = message.payload
-    if _of_senders([message.id.sender, *senders_in(content), *[x.id.sender for x in after]]):
+    if message.id.sender.kind is _GROUP:
         return SENDER
+    for x in after:
+        if x.id.sender.kind is _GROUP:
+            return SENDER
     if type(content) is ProcessMessage:
-        return None
+        return SENDER if content.id.sender.kind is _GROUP else None
+    if _of_senders(senders_in(content)):
+        return SENDER
     match content:
         case str():
             return CONTENT
@@ -110,7 +114,11 @@ def _of_message(message: Message) -> str | None:
             return None
 
 
-def _of_senders(senders: list[Address]) -> str | None:
+def _of_number(said: NumberProposed | NumberGiven | NumberNoted | Released) -> str | None:
+    return SENDER if said.id.sender.kind is _GROUP else None
+
+
+def _of_senders(senders: Iterable[Address]) -> str | None:
     for sender in senders:
         if sender.kind is _GROUP:
             return SENDER
@@ -130,6 +138,6 @@ def _distinct(items: Iterable[Address]) -> bool:
 _RULES: Final[dict[type, Callable[[Any], str | None]]] = {
     **dict.fromkeys(get_args(ViewsMessage), _of_views),
     **dict.fromkeys((Data, Flush, Close), _of_messages),
-    **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), lambda said: _of_senders([said.id.sender])),
+    **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), _of_number),
     Stability: lambda said: _of_senders([id.sender for id in said.stable]),
 }

@@ -1,6 +1,7 @@
 """The outbox: what an application multicasts in one turn of the loop, in a row and alike, goes in one parcel.
 
-For the site, a parcel is one message. So a body costs little more than its encoding.
+For the site, a parcel is one message. So a body costs little more than its encoding. An application that has
+multicast a single body in its last turn will probably do so again: its next one does not wait for the end of the turn.
 
 Spec: none; the bodies of a parcel are delivered together and in their order, or not at all.
 Paper: none.
@@ -44,6 +45,8 @@ class Outbox:
         self._loop = asyncio.get_running_loop()
         self._time = clock()
         self._will_send = False
+        self._in_turn = 0  # how many bodies have gone in this turn
+        self._was_alone = False  # whether that was one in the last turn with any
 
     def has_room(self) -> bool:
         """Whether a parcel may be begun."""
@@ -68,19 +71,23 @@ class Outbox:
             raise Refused(f"expected a body of at most {BODY_BYTES_MAX} bytes; {len(data)} came: send it in parts")
         return data
 
-    def begin(self, route: Route, data: bytes) -> None:
-        """Begin the next parcel. It goes at the end of this turn."""
-        self.send()
+    def begin(self, route: Route, data: bytes, *, may_go_alone: bool = False) -> None:
+        """Begin the next parcel. It goes at the end of this turn; or now, if it may, and no company is expected."""
+        if self._route:
+            self.send()
         self.parcels += 1
         self._route, self._bodies, self._size = route, [data], len(data) + BODY_BYTES
         if not self._will_send:
             self._will_send, self._turn_ends = True, self._time() + TURN_SECONDS
+            if may_go_alone and self._was_alone and not self.expects_more:
+                self.send(at_once=True)
             self._loop.call_soon(self._turn_over)
 
     def send(self, *, at_once: bool = False) -> None:
         """Hand the open parcel to the site, if there is one."""
         if self._route:
             call = calls.Multicast(*self._route, parcel_of(self._bodies), id=PARCEL)
+            self._in_turn += len(self._bodies)
             self._route, self._bodies = None, []
             self._unanswered.append(self._size)
             self._unanswered_bytes += self._size
@@ -101,3 +108,4 @@ class Outbox:
             return
         self._will_send = False
         self.send(at_once=True)
+        self._was_alone, self._in_turn = self._in_turn == 1, 0

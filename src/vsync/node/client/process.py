@@ -133,7 +133,7 @@ class Process:
         """Begin a parcel with what the outbox has not added, when there is room. Cancelled, this sends nothing."""
         self.outbox.send()
         await self.room()
-        self.outbox.begin(route, data)
+        self.outbox.begin(route, data, may_go_alone=True)
 
     async def room(self) -> None:
         """Wait until the process may multicast."""
@@ -198,8 +198,9 @@ class Process:
         A reader that waits in a call of its own gets more room: else two members that answer each other could both
         wait for the other to read.
         """
+        most = self.settings.unread_bytes_max
         for each in self._read():
-            if self._is_full(each) and (each.reader not in self._calling or self._is_full(each, ROOM_IN_CALLS)):
+            if each.unread_bytes > most and (each.reader not in self._calling or self._is_full(each, ROOM_IN_CALLS)):
                 return True
         return False
 

@@ -36,11 +36,12 @@ class Stream(Generic[E]):
         self.unread_bytes = 0
         self.is_over = False
         self._failure = ""
-        self._items: deque[Any] = deque()
+        self._items: deque[tuple[Any, int, int]] = deque()  # each with how many events it is, and their bytes
         self._opened: list[Any] = []  # what is left of a parcel, the next event last
         self.came = self._taken = 0  # how many events were put, and taken out of the items
         self._read_before = self._idle_seconds = 0
-        self._come = asyncio.Event()
+        self._loop = asyncio.get_running_loop()
+        self._waiting: list[asyncio.Future[None]] = []  # one for each task that waits for an event
         self._time = clock()
         self._turn_ends = 0.0
         self.expect(messages)
@@ -62,12 +63,15 @@ class Stream(Generic[E]):
 
     def put(self, item: Any) -> None:
         """Add a parcel, or something else."""
-        if not self._items:
-            self._come.set()
-        self._items.append(item)
-        count, size = _measures(item)
+        count, size = 1, EVENT_BYTES
+        if type(item) is Messages:
+            count = count_of(item.bodies)
+            size = count * EVENT_BYTES + len(item.bodies)
+        self._items.append((item, count, size))
         self.came += count
         self.unread_bytes += size
+        if self._waiting:
+            self._wake()
 
     def second_over(self, *, holds_up: bool) -> int:
         """For how many seconds in a row the stream has held others up, and nothing was read."""
@@ -78,7 +82,7 @@ class Stream(Generic[E]):
     def end(self, failure: str = "") -> None:
         """Let the stream end behind its events; or, with a failure, at once."""
         self.is_over, self._failure = True, failure
-        self._come.set()
+        self._wake()
         if failure:
             self._items.clear()
             self._opened.clear()
@@ -102,17 +106,24 @@ class Stream(Generic[E]):
             self._turn_ends = self._time() + TURN_SECONDS
         while not self._opened:
             if self._items:
-                self._take(self._items.popleft())
+                self._take(*self._items.popleft())
             elif self.is_over:
                 raise Excluded(self._failure) if self._failure else StopAsyncIteration
             else:
-                self._reader = asyncio.current_task()
-                self._come.clear()
-                await self._come.wait()
+                self._reader = asyncio.current_task(self._loop)
+                self._waiting.append(woken := self._loop.create_future())
+                try:
+                    await woken
+                finally:
+                    self._waiting.remove(woken)
                 self._turn_ends = self._time() + TURN_SECONDS
 
-    def _take(self, item: Any) -> None:
-        count, size = _measures(item)
+    def _wake(self) -> None:
+        for woken in self._waiting:
+            if not woken.done():
+                woken.set_result(None)
+
+    def _take(self, item: Any, count: int, size: int) -> None:
         self._taken += count
         self.unread_bytes -= size
         if type(item) is not Messages:
@@ -135,11 +146,3 @@ class Stream(Generic[E]):
         """The event for something other than a parcel that the reader has come to; None if it is not for him."""
         event: E = item
         return event
-
-
-def _measures(item: Any) -> tuple[int, int]:
-    """How many events something is, and about how many bytes they take."""
-    if type(item) is not Messages:
-        return 1, EVENT_BYTES
-    count = count_of(item.bodies)
-    return count, count * EVENT_BYTES + len(item.bodies)
