@@ -16,7 +16,7 @@ from typing import Any, Concatenate, ParamSpec, Protocol, TypeVar
 
 from attrs import frozen
 
-from vsync.types import Address, Kind
+from vsync.types import Address, Kind, MessageId
 
 #: Every action of the implementation, from ``"Module!Action"`` to the qualified name of its method.
 ACTIONS: dict[str, str] = {}
@@ -100,14 +100,16 @@ def _recorded(name: str, method: Method[M, P, E]) -> Method[M, P, E]:
 
 def as_json(value: Any) -> Any:
     """A value as JSON; addresses and identifiers become text, and sets become sorted lists."""
+    if type(value) is Address or type(value) is MessageId:
+        return str(value)
     if value is None or type(value) in (bool, int, str):
         return value
     if isinstance(value, dict):
         return {str(key): as_json(item) for key, item in value.items()}
-    if isinstance(value, tuple | list):
-        return [as_json(item) for item in value]
-    if isinstance(value, set | frozenset):
-        return sorted(as_json(item) for item in value)
+    if isinstance(value, (tuple, list)):
+        return [*map(as_json, value)]
+    if isinstance(value, (set, frozenset)):
+        return sorted(map(as_json, value))
     if hasattr(value, "as_json"):
         return value.as_json()
     return str(value)

@@ -184,12 +184,15 @@ class Layers:
         if type(effect) is Deliver:
             assert isinstance(effect.message, Message)
             return self._delivered(effect.message, out)
+        if type(effect) is ForProcess:  # the process may have been killed in this step
+            runs = effect.process in self.groups.running
+            return self._tell(self.telling.tell(effect, self.groups.before), out) if runs else []
+        if type(effect) is BeginEpoch:
+            return self.groups.epoch_over()
+        return self._carry_out_rare(effect, out)
+
+    def _carry_out_rare(self, effect: _Effect, out: list[SiteEffect]) -> Sequence[_Effect]:
         match effect:
-            case ForProcess(process=process):
-                if process in self.groups.running:  # it may have been killed in this step
-                    return self._tell(self.telling.tell(effect, self.groups.before), out)
-            case BeginEpoch():
-                return self.groups.epoch_over()
             case Cease():
                 self.ceased = True
                 out.append(effect)

@@ -262,6 +262,6 @@ class MessageId(
         return self.sender << 64 | self.number
 
     def __str__(self) -> str:
-        return f"{self.sender!s}:{self.number}"
+        return f"{self.sender._text}:{self.number}"
 
     __repr__ = __str__

@@ -352,8 +352,7 @@ class CbcastListsMachine(FlushMachine):
         if self.large:
             self.lent = Lent(self.who)
         self._hold(messages)
-        if self._bytes:
-            self._bytes = {id: size for id, size in self._bytes.items() if id in self.received}
+        self._bytes = {id: self._bytes[id] for id in self._bytes.keys() & self.received.keys()}
 
     def _hold(self, messages: tuple[Message, ...]) -> None:
         for m in messages:
@@ -545,8 +544,6 @@ class CbcastListsMachine(FlushMachine):
         held, stable = self.received, self._stable
         unsure, held.unsure = held.unsure, {}
         for id, m in unsure.items():
-            if id not in held:
-                continue  # it was held twice, and is forgotten already
             if m.view != self.current:
                 held.unsure[id] = m
             elif (q := self.lacking(m)) is not None:

@@ -22,7 +22,7 @@ from collections.abc import Iterable
 from operator import attrgetter
 from typing import Any
 
-from vsync.actions import action, as_json
+from vsync.actions import action
 from vsync.effects import ProcessEffect, Send
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import WITH_MESSAGES, Data, Flush, Message, Packet, Ready, messages_in
@@ -221,16 +221,16 @@ class FlushMachine:
         return {
             "known": self.known,
             "current": self.current,
-            "received": as_json(set(self.received)),
-            "flushes": as_json([list(mark) for mark in sorted(self.flushes)]),
-            "readies": as_json([list(mark) for mark in sorted(self.readies)]),
+            "received": sorted(map(str, self.received)),
+            "flushes": [[str(q), k] for q, k in sorted(self.flushes)],
+            "readies": [[str(q), k] for q, k in sorted(self.readies)],
         }
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def _have_all(self, marks: set[Mark], k: int) -> bool:
         """Whether there is a mark for view k of each member that continues into it."""
-        continuing = self.continuing(k)
+        continuing = self._continuing[k]
         return len(marks) >= len(continuing) and marks.issuperset([(q, k) for q in continuing])
 
     def _may_be_in(self, k: int, q: Address) -> bool:

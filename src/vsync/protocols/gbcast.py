@@ -119,7 +119,8 @@ class GbcastMachine(AbcastMachine):
     @action("Gbcast!ReceiveClose")
     def receive_close(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
         """Take all messages that q holds."""
-        self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
+        if messages:
+            self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
         self.closes.add((q, k, e))
         return []
 
@@ -187,9 +188,13 @@ class GbcastMachine(AbcastMachine):
         return self.end() if (all_settled or self.known > self.current) and self.may_end() else None
 
     def settle(self) -> list[ProcessEffect]:
-        """Take every action that is due. Amid an epoch, as mostly, only those with single messages can be."""
-        if self.closes or self.settles or self.outgoing or not 0 < self.current == self.known:
-            return super().settle()
+        """Take every action that is due. Mostly, no view or epoch can go on: then only messages are looked at."""
+        if (
+            self.outgoing
+            or not 0 < self.current == self.known
+            or (self.may_settle() or self.all_settled() if self.closing else self.closes or self.settles)
+        ):
+            return AbcastMachine.settle(self)
         held = self.received
         effects: list[ProcessEffect] = []
         while (held.news or held.numbered or held.cbcasts) and (

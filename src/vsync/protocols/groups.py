@@ -273,8 +273,7 @@ class GroupsMachine:
     def admit(self, request: Request) -> None:
         """Raise ``LocalProtocolError`` if its process does not run, or for a multicast when too many requests wait."""
         p = request.process
-        if p not in self.running:
-            self._runs(p)
+        self._runs(p)
         if self.requests.length and isinstance(request, Multicasting) and not self.requests.has_room(p):
             raise LocalProtocolError(
                 f"{self.requests.of(p)} requests of {p} wait at {self.who} already, and a further multicast came: "

@@ -34,6 +34,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable
+from itertools import filterfalse
 from typing import Any
 
 from vsync.actions import action, as_json
@@ -108,8 +109,15 @@ def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address
     """
     if not changes:
         return ()
-    failed, joining = whom(changes, "fail"), whom(changes, "join")
-    latest = {new.site: new for new in sorted(joining)}
+    failed: set[Address] = set()
+    latest: dict[int, Address] = {}  # of each machine that would join
+    for change in changes:
+        if change.change == "fail":
+            failed.add(change.who)
+        elif change.change == "join":
+            latest[change.who.site] = max(change.who, latest.get(change.who.site, change.who))
+    if not latest:
+        return tuple(filter(failed.__contains__, sites))
     return tuple(
         [site for site in sites if site in failed or (site.site in latest and earlier(site, latest[site.site]))]
     )
@@ -118,7 +126,7 @@ def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address
 def coordinator(view: SiteView, changes: Collection[Change]) -> Address | None:
     """The oldest site that is not gone.  Spec: SiteViews!Coordinator."""
     failed = gone(view.sites, changes)
-    return next((site for site in view.sites if site not in failed), None)
+    return next(filterfalse(failed.__contains__, view.sites), None)
 
 
 def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
@@ -322,11 +330,11 @@ class SiteViewsMachine:
 
     def leads(self) -> bool:
         """Whether the site has promised to follow a ballot of its own.  Spec: SiteViews!Leads."""
-        return owner(self.current, self.promised) == self.who
+        return owner(self.known[-1], self.promised) == self.who
 
     def proposing(self) -> bool:
         """Whether the site leads and has made its proposal.  Spec: SiteViews!Proposing."""
-        return self.leads() and self.accepted is not None and self.accepted.ballot == self.promised
+        return self.accepted is not None and self.accepted.ballot == self.promised and self.leads()
 
     def next_ballot(self) -> int:
         """This site's next ballot after the promised one.  Spec: SiteViews!NextBallot."""
@@ -364,9 +372,7 @@ class SiteViewsMachine:
         """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""
         if not self.leads() or self.proposing() or self.awaits():
             return None
-        if self.promised == FIRST_BALLOT and not self.wanted:
-            return None
-        if self.promised > FIRST_BALLOT and not self.enough():
+        if not (self.wanted if self.promised == FIRST_BALLOT else self.enough()):
             return None
         if found := self.bound():
             return found.view
@@ -382,7 +388,7 @@ class SiteViewsMachine:
     def may_take_over(self) -> bool:
         """Whether this site must take over from a coordinator that it suspects."""
         return (
-            coordinator(self.current, self.wanted) == self.who and owner(self.current, self.promised) in self.suspects
+            owner(self.current, self.promised) in self.suspects and coordinator(self.current, self.wanted) == self.who
         )
 
     def may_reconsider(self) -> bool:
@@ -718,7 +724,7 @@ class SiteViewsMachine:
     def _settle(self) -> list[SiteViewsEffect]:
         """Take every action that is due as coordinator, until none is left."""
         effects: list[SiteViewsEffect] = []
-        while self.known:
+        while self.known and (self.wanted or self.replies or self.written_off):  # else nothing is asked or begun
             if self.may_commit():
                 assert self.accepted is not None
                 view = self.accepted.view

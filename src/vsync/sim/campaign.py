@@ -21,12 +21,14 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
+import gc
 import re
 import tempfile
 import threading
 import zlib
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
@@ -404,6 +406,19 @@ class _How:
     nodes: bool
 
 
+@contextmanager
+def _collected_afterwards() -> Iterator[None]:
+    """Look for garbage only after a run: most of its objects live until then, and all of them go at once."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+@_collected_afterwards()
 def _campaign_run(seed: int, *, how: _How, keep: Path, samples: Path | None) -> Run:
     drawn = node_configuration_for(seed) if how.nodes else configuration_for(seed)
     configuration = attrs.evolve(drawn, all_steps=how.all_steps)
