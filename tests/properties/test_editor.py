@@ -8,7 +8,7 @@ import pytest
 
 from vsync.locate import spec_directory
 
-SETTINGS = spec_directory().parent / ".vscode" / "settings.json"
+SETTINGS = Path(__file__).parents[2] / ".vscode" / "settings.json"
 OTHERS = re.compile(r"(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)")
 
 
@@ -18,7 +18,7 @@ def used(module: Path) -> set[str]:
     return {name for found in OTHERS.findall(text) for name in re.findall(r"\w+", found)}
 
 
-@pytest.mark.skipif(not SETTINGS.is_file(), reason="the settings are part of a checkout, not of an installation")
+@pytest.mark.skipif(not SETTINGS.is_file(), reason="the settings are part of a checkout, not of a source distribution")
 def test_the_extension_finds_the_modules_that_a_module_needs() -> None:
     """The extension starts TLC in the folder of the module, and looks for others in the folders of its setting."""
     folders = json.loads(SETTINGS.read_text(encoding="utf-8"))["tlaplus.moduleSearchPaths"]
