@@ -72,6 +72,9 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "--beside", type=_python, metavar="PYTHON", help="measure judge and machines of that environment, too"
     )
+    command.add_argument(
+        "--rounds", type=positive, default=1, metavar="N", help="measure real nodes N times; the median counts (1)"
+    )
     command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
     command.add_argument(
         "--examples", type=positive, default=100, metavar="N", help="number of examples of the state machine (100)"
@@ -190,7 +193,8 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
 
 def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
     rows: list[Row] = []
-    found = list(compared(peers.installed(arguments.peers) if arguments.peers else (), arguments.seconds, meter.note))
+    others = peers.installed(arguments.peers) if arguments.peers else ()
+    found = list(compared(others, arguments.seconds, meter.note, arguments.rounds))
     for each in found:
         what = f"{each.system}, {each.kind}, {each.size:,} bytes"
         alone = f"alone: {1000 * each.p50_seconds:.2f} ms, p99 {1000 * each.p99_seconds:.2f} ms"

@@ -9,6 +9,7 @@ import contextlib
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
+from statistics import median
 
 from attrs import evolve, frozen
 
@@ -34,8 +35,11 @@ class Figures:
     process_killed: Gap | None
 
 
-def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]) -> Iterator[Figures]:
-    """Measure vsync, the floor and these systems. If one of them needs hosts, all get them."""
+def compared(others: Sequence[System], seconds: int, note: Callable[[str], None], rounds: int = 1) -> Iterator[Figures]:
+    """Measure vsync, the floor and these systems. If one of them needs hosts, all get them.
+
+    Rates and the times of lone messages are measured so many times, and the median counts.
+    """
     network = Hosts(3) if any(each.needs_hosts for each in others) else contextlib.nullcontext()
     with network as hosts, tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
         write_key(key := Path(scratch, "key"))
@@ -44,12 +48,20 @@ def compared(others: Sequence[System], seconds: int, note: Callable[[str], None]
         ways = [*((VSYNC, kind) for kind in KINDS), *((system, "abcast") for system in ordering)]
         ways = [(evolve(system, hosts=hosts), kind) for system, kind in ways]
         for size in SIZES:
-            note(f"real members, {size:,} bytes, under load")
-            rates = [[system.throughput(kind, senders, size, seconds) for system, kind in ways] for senders in (1, 3)]
-            note(f"real members, {size:,} bytes, lone messages")
-            for (system, kind), one, three in zip(ways, *rates, strict=True):
+            measured = zip(*[_round(ways, size, seconds, note) for _ in range(rounds)], strict=True)
+            for (system, kind), figures in zip(ways, measured, strict=True):
                 is_killed = system.outlives_a_member and kind == "abcast" and size == SIZES[0]
                 gap = system.gap() if is_killed else None
                 alone = system.gap(of_the_site=False) if is_killed and system.sockets else None
-                median, high = system.latency(kind, size)
-                yield Figures(system.name, kind, size, one, three, median, high, gap, alone)
+                one, three, usual, high = map(median, zip(*figures, strict=True))
+                yield Figures(system.name, kind, size, one, three, usual, high, gap, alone)
+
+
+def _round(
+    ways: Sequence[tuple[System, str]], size: int, seconds: int, note: Callable[[str], None]
+) -> list[tuple[float, float, float, float]]:
+    """For each system and kind: the rates of one sender and of three; the median and p99 of a lone message."""
+    note(f"real members, {size:,} bytes, under load")
+    one, three = ([system.throughput(kind, senders, size, seconds) for system, kind in ways] for senders in (1, 3))
+    note(f"real members, {size:,} bytes, lone messages")
+    return [(one[at], three[at], *system.latency(kind, size)) for at, (system, kind) in enumerate(ways)]
