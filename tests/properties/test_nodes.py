@@ -336,3 +336,23 @@ async def test_lone_messages_are_acknowledged_late_but_in_the_end(live: Live) ->
     assert 0.04 <= await seconds_until_stable(1) < 0.1
     assert await seconds_until_stable(1, flush=True) < 0.03
     assert await seconds_until_stable(100_000) < 0.03
+
+
+@story(worlds=("virtual",))
+async def test_a_lone_message_does_not_wait_for_the_end_of_the_turn(live: Live) -> None:
+    """Only if the turn before had one, too. After several, the first waits for the others again."""
+    member, *_ = await live.members()
+    outbox, site = member.group.process.outbox, live.lives(1).driver.site
+
+    async def turn(bodies: int) -> tuple[int, int]:
+        """How many parcels the site has taken when the first call returns, and how many there are in all."""
+        await asyncio.sleep(0.1)
+        sent, parcels = site.multicasts.sent, outbox.parcels
+        await member.group.cbcast("first")
+        at_once = site.multicasts.sent - sent
+        for _ in range(bodies - 1):
+            await member.group.cbcast("further")
+        return at_once, outbox.parcels - parcels
+
+    await turn(2)
+    assert [await turn(bodies) for bodies in (1, 1, 1, 5, 5, 1)] == [(0, 1), (1, 1), (1, 1), (1, 2), (0, 1), (0, 1)]

@@ -14,6 +14,7 @@ from vsync.effects import Deliver, ToProcess
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Packet
 from vsync.protocols.failure_detector import FailureDetectorMachine
+from vsync.protocols.flush import FlushMachine
 from vsync.protocols.heartbeats import Heartbeats
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.state_member import MemberMachine
@@ -130,11 +131,11 @@ def _refuses_too_late(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def _refuses_a_packet(monkeypatch: pytest.MonkeyPatch) -> None:
-    def strict(self: Site, source: Address, payload: object) -> None:
-        if isinstance(payload, Packet) and source.site == 2:
+    def strict(self: FlushMachine, source: Address, packet: Packet) -> None:
+        if source.site == 2:
             raise RemoteProtocolError("expected a packet of somebody else")
 
-    monkeypatch.setattr(Site, "check", strict)
+    monkeypatch.setattr(FlushMachine, "check", strict)
 
 
 @pytest.mark.parametrize(
