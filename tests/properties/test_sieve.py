@@ -19,9 +19,11 @@ from vsync.check.examination import Examination
 from vsync.check.judge import judge_file
 from vsync.check.judgement import Status
 from vsync.check.profiles import PROFILES
+from vsync.check.sieve.membership import plain_groups
 from vsync.errors import InputError
-from vsync.traces import ledger
+from vsync.traces import format, ledger
 from vsync.traces.format import GAP, PROMISED, Header, Marked, open_trace
+from vsync.traces.names import Shelf
 from vsync.traces.writer import TraceWriter
 
 RECORDED = st.integers(2, 7).map(lambda seed: list(run_of(seed)))
@@ -68,6 +70,22 @@ def test_the_sieve_on_the_traces_of_this_project(path: Path) -> None:
     """It names the same guarantees."""
     compare(path)
     assert sifted(path).with_status(Status.VIOLATED) == judge_file(path).with_status(Status.VIOLATED)
+
+
+@given(st.one_of(ANY_ORDER, RUNS, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
+@settings(max_examples=250, deadline=None)
+def test_plain_views_get_the_verdict_of_the_judges(events, profile: str) -> None:
+    """It is the same to the last count, whether the judges are spared or not."""
+    with tempfile.TemporaryDirectory() as folder:
+        quick = sifted(path := written(events, folder, profile=profile, promises=PROMISED))
+        with patch.object(examination, "plain_groups", lambda reading: None):
+            assert quick == sifted(path)
+
+
+@pytest.mark.parametrize("seed", range(2, 8))
+def test_the_views_of_a_recorded_run_are_plain(seed: int, tmp_path: Path) -> None:
+    """So the judges are spared on long runs of this project."""
+    assert plain_groups(Examination(written(run_of(seed), str(tmp_path))).reading)
 
 
 @given(RUNS, st.data())
@@ -130,6 +148,50 @@ def test_the_ledger_refuses_what_the_reader_refuses(odd) -> None:
             except InputError as error:
                 said.append(str(error))
     assert said[0] == said[1]
+
+
+INSTALL = '{"event":"install","process":"q","view":{"id":1,"members":["p","q"]}}'
+DELIVER = '{"event":"deliver","message":"m","process":"p"}'
+
+
+@pytest.mark.parametrize(
+    "odd",
+    [
+        INSTALL,
+        *(INSTALL.replace('"id":1', f'"id":{number}') for number in ("true", "1.0", '"1"', "0", '2,"id":1')),
+        INSTALL.replace('["p","q"]', '"pq"'),
+        INSTALL.replace('["p","q"]', '{"p":1,"q":1}'),
+        INSTALL.replace('"process"', '"came_with":[""],"process"'),
+        INSTALL.replace('"process"', '"group":"","process"'),
+        DELIVER * 2,
+        DELIVER * 2 + "\n",
+        DELIVER.replace(",", ",\n", 1),
+        DELIVER.replace('"process"', '"process":"q","process"'),
+        DELIVER.replace('"process"', '"move":null,"process"'),
+        DELIVER.replace("deliver", 'de\\"liver'),
+    ],
+)
+def test_the_ledger_reads_the_bytes_of_a_line_as_the_reader_does(odd: str, tmp_path: Path) -> None:
+    """The odd line comes when the rows know the keys of the file, and the ledger knows the view."""
+    lines = ['{"format":"vsync-trace","version":1}', INSTALL.replace(':"q"', ':"p"'), INSTALL, *[DELIVER] * 9]
+    (path := tmp_path / "trace.jsonl").write_text("\n".join([*lines, odd, DELIVER, odd, ""]))
+    said = []
+    for count in (lambda r: sum(hasattr(e, "kind") for e in r), lambda r: ledger.Ledger(r).kinds.total()):
+        try:
+            with patch.object(format, "CHUNK_BYTES", 100), open_trace(path) as reader:
+                said.append(count(reader))
+        except InputError as error:
+            said.append(str(error))
+    assert said[0] == said[1]
+
+
+@given(st.lists(st.tuples(st.integers(0, 11), st.text("a1 \0", min_size=1, max_size=3))))
+def test_the_shelf_is_a_dict(keys: list[tuple[int, str]]) -> None:
+    """Names may look like the marks and the numbers between them."""
+    with patch.object(Shelf, "PARTS", 1):
+        shelf, plain = Shelf(), {}
+        for number, key in enumerate(keys):
+            assert shelf.setdefault(*key, number) == plain.setdefault(key, number)
 
 
 def test_the_judges_get_few_events_of_a_long_trace(tmp_path: Path) -> None:

@@ -2,8 +2,9 @@
 
 The file is read into a ledger. A reading takes the profile and the gaps into account. The judges get all events of a
 short trace. Of a long one they get the frame (installs, leaves, crashes, states) and the messages that the sieve picks
-out. If logs have gaps and nothing is broken, there is a second reading, in which each log ends at its first gap: so the
-whole logs are still compared on the messages that the others lack.
+out; or nothing, if it picks out none and the views are plain. If logs have gaps and nothing is broken, there is a
+second reading, in which each log ends at its first gap: so the whole logs are still compared on the messages that the
+others lack.
 
 Spec: VSProperties, VSGroups. Paper: 2.4.
 """
@@ -15,6 +16,7 @@ import gc
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
@@ -29,6 +31,7 @@ from vsync.check.profiles import PRIMARY, Terms, promise_of
 from vsync.check.properties import GUARANTEES
 from vsync.check.reading import ASIDE, OF_ALL_INSTALLS, Reading
 from vsync.check.sieve import sifted
+from vsync.check.sieve.membership import Plain, plain_groups
 from vsync.check.sieve.suspects import KEPT_MAX, Suspects
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP, JoinAsked, Marked, ServiceEvent, failure_of, open_trace
@@ -64,7 +67,7 @@ class Examination:
 
     def part(self, messages: Collection[int] | None) -> list[ServiceEvent]:
         """The frame, and all events of the messages with these numbers, or of all; in the order of the file."""
-        return sorted([*self.reading.frame(), *(event for _, event in self.about(messages))], key=lambda e: e.line)
+        return sorted([*self.reading.frame(), *(event for _, event in self.about(messages))], key=attrgetter("line"))
 
     def about(self, messages: Collection[int] | None) -> Iterator[tuple[int, ServiceEvent]]:
         """The events of these messages, or of all, each with the number of its message."""
@@ -130,16 +133,33 @@ class Examination:
         )
         if self._has_namesakes and not self._has_own:
             self.events = [*_twice_at_most(self.events)]
+        if not is_short and not self.suspects.times and (groups := plain_groups(self.reading)):
+            return Judgement(findings=in_order([*self._of_plain(groups)]), counts=Counts())
         sifted_alone = {} if is_short or self.suspects.times else {"FailureOrder": "the sieve has looked at all"}
         judgement = judge_without(self.events, sifted_alone | self.reading.excluded)
         findings = [each for each in judgement.findings if not each.group.endswith(ASIDE)]
         return attrs.evolve(judgement, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
 
+    def _of_plain(self, groups: dict[str, Plain]) -> Iterator[Finding]:
+        """The verdicts on a trace in which the sieve has found nothing for the judges."""
+        yield from (self._sifted(name, DEFAULT_GROUP) for name, each in GUARANTEES.items() if each.across_groups)
+        names, excluded = [name for name, each in GUARANTEES.items() if not each.across_groups], self.reading.excluded
+        for group, (_, kinds, cases) in groups.items():
+            for name in () if group.endswith(ASIDE) else names:
+                if name in cases:
+                    yield unbroken(name, kinds=kinds, cases=cases[name], excluded=excluded, group=group)
+                else:
+                    yield self._sifted(name, group)
+
     def _of_all(self, finding: Finding) -> Finding:
         """The verdict on the whole trace, from that on the part that the sieve has picked out."""
-        name, group, found = finding.guarantee, finding.group, self.suspects
-        if finding.violation or (name in OF_THE_FRAME and name != "InitialViewEvent"):
-            return finding
+        name = finding.guarantee
+        is_final = finding.violation or (name in OF_THE_FRAME and name != "InitialViewEvent")
+        return finding if is_final else self._sifted(name, finding.group)
+
+    def _sifted(self, name: str, group: str) -> Finding:
+        """The verdict on a guarantee about messages that no suspect breaks."""
+        found = self.suspects
         kinds = self.reading.ledger.kinds if GUARANTEES[name].across_groups else found.kinds[group]
         doubt = found.tangled or "too many messages are in doubt" * (found.times[group, name] > KEPT_MAX)
         excluded = self.reading.excluded

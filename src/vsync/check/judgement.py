@@ -20,7 +20,7 @@ import enum
 import html
 import sys
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 import attrs
@@ -178,15 +178,17 @@ def selected(
     return excluded
 
 
-def lacking(name: str, kinds: Iterable[str]) -> str:
+def lacking(name: str, kinds: Container[str]) -> str:
     """Returns why events of these kinds are not enough to judge a guarantee; "" if they are."""
-    recorded = set(kinds)
-    missing = [kind for kind in GUARANTEES[name].needs if kind not in recorded]
-    return f"no event of this kind is recorded: {', '.join(missing)}" if missing else ""
+    needs = GUARANTEES[name].needs
+    for kind in needs:
+        if kind not in kinds:
+            return f"no event of this kind is recorded: {', '.join([kind for kind in needs if kind not in kinds])}"
+    return ""
 
 
 def unbroken(
-    name: str, *, kinds: Iterable[str], cases: int, excluded: Mapping[str, str], group: str = DEFAULT_GROUP
+    name: str, *, kinds: Container[str], cases: int, excluded: Mapping[str, str], group: str = DEFAULT_GROUP
 ) -> Finding:
     """Returns the verdict on a guarantee that nothing has broken: it held, or was not judged, and why.
 

@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 import attrs
+from msgspec.structs import asdict, replace
 
 from vsync.check import gaps
 from vsync.check.explain_words import listed
@@ -73,7 +74,7 @@ class Reading:
         self.aside = len(hidden.messages)
         self._anybody = header.incomplete is True
         self._reroute(hidden.messages, promise.one_order)
-        self.routes = [*ledger.routes]
+        self.routes = ledger.routes
         self.queued = self._take_out_queued() if promise.queues else set()
         if hidden.installs:
             self.excluded = dict.fromkeys(OF_ALL_INSTALLS, "a gap in a log may hide a view") | self.excluded
@@ -112,7 +113,7 @@ class Reading:
         """An event about the message with this number, as the judges are to take it."""
         route, kind, changes = self.routes[self.route[m]], type(event), dict[str, Any]()
         if self.route[m] != self.ledger.route[m]:
-            changes = route._asdict() if kind is Multicasted else {"group": route.group}
+            changes = asdict(route) if kind is Multicasted else {"group": route.group}
         if kind is Multicasted and m in self.queued:
             kind = Queued
         elif kind is Delivered and self.is_excused(m):
@@ -125,12 +126,12 @@ class Reading:
         ledger = self.ledger
         if one_order or hidden:
             routes = [
-                r._replace(primitive=UNIFORM) if one_order and r.primitive == ABCAST else r for r in ledger.routes
+                replace(r, primitive=UNIFORM) if one_order and r.primitive == ABCAST else r for r in ledger.routes
             ]
             self.route = array("I", map([*map(ledger.number_of, routes)].__getitem__, ledger.route))
             for m in hidden:
-                group, _, primitive = routes[ledger.route[m]]
-                self.route[m] = ledger.number_of(Route(f"{group} {ASIDE}".lstrip(), None, primitive))
+                route = routes[ledger.route[m]]
+                self.route[m] = ledger.number_of(Route(f"{route.group} {ASIDE}".lstrip(), None, route.primitive))
         if hidden:
             self.groups = stays_of(ledger, self.route)
 

@@ -62,6 +62,8 @@ def is_done(process: Process, member: Member, view: OpenView) -> None:
     Whatever it lacks is still kept, because the process was in the view until now. None of that may be in `seen`, which
     contains everything that may have caused its deliveries.
     """
+    if not view.messages:
+        return
     cases, seen = view.group.cases, process.seen
     for part in view.kept:
         if part.sent_here and process.name not in part.by:
@@ -77,6 +79,9 @@ def goes_on(name: str, view: OpenView) -> None:
     It has delivered its own messages of the view, all uniform ABCASTs that anybody has delivered in it, and all
     messages reported as stable.
     """
+    view.gone_on.add(name)
+    if not view.messages:
+        return
     cases = view.group.cases
     cases["Atomicity"] += name in view.first_sent
     cases["UniformAgreement"] += view.uniform
@@ -86,7 +91,6 @@ def goes_on(name: str, view: OpenView) -> None:
             must(not part.sent_here or part.message.sender != name, "Atomicity")
             must(part.message.primitive != UNIFORM or not part.by, "UniformAgreement")
             must(not part.told_safe, "SafeIndication")
-    view.gone_on.add(name)
 
 
 def becomes_stable(part: Part) -> None:

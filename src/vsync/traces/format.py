@@ -382,9 +382,8 @@ class TraceReader:
         for done, data in self._blocks():
             yield from self._chunks_of(done, data)
 
-    def rows(self) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
+    def rows(self, maker: Rows) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
         """Yields the same as rows. The objects come, too, unless the rows have all their fields."""
-        maker = Rows()
         for done, data in self._blocks():
             if len(data) <= LINE_BYTES_MAX and (rows := maker.of_lines(data)):
                 yield done + 1, rows, []
@@ -530,6 +529,9 @@ class TraceReader:
 
     def _event(self, fields: dict[str, Any]) -> Event | None:
         """Returns the event described by `fields`, or None if this version does not know it."""
+        kind = fields.get("event")
+        if type(kind) is str and kind in KINDS and "action" not in fields and "move" not in fields:
+            return self._service_event(kind, fields)
         if ("event" in fields) + ("action" in fields) + ("move" in fields) != 1:
             if fields.get("format") == FORMAT:
                 raise AnotherTrace(self.name, self._line)
@@ -589,34 +591,36 @@ class TraceReader:
                 "give a process that recovers a new name: it is a new incarnation",
             )
         self._who[kind].add(process)
-        if kind == Crashed.kind:
-            self._crashed[process] = self._line
-            return Crashed(line=self._line, process=process, leaving=self._names(fields, "leaving", None))
+        line = self._line
+        if kind == "crash":
+            self._crashed[process] = line
+            return Crashed(line=line, process=process, leaving=self._names(fields, "leaving", None))
         group = self._name(fields, "group") if "group" in fields else DEFAULT_GROUP
-        if kind == Delivered.kind:
-            sender = self._name(fields, "sender") if "sender" in fields else None
-            message = self._name(fields, "message")
-            return Delivered(line=self._line, process=process, message=message, group=group, sender=sender)
-        where: dict[str, Any] = {"line": self._line, "process": process, "group": group}
         match kind:
-            case Installed.kind:
-                return Installed(view=self._view(fields), came_with=self._names(fields, "came_with", None), **where)
-            case Multicasted.kind:
-                return self._multicasted(fields, where)
-            case Left.kind:
-                return Left(**where)
-            case JoinAsked.kind:
-                return JoinAsked(**where)
-            case Stated.kind:
-                return Stated(view=self._number(fields, "view"), state=self._text(fields, "state"), **where)
-            case ToldSafe.kind:
-                return ToldSafe(message=self._name(fields, "message"), **where)
+            case "deliver":
+                sender = self._name(fields, "sender") if "sender" in fields else None
+                message = self._name(fields, "message")
+                return Delivered(line=line, process=process, message=message, group=group, sender=sender)
+            case "install":
+                view, came_with = self._view(fields), self._names(fields, "came_with", None)
+                return Installed(line=line, process=process, view=view, group=group, came_with=came_with)
+            case "multicast":
+                return self._multicasted(fields, process, group)
+            case "safe":
+                return ToldSafe(line=line, process=process, message=self._name(fields, "message"), group=group)
+            case "state":
+                number, state = self._number(fields, "view"), self._text(fields, "state")
+                return Stated(line=line, process=process, view=number, state=state, group=group)
+            case "leave":
+                return Left(line=line, process=process, group=group)
+            case "join":
+                return JoinAsked(line=line, process=process, group=group)
             case _:
-                return Marked(label=fields.get("label"), **where)
+                return Marked(line=line, process=process, label=fields.get("label"), group=group)
 
-    def _multicasted(self, fields: dict[str, Any], where: dict[str, Any]) -> Multicasted:
+    def _multicasted(self, fields: dict[str, Any], process: str, group: str) -> Multicasted:
         primitive = self._take(fields, "primitive", str, "a string", default=CBCAST)
-        primitive = plain(primitive, PRIMITIVES)
+        primitive = primitive if primitive in PRIMITIVES else plain(primitive, PRIMITIVES)
         if primitive not in PRIMITIVES:
             self._refuse(f'one of {", ".join(PRIMITIVES)} for "primitive"', _shown(primitive), "correct it")
         to = self._names(fields, "to", None)
@@ -625,11 +629,13 @@ class TraceReader:
         if to is not None and "group" in fields:
             self._refuse('either a "group" or a list "to"', "both", 'put the group into "to"')
         return Multicasted(
+            line=self._line,
+            process=process,
+            group=group,
             message=self._name(fields, "message"),
             payload=fields.get("payload"),
             primitive=sys.intern(primitive),
             to=None if to is None else tuple(map(sys.intern, to)),
-            **where,
         )
 
     def _number(self, fields: dict[str, Any], key: str) -> int:
@@ -659,6 +665,8 @@ class TraceReader:
     def _take(self, fields: dict[str, Any], key: str, kind: type, expected: str, default: Any = None) -> Any:
         """Returns the value of `key`, or `default` if it is absent. Refuses values that are not of type `kind`."""
         value = fields.get(key, default)
+        if type(value) is kind:
+            return value
         if kind is int and isinstance(value, float) and value.is_integer():
             return int(value)  # so some programs write whole numbers
         if not isinstance(value, kind) or isinstance(value, bool):
@@ -667,9 +675,7 @@ class TraceReader:
 
     def _name(self, fields: dict[str, Any], key: str) -> str:
         value = fields.get(key)
-        if not isinstance(value, str) or not value:
-            value = _numbered(value)
-        if not value:
+        if (not isinstance(value, str) or not value) and not (value := _numbered(value)):
             self._refuse(f'a string, not empty, for "{key}"', *_as_it_came(fields, key))
         return sys.intern(value)
 

@@ -17,9 +17,9 @@ from array import array
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterator
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
-from msgspec import UNSET, to_builtins
+from msgspec import Struct, to_builtins
 
 from vsync.traces.format import (
     CBCAST,
@@ -31,24 +31,25 @@ from vsync.traces.format import (
     Installed,
     Left,
     Marked,
+    Moved,
     Multicasted,
     ServiceEvent,
     Stated,
+    Stepped,
     ToldSafe,
     TraceReader,
 )
 from vsync.traces.names import Shelf
-from vsync.traces.rows import Row
+from vsync.traces.rows import Row, Rows
 
-AT_HAND_MAX = 5_000
-"""After so many messages, their names go to the shelf."""
-_ABOUT_MESSAGES: Final = (Delivered.kind, Multicasted.kind, ToldSafe.kind)
+AT_HAND_MAX = 10_000
+"""For so many lines, the number of a message stays in a dict. After that, it is looked up on the shelf."""
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
 NOBODY: Final = -1
 """The sender of a message whose multicast is not recorded."""
 
 
-class Route(NamedTuple):
+class Route(Struct, frozen=True, gc=False):
     """Where a message goes, and how."""
 
     group: str
@@ -76,13 +77,14 @@ class Column:
 class Log:
     """What one process has recorded. ``turns`` are its installs, its leaves and its crash; ``gaps`` are lines."""
 
-    __slots__ = ("gaps", "got", "name", "number", "safe", "sent", "turns")
+    __slots__ = ("gaps", "got", "latest", "name", "number", "safe", "sent", "turns")
 
     def __init__(self, name: str, number: int) -> None:
         self.name, self.number = name, number
         self.got, self.sent, self.safe = Column(), Column(), Column()
         self.turns: list[Installed | Left | Crashed] = []
         self.gaps: list[int] = []
+        self.latest = NOBODY  # while the file is read: the greatest number that it has multicast or delivered
 
     @property
     def has_crashed(self) -> bool:
@@ -98,27 +100,39 @@ class Ledger:
 
     def __init__(self, reader: TraceReader) -> None:
         self.logs: dict[str, Log] = {}
-        self.routes: dict[Route, int] = {}
-        self.route, self.sender = array("I"), array("i")
+        self.routes: list[Route] = []
+        self._route_numbers: dict[Route, int] = {}
+        self.route = array("I")
+        self.sender: list[int] = []
         self.told: list[str | None] = []
         self.states: list[Stated] = []
         self.twice: list[int] = []  # the messages that are multicast again
         self.mistold: set[int] = set()  # those whose receivers are told different senders
         self.kinds: Counter[str] = Counter()
-        self._numbers: dict[str | None, tuple[dict[str, int], int]] = {}  # by group: its messages, its usual route
-        self._shelf: Shelf | None = None
-        shelved = 0
+        self.in_order = True
+        """Whether no multicast is of a message mentioned before. Then each has a greater number than its causes."""
+        self.after, self.above = array("I"), array("I")
+        """For each message, if so: how many its sender had delivered before; the least number above all its causes."""
+        self._numbers: dict[str | None, dict[str, int]] = {}  # by group: the messages at hand
+        self._plain: dict[str | None, int] = {}  # by group: its usual route
+        self._shelf = Shelf()
         self._running: dict[str, Log] = {}
         self._senders: dict[str, str] = {}
         self._known: dict[tuple[Any, ...], int] = {}  # routes by their fields, as the file has them
-        for first, rows, objects in reader.rows():
-            self._enter(reader, first, rows, objects)
-            if len(self.told) > shelved + max(AT_HAND_MAX, len(self._numbers)):
-                self._shelf, shelved = self._shelf or Shelf(), len(self.told)
-                for names, plain in self._numbers.values():
-                    self._shelf.take(plain, names)
-        self._numbers, self._shelf = {}, None
+        self._installs: dict[tuple[Any, ...], Installed] = {}  # by group, number and members of a view
+        maker, cleared = Rows(), 0
+        for first, rows, objects in reader.rows(maker):
+            self._enter(reader, maker.classes, first, rows, objects)
+            if first > cleared + max(AT_HAND_MAX, len(self._numbers)):
+                cleared = first
+                self._installs.clear()
+                for names in self._numbers.values():
+                    names.clear()
+        del self._numbers, self._shelf, self._installs
+        self._route_numbers = {}
         for log in self.logs.values():
+            if Installed in map(type, log.turns):
+                reader.has_had(Installed.kind, log.name)
             for kind, column in ((Delivered.kind, log.got), (Multicasted.kind, log.sent), (ToldSafe.kind, log.safe)):
                 if column.lines:
                     self.kinds[kind] += len(column.lines)
@@ -127,7 +141,12 @@ class Ledger:
 
     def number_of(self, route: Route) -> int:
         """The number of a route."""
-        return self.routes.setdefault(route, len(self.routes))
+        numbers, routes = self._route_numbers, self.routes
+        if not numbers:  # they are dropped when the file is read, and seldom needed again
+            numbers.update((each, number) for number, each in enumerate(routes))
+        if (number := numbers.setdefault(route, len(routes))) == len(routes):
+            routes.append(route)
+        return number
 
     def mentions(self) -> Iterator[tuple[int, int]]:
         """The line and the message of each event about a message."""
@@ -137,7 +156,7 @@ class Ledger:
 
     def until_gaps(self) -> Ledger:
         """A copy in which each log ends at its first gap."""
-        other, routes = copy.copy(self), [*self.routes]
+        other, routes = copy.copy(self), self.routes
         other.logs, other.sender, other.route = dict(self.logs), self.sender[:], self.route[:]
         ends = {log.name: log.gaps[0] for log in self.logs.values() if log.gaps}
         other.states = [event for event in self.states if event.line <= ends.get(event.process, event.line)]
@@ -151,38 +170,61 @@ class Ledger:
                 column.messages, column.lines = of.between(0, end), of.lines[: of.before(end)]
         return other
 
-    def _enter(self, reader: TraceReader, first: int, rows: list[Row], objects: list[dict[str, Any]]) -> None:
-        """Enters some lines. A lookup fails for each value that the reader has not yet found right."""
-        running, numbers, known, shelf = self._running, self._numbers, self._known, self._shelf
-        route, sender, told = self.route, self.sender, self.told
+    def _enter(
+        self,
+        reader: TraceReader,
+        classes: dict[str, type[Row]],
+        first: int,
+        rows: list[Row],
+        objects: list[dict[str, Any]],
+    ) -> None:
+        """Enters some lines. A lookup fails for each value that the reader has not yet found right.
+
+        Each kind of row has a branch of its own, because Python is fastest where an expression meets only one class.
+        """
+        running, numbers, known, plain, shelf = self._running, self._numbers, self._known, self._plain, self._shelf
+        route, sender, told, after, above = self.route, self.sender, self.told, self.after, self.above
+        deliver, multicast, safe = classes[Delivered.kind], classes[Multicasted.kind], classes[ToldSafe.kind]
+        mark, install = classes[Marked.kind], classes[Installed.kind]
         for line, row in enumerate(rows, first):
             try:
-                kind, log = row.event, running[row.process]
-                names, plain = numbers[row.group]
-                if row.action is not UNSET or row.move is not UNSET:
-                    raise KeyError
-                if (m := names.get(row.message)) is None:
-                    if kind == "mark" and row.label != GAP:
-                        self.kinds[kind] += 1
-                        continue
-                    if type(name := row.message) is not str or not name or kind not in _ABOUT_MESSAGES:
-                        raise KeyError
-                    if shelf is None or (m := shelf.get(plain, name)) is None:
-                        m = names[name] = len(told)
-                        route.append(plain)
-                        sender.append(NOBODY)
-                        told.append(None)
-                if kind == "deliver":
+                if type(row) is deliver:
+                    log = running[row.process]
                     column = log.got
+                    if (m := numbers[row.group].get(row.message)) is None:
+                        m = self._number(row.group, row.message)
+                    if m > log.latest:
+                        log.latest = m
                     if row.sender is not None and row.sender != told[m]:
                         if told[m] is not None:
                             raise KeyError
                         told[m] = self._senders[row.sender]
-                elif kind == "multicast" and sender[m] == NOBODY:
-                    route[m] = known[row.group, row.primitive] if row.to is None else self._listed(row)
-                    column, sender[m] = log.sent, log.number
-                elif kind == "safe":
-                    column = log.safe
+                elif type(row) is multicast:
+                    log, names, name = running[row.process], numbers[row.group], row.message
+                    column = log.sent
+                    way = known[row.group, row.primitive] if row.to is None else self._listed(row)
+                    if type(name) is not str or not name:
+                        raise KeyError
+                    m = names[name] = shelf.setdefault(plain[row.group], name, count := len(told))
+                    if m != count:
+                        self._sent_late(m, log, way)
+                    else:
+                        route.append(way)
+                        sender.append(log.number)
+                        told.append(None)
+                        after.append(len(log.got.lines))
+                        above.append(log.latest + 1)
+                        log.latest = m
+                elif type(row) is safe:
+                    column = running[row.process].safe
+                    if (m := numbers[row.group].get(row.message)) is None:
+                        m = self._number(row.group, row.message)
+                elif type(row) is mark and row.label != GAP and row.process in running and row.group in numbers:
+                    self.kinds[Marked.kind] += 1
+                    continue
+                elif type(row) is install:
+                    self._installed_too(line, row)
+                    continue
                 else:
                     raise KeyError
                 column.messages.append(m)
@@ -191,18 +233,51 @@ class Ledger:
             except (KeyError, TypeError):
                 pass
             fields = objects[line - first] if objects else to_builtins(row)
-            if isinstance(event := reader.event(line, fields), ServiceEvent):
+            if (event := reader.event(line, fields)) and not isinstance(event, (Stepped, Moved)):
                 self._take(event, fields)
+
+    def _installed_too(self, line: int, row: Row) -> None:
+        """Enters an install of a view that the reader has found right at another process."""
+        log, number, members = self._running[row.process], row.view["id"], row.view["members"]
+        if type(number) is not int or not number or type(members) is not list or row.came_with is not None:
+            raise KeyError
+        other = self._installs[row.group, number, *members]
+        log.turns.append(Installed(line=line, process=log.name, view=other.view, group=other.group))
+        self.kinds[Installed.kind] += 1
+
+    def _number(self, group: str | None, name: object) -> int:
+        """The number of a message. One that is new has no multicast so far."""
+        names, plain = self._numbers[group], self._plain[group]
+        if type(name) is not str or not name:
+            raise KeyError
+        m = names[name] = self._shelf.setdefault(plain, name, len(self.told))
+        if m == len(self.told):
+            self.route.append(plain)
+            self.sender.append(NOBODY)
+            self.told.append(None)
+            self.after.append(0)
+            self.above.append(0)
+        return m
+
+    def _sent_late(self, m: int, log: Log, route: int) -> None:
+        """Notes the multicast of a message that has been mentioned before."""
+        self.in_order = False
+        if self.sender[m] == NOBODY:
+            self.sender[m], self.route[m] = log.number, route
+        else:
+            self.twice.append(m)
 
     def _listed(self, row: Row) -> int:
         if type(row.to) is not list or row.group is not None:
             raise KeyError
         to, primitive = tuple(row.to), _PRIMITIVES[row.primitive]
-        if number := self.routes.get((DEFAULT_GROUP, to, primitive)):  # type: ignore[call-overload]
-            return int(number)
+        if (number := self._route_numbers.get(Route(DEFAULT_GROUP, to, primitive))) is not None:
+            return number
         if "" in to or not 0 < len(to) == len({*to}):
             raise KeyError
-        return self.number_of(Route(DEFAULT_GROUP, tuple(map(sys.intern, to)), primitive))
+        self.routes.append(route := Route(DEFAULT_GROUP, (*map(sys.intern, to),), primitive))
+        number = self._route_numbers[route] = len(self.routes) - 1
+        return number
 
     def _take(self, event: ServiceEvent, fields: dict[str, Any]) -> None:
         log = self.logs.get(event.process)
@@ -221,21 +296,19 @@ class Ledger:
             self.states.append(event)
         elif isinstance(event, (Installed, Left, Crashed)):
             log.turns.append(event)
-            if isinstance(event, Crashed):
+            if isinstance(event, Installed):
+                self._installs[event.group or None, event.view.id, *event.view.members] = event
+            elif isinstance(event, Crashed):
                 del self._running[log.name]
 
     def _mention(self, event: Delivered | Multicasted | ToldSafe, fields: dict[str, Any], log: Log) -> None:
-        names, plain = self._numbers.setdefault(event.group or None, ({}, self.number_of(Route(event.group))))
-        m = self._shelf.get(plain, event.message) if self._shelf else None
-        if m is None:
-            m = names.setdefault(event.message, len(self.told))
-        if m == len(self.told):
-            self.route.append(plain)
-            self.sender.append(NOBODY)
-            self.told.append(None)
+        group, count = event.group or None, len(self.told)
+        if group not in self._numbers:
+            self._numbers[group], self._plain[group] = {}, self.number_of(Route(event.group))
+        m = self._number(group, event.message)
         column = log.safe
         if isinstance(event, Delivered):
-            column = log.got
+            column, log.latest = log.got, max(log.latest, m)
             if event.sender is not None:
                 if self.told[m] not in (None, event.sender):
                     self.mistold.add(m)
@@ -243,10 +316,11 @@ class Ledger:
         elif isinstance(event, Multicasted):
             column, route = log.sent, self.number_of(Route(event.group, event.to, event.primitive))
             if event.to is None:
-                self._known[event.group or None, fields.get("primitive")] = route
-            if self.sender[m] == NOBODY:
+                self._known[group, fields.get("primitive")] = route
+            if m == count:
                 self.sender[m], self.route[m] = log.number, route
+                self.after[m], self.above[m], log.latest = len(log.got.lines), log.latest + 1, m
             else:
-                self.twice.append(m)
+                self._sent_late(m, log, route)
         column.messages.append(m)
         column.lines.append(event.line)

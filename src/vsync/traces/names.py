@@ -107,28 +107,20 @@ class Names:
 
 
 class Shelf:
-    """The numbers of messages that are seldom looked up. They stand in long strings: a fifth of what a dict takes."""
+    """The numbers of all messages. They stand in long strings: a fifth of what a dict takes, but slower."""
 
     PARTS: Final = 1 << 14
 
     def __init__(self) -> None:
         self._parts = [""] * self.PARTS
+        self._odd: dict[tuple[int, str], int] = {}  # those whose names would be taken for marks
 
-    def take(self, group: int, numbers: dict[str, int]) -> None:
-        """Moves the messages of a group here, but for those whose names would be taken for marks."""
-        parts, size, odd = self._parts, self.PARTS, {}
-        for name, number in numbers.items():
-            if "\0" in name:
-                odd[name] = number
-            else:
-                parts[(hash(name) + group) % size] += f"\0\0{name}\0{group} {number} "
-        numbers.clear()
-        numbers.update(odd)
-
-    def get(self, group: int, name: str) -> int | None:
-        """The number of a message, if it is here."""
-        part = self._parts[(hash(name) + group) % self.PARTS]
-        if name not in part or "\0" in name:
-            return None
-        after = part.partition(f"\0\0{name}\0{group} ")[2]
-        return int(after[: after.index(" ")]) if after else None
+    def setdefault(self, group: int, name: str, number: int) -> int:
+        """The number of a message of a group. If it has none yet, it gets this one."""
+        if "\0" in name:
+            return self._odd.setdefault((group, name), number)
+        part = self._parts[place := (hash(name) + group) % self.PARTS]
+        if name in part and (after := part.partition(f"\0\0{name}\0{group} ")[2]):
+            return int(after[: after.index(" ")])
+        self._parts[place] = f"{part}\0\0{name}\0{group} {number} "
+        return number

@@ -1,51 +1,66 @@
 """Lines of a trace as structs, which msgspec makes and Python reads faster than dicts.
 
-The struct gets a field for each key that the file has had so far. So a row has all that its line says.
+Each kind of event has a struct of its own, with a field for each key that the file has had so far in such an event. So
+a row has all that its line says, and the proof is cheap: written out again, it has as many keys. The fields are in the
+order of the file, so most often the very same bytes come out.
 
 Spec: none. Paper: none.
 """
 
 from __future__ import annotations
 
+import functools
 import io
+import operator
+from collections.abc import Iterable
 from typing import Any, Final
 
 import msgspec
 
+KINDS_MAX: Final = 24
 KEYS_MAX: Final = 48
 MISSES_MAX: Final = 50
+LOOKED_AT: Final = {
+    "deliver": ("group", "message", "process", "sender"),
+    "multicast": ("group", "message", "primitive", "process", "to"),
+    "safe": ("group", "message", "process"),
+    "mark": ("group", "label", "process"),
+    "install": ("came_with", "group", "process", "view"),
+}
+"""The fields that a row of each kind has in any case. No value is checked; one that is missing is None."""
 
+Row = Any
+"""A struct whose class is made while the file is read; or None, for a line that is no service event."""
 
-class Row(msgspec.Struct, omit_defaults=True, gc=False):
-    """What a ledger looks at. No value is checked; one that is missing is None."""
-
-    event: Any = None
-    process: Any = None
-    message: Any = None
-    group: Any = None
-    sender: Any = None
-    primitive: Any = None
-    to: Any = None
-    label: Any = None
-    action: Any = msgspec.UNSET
-    move: Any = msgspec.UNSET
+_ENCODER: Final = msgspec.json.Encoder()
 
 
 class Rows:
-    """Makes the rows of one file."""
+    """Makes the rows of one file. ``classes`` has their present class for each kind of event."""
 
     def __init__(self) -> None:
-        self._others: set[str] = set()
-        self._decode = msgspec.json.Decoder(Row).decode
+        self.classes: dict[str, type[Row]] = {}
+        self._keys: dict[str, list[str]] = {}
+        self._shapes: set[tuple[str, ...]] = set()  # the kinds and keys of the lines that have been learnt from
+        self._decoder: msgspec.json.Decoder[Row] | None = None
         self._misses = 0
+        self._is_verbatim = True  # whether the last lines came out as they went in
+        for kind, keys in LOOKED_AT.items():
+            self._define(kind, [*keys])
 
     def of_lines(self, data: bytes) -> list[Row]:
         """The rows of these lines; none if one is wrong, or if a key would be lost: a new one, or one that is twice."""
-        if self._misses > MISSES_MAX:
+        if self._misses > MISSES_MAX or self._decoder is None:
             return []
         try:
-            rows = [*map(self._decode, io.BytesIO(data))]
-            has_all = data.count(b":") == msgspec.json.encode(rows).count(b":")
+            if self._is_verbatim:  # this way of decoding does not mind where lines end, but the comparison does
+                rows = self._decoder.decode_lines(data)
+                has_all = self._is_verbatim = _ENCODER.encode_lines(rows) == data
+            if not self._is_verbatim:
+                rows = [*map(self._decoder.decode, io.BytesIO(data))]
+                again = _ENCODER.encode_lines(rows)
+                self._is_verbatim = again == data
+                has_all = data.count(b":") == again.count(b":")
         except (msgspec.DecodeError, ValueError, RecursionError):
             has_all = False
         self._misses = 0 if has_all else self._misses + 1
@@ -53,14 +68,56 @@ class Rows:
 
     def of_objects(self, objects: list[dict[str, Any]]) -> list[Row]:
         """The rows of lines that were read as dicts. Their keys are known from now on."""
-        keys = set[str]().union(*objects).difference(Row.__struct_fields__, self._others)
-        if keys and len(self._others) + len(keys) <= KEYS_MAX:
-            self._others |= keys
-            plain = [key for key in sorted(self._others) if key.isprintable() and not {*key} & {'"', "\\"}]
-            fields: Any = [(f"k{n}", Any, msgspec.field(default=msgspec.UNSET, name=k)) for n, k in enumerate(plain)]
-            wider: Any = msgspec.defstruct("Row", fields, bases=(Row,), omit_defaults=True, gc=False)
-            self._decode = msgspec.json.Decoder(wider).decode
+        kinds = [*map(_kind_of, objects)]
+        for kind, fields in zip(kinds, objects, strict=True):
+            if kind and (kind, *fields) not in self._shapes:
+                self._learn(kind, fields)
+        if self._decoder is None:
+            self._decoder = msgspec.json.Decoder(functools.reduce(operator.or_, self.classes.values()))
+        return [*map(self._of_object, kinds, objects)]
+
+    def _of_object(self, kind: str, fields: dict[str, Any]) -> Row:
         try:
-            return msgspec.convert(objects, list[Row])
-        except ValueError:  # a key is no Unicode; an empty row sends each line to the reader
-            return [Row()] * len(objects)
+            return msgspec.convert(fields, self.classes[kind]) if kind in LOOKED_AT else None
+        except ValueError:  # a key is no Unicode
+            return None
+
+    def _learn(self, kind: str, line: Iterable[str]) -> None:
+        if len(self._shapes) < KINDS_MAX * KEYS_MAX:
+            self._shapes.add((kind, *line))
+        keys = [key for key in line if key != "event" and key.isprintable() and not {*key} & {'"', "\\"}]
+        known = self._keys.get(kind)
+        if known is None and (len(self._keys) >= KINDS_MAX or not kind.isprintable()):
+            return
+        merged = _merged(known or [], keys)
+        is_new = known is None or len(merged) > len(known)
+        if len(merged) <= KEYS_MAX and (is_new or (merged != known and len(self._shapes) < KEYS_MAX)):
+            self._define(kind, merged)
+
+    def _define(self, kind: str, keys: list[str]) -> None:
+        fields: Any = [
+            (key, Any, None)
+            if key in LOOKED_AT.get(kind, ())
+            else (f"k{number}", Any, msgspec.field(default=msgspec.UNSET, name=key))
+            for number, key in enumerate(keys)
+        ]
+        self._keys[kind], self._decoder = keys, None
+        self.classes[kind] = msgspec.defstruct("Row", fields, tag=kind, tag_field="event", omit_defaults=True, gc=False)
+
+
+def _kind_of(fields: dict[str, Any]) -> str:
+    """The name of the service event on a line; empty if there is none."""
+    kind = fields.get("event")
+    return kind if type(kind) is str and "action" not in fields and "move" not in fields else ""
+
+
+def _merged(known: list[str], keys: list[str]) -> list[str]:
+    """All these keys, in the order of the latter; each of the others stays behind the key that it follows."""
+    if keys == sorted(keys):
+        return sorted({*known, *keys})
+    merged, place = [*keys], 0
+    for key in known:
+        if key not in merged:
+            merged.insert(place, key)
+        place = merged.index(key) + 1
+    return merged

@@ -10,12 +10,9 @@ import contextlib
 import io
 import os
 import re
-import shutil
 import sys
-import tempfile
 import zlib
 from collections.abc import Collection, Iterable, Iterator
-from difflib import get_close_matches
 from importlib import import_module
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -77,6 +74,9 @@ def rereadable(path: Path | str) -> Iterator[Path]:
     if name != "-" and (os.path.isfile(path) or os.path.isdir(path) or not os.path.exists(path)):
         yield path
         return
+    import shutil  # only here: with what they import, these take more than a megabyte
+    import tempfile
+
     with tempfile.TemporaryDirectory(prefix="vsync-") as directory:
         kept = Path(directory) / "input.jsonl"
         with (
@@ -107,6 +107,8 @@ def mistyped(word: str, known: Iterable[str]) -> str:
 
     Short words are left alone, and those that contain a known one: they may well be other words.
     """
+    from difflib import get_close_matches
+
     small = word.strip().lower()
     alike = [each for each in known if len(each) >= LETTERS_MIN and each not in small]
     return next(iter(get_close_matches(small, alike, 1, cutoff=0.85)), "")

@@ -1,10 +1,10 @@
 """The sieve for causal order and for the order of each sender.
 
 The direct causes of a message are its sender's multicast before it, and what the sender has delivered since. Each
-message gets a *depth* that is greater than theirs, as by Lamport's clock, and follows the file where it can. A process
-can deliver an effect before its cause only where the depth of its deliveries falls.
-Only there are causes followed back, and only down to the least
-depth that is still to come. So no vector is kept, and a process looks at each message once at most.
+message gets a *depth* that is greater than theirs, as by Lamport's clock, and follows the file where it can. If each
+multicast stands before its deliveries, the depth is just the number of the message plus one. A process can deliver an
+effect before its cause only where the depth of its deliveries falls. Only there are causes followed back, and only down
+to the least depth that is still to come. So no vector is kept, and a process looks at each message once at most.
 
 Spec: VSProperties (FIFO, Causal, CausalAcrossPrimitives, DeliveryIntegrity). Paper: Lamport 1978.
 """
@@ -14,6 +14,7 @@ from __future__ import annotations
 from array import array
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
 from typing import Final
 
 from vsync.check.reading import Reading
@@ -29,16 +30,20 @@ class Causes:
     """The causes of all messages of a reading. A message without a recorded multicast has the depth 0."""
 
     def __init__(self, reading: Reading, found: Suspects) -> None:
-        self.reading, self.found = reading, found
-        self.sender, self.logs = reading.ledger.sender, [*reading.ledger.logs.values()]
-        self.depth = array("I", [UNKNOWN]) * len(self.sender)
-        if NOBODY in self.sender:
+        self.reading, self.found, ledger = reading, found, reading.ledger
+        self.sender, self.logs = ledger.sender, [*ledger.logs.values()]
+        count = len(self.sender)
+        self._previous = array("i", [NOBODY]) * count
+        self._effect, self._seen, self._search = array("I", [0]) * count, [0] * count, 0
+        if ledger.in_order:
+            self._until, self._below = ledger.after, ledger.above
+            self.depth = array("I", range(1, count + 1))
+            self._link()
+        else:
+            self._until = array("I", [0]) * count  # how much its sender had delivered
+            self._below = array("I", [0]) * count  # no cause is deeper
             self.depth = array("I", (0 if sender == NOBODY else UNKNOWN for sender in self.sender))
-        self._previous = array("i", [NOBODY]) * len(self.sender)
-        self._below, self._seen, self._effect = (array("I", [0]) * len(self.sender) for _ in range(3))
-        self._until = array("I", [0]) * (len(self.sender) + 1)  # how much its sender had delivered; 0 for NOBODY
-        self._search = 0
-        self._deepen()
+            self._deepen()
 
     def has_cause(self, m: int) -> bool:
         """Whether the sender had done anything before."""
@@ -47,8 +52,8 @@ class Causes:
     def sift(self) -> None:
         """Finds the messages that a process delivers too late."""
         found, reading, sender = self.found, self.reading, self.sender
-        for log in self.logs:
-            got = log.got.messages
+        is_asked = found.asks("Causal", "CausalAcrossPrimitives")
+        for got in (log.got.messages for log in self.logs if log.got.messages):
             senders = {sender[m] for m in got}
             if NOBODY in senders:
                 got = array("I", (m for m in got if sender[m] != NOBODY))
@@ -56,7 +61,7 @@ class Causes:
             found.cases[DEFAULT_GROUP, "FIFO"] += pairs
             for name in ("Causal", "CausalAcrossPrimitives"):
                 found.cases[DEFAULT_GROUP, name] += pairs or sum(map(self.has_cause, got))
-            if found.asks("Causal", "CausalAcrossPrimitives") and not self._overtaken(got, "CausalAcrossPrimitives"):
+            if is_asked and not self._overtaken(got, "CausalAcrossPrimitives"):
                 continue
             for primitives in ORDERED_TOGETHER:
                 asked = [route.primitive in primitives for route in reading.routes]
@@ -75,13 +80,25 @@ class Causes:
             self._follow(effect, least)
         return (self._chain(m, effects) for m in causes if self._seen[m] == self._search)
 
-    def _overtaken(self, got: Sequence[int], guarantee: str) -> bool:
-        depth, below, seen, least, early = self.depth, self._below, self._seen, UNKNOWN, {}
+    def _early(self, got: Sequence[int]) -> dict[int, int]:
+        """The messages that have a cause as deep as one that is delivered later, each with the least such depth."""
+        depth, below, least, early = self.depth, self._below, UNKNOWN, {}
+        if self.reading.ledger.in_order:
+            for m in reversed(got):
+                if m < least:
+                    least = m
+                elif below[m] > least:
+                    early[m] = least + 1
+            return early
         for m in reversed(got):
             if depth[m] < least:
                 least = depth[m]
             elif below[m] >= least:
                 early[m] = least
+        return early
+
+    def _overtaken(self, got: Sequence[int], guarantee: str) -> bool:
+        seen, early = self._seen, self._early(got)
         search = self._search = self._search + 1
         is_broken = False
         for m in got if early else ():
@@ -94,14 +111,16 @@ class Causes:
 
     def _follow(self, effect: int, least: int) -> None:
         """Marks the causes of a message, down to this depth."""
-        depth, seen, search, waiting = self.depth, self._seen, self._search, [effect]
+        depth, seen, search, waiting, until = self.depth, self._seen, self._search, [effect], self._until
         for m in waiting:
             previous = self._previous[m]
-            causes = self.logs[self.sender[m]].got.messages[self._until[previous] : self._until[m]]
-            if previous != NOBODY:
+            if previous == NOBODY:
+                causes = self.logs[self.sender[m]].got.messages[: until[m]]
+            else:
+                causes = self.logs[self.sender[m]].got.messages[until[previous] : until[m]]
                 causes.append(previous)
             for cause in causes:
-                if depth[cause] >= least and seen[cause] != search:
+                if seen[cause] != search and depth[cause] >= least:
                     seen[cause], self._effect[cause] = search, m
                     if self._below[cause] >= least:
                         waiting.append(cause)
@@ -122,6 +141,16 @@ class Causes:
                 self.found.add("FIFO", [m, latest[sender[m]]])
             else:
                 latest[sender[m]] = m
+
+    def _link(self) -> None:
+        """Notes the multicast before each, and which are missing."""
+        previous = self._previous
+        for log in self.logs:
+            for before, m in pairwise(log.sent.messages):
+                previous[m] = before
+        for m, sender in enumerate(self.sender) if NOBODY in self.sender else ():
+            if sender == NOBODY:
+                self.depth[m] = 0
 
     def _deepen(self) -> None:
         """Lets each process go on until it delivers a message whose depth is not known yet."""

@@ -17,7 +17,7 @@ from vsync.check.reading import Reading
 from vsync.check.sieve.causes import Causes
 from vsync.check.sieve.one_order import OneOrder, only
 from vsync.check.sieve.suspects import Suspects
-from vsync.traces.format import GBCAST, Installed, View
+from vsync.traces.format import GBCAST, UNIFORM, Installed, View
 from vsync.traces.stays import Stay, by_view
 
 STAYS_MAX = 100
@@ -33,8 +33,11 @@ class InViews:
     def __init__(self, reading: Reading, found: Suspects, causes: Causes, order: OneOrder) -> None:
         self.ledger, self.found, self.causes, self.order = reading.ledger, found, causes, order
         self.is_gbcast = order.flags(GBCAST)
-        self.has_gbcasts, self.has_uniform = any(self.is_gbcast), any(order.is_uniform)
-        self.sent_in, self.got_in, self.got_by, self.safe_in = (array("I", [0]) * len(reading.route) for _ in range(4))
+        self.is_ordered = order.flags(GBCAST, UNIFORM)  # within its view
+        self.has_ordered = 1 in self.is_ordered
+        self.got_in = [0] * len(reading.route)
+        self.sent_in, self.got_by, self.safe_in = (array("I", [0]) * len(reading.route) for _ in range(3))
+        self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
         self.mark = self.start = self.view = 0
         self.group = ""
         self.delivered: dict[int, array[int]] = {}  # by the mark of a view
@@ -61,7 +64,7 @@ class InViews:
             self.view = number
             own = views[self.view]
             if not members.issubset(own[0].view.members):
-                self._count("CleanFailure", sum(len(stay.got) for stay in own))
+                self.cases["CleanFailure"] += sum(len(stay.got) for stay in own)
             members.update(own[0].view.members)
             self._place(mark, own)
         self.stray_at: dict[tuple[str, int], int] = {}  # by process and stray: the first line of the stay that has it
@@ -73,6 +76,9 @@ class InViews:
         for mark, number in self.numbers.items():
             self.view = number
             self._sift_view(mark, views[self.view])
+        while self.cases:
+            guarantee, cases = self.cases.popitem()
+            self.found.cases[group, guarantee] += cases
 
     def _add(self, guarantee: str, messages: Iterable[int]) -> None:
         self.found.add(guarantee, messages, self.group, self.view)
@@ -80,9 +86,6 @@ class InViews:
     def _each(self, guarantee: str, messages: Iterable[int]) -> None:
         for m in sorted(messages) if self.found.asks(guarantee) else ():
             self._add(guarantee, [m])
-
-    def _count(self, guarantee: str, cases: int) -> None:
-        self.found.cases[self.group, guarantee] += cases
 
     # -- In which view a message is
 
@@ -121,10 +124,10 @@ class InViews:
                     is_late = 0 < self.numbers.get(sent_in[m], 0) < self.view
                     if is_late and self.causes.logs[self.ledger.sender[m]].name not in stay.view.members:
                         self._add("CleanFailure", [m])
-        deliveries = sum(len(stay.got) for stay in stays)
-        self._count("InitialViewEvent", deliveries + sum(len(stay.sent) for stay in stays))
-        self._count("SameViewDelivery", deliveries - first)
-        self._count("SendingViewDelivery", deliveries if sent == first else sent)
+        deliveries = sum([len(stay.got) for stay in stays])
+        self.cases["InitialViewEvent"] += deliveries + sum([len(stay.sent) for stay in stays])
+        self.cases["SameViewDelivery"] += deliveries - first
+        self.cases["SendingViewDelivery"] += deliveries if sent == first else sent
 
     # -- What a process lacks
 
@@ -132,26 +135,39 @@ class InViews:
         if len({stay.log for stay in stays}) < len(stays) and self.view:
             self.found.tangled = "a process installs one view twice"
             stays = [*{stay.log: stay for stay in reversed(stays)}.values()] if len(stays) > STAYS_MAX else stays
-        self._sift_order(stays, delivered := self.delivered.pop(mark))
+        delivered = self.delivered.pop(mark)
+        ordered = only(self.is_ordered, delivered) if self.has_ordered else ()
+        uniform = only(self.order.is_uniform, ordered)
+        if ordered:
+            self._sift_order(stays, has_uniform=bool(uniform), has_gbcasts=len(uniform) < len(ordered))
         if not self.view:
             for stay in stays:
                 self._each("InitialViewEvent", (*stay.got, *stay.sent))
                 if stay.safe:
                     self._told_outside(stay)
             return
-        undelivered = [m for stay in stays for m in stay.sent if self.got_in[m] != mark]
+        got_in, sent_in, safe_in, start, has_cause = (
+            self.got_in,
+            self.sent_in,
+            self.safe_in,
+            self.start,
+            self.causes.has_cause,
+        )
+        undelivered = [m for stay in stays for m in stay.sent if got_in[m] != mark]
         everything = delivered + self._new(delivered, undelivered) if undelivered else delivered
-        uniform = only(self.order.is_uniform, delivered)
-        stable = array("I", (m for m in everything if self.safe_in[m] == self.start) if self.told else ())
+        stable = array("I", [m for m in everything if safe_in[m] == start] if self.told else ())
         lacks = {stay: self._lacking(stay, everything) for stay in stays if stay.end}
         together: dict[object, list[Stay]] = defaultdict(list)
         firsts = {stay.sent[0] for stay in stays if stay.sent}
         for stay, lacking in lacks.items():
-            if stay.got:
-                self._count("ReliableFIFO", any(self.sent_in[m] == mark and m not in firsts for m in stay.got))
-                self._count(
-                    "ReliableCausal", any(self.sent_in[m] == mark and self.causes.has_cause(m) for m in stay.got)
-                )
+            for m in stay.got:
+                if m not in firsts and sent_in[m] == mark:
+                    self.cases["ReliableFIFO"] += 1
+                    break
+            for m in stay.got:
+                if sent_in[m] == mark and has_cause(m):
+                    self.cases["ReliableCausal"] += 1
+                    break
             if lacking and (stay.next or not stay.log.gaps) and self.found.asks("ReliableFIFO", "ReliableCausal"):
                 self._skipped(mark, stay, lacking)
             if stay.next and everything:
@@ -159,7 +175,7 @@ class InViews:
             if isinstance(stay.end, Installed):
                 together[stay.end.view.id, frozenset(stay.view.members), frozenset(stay.end.view.members)].append(stay)
         for some in together.values():
-            self._count("VirtualSynchrony", len(some) - 1)
+            self.cases["VirtualSynchrony"] += len(some) - 1
             sets = [lacks[stay] for stay in some]
             if any(sets):
                 self._each("VirtualSynchrony", set.union(*sets) - set.intersection(*sets))
@@ -189,10 +205,10 @@ class InViews:
         return self.stray_at.get((stay.log.name, m), inf)
 
     def _departs(self, stay: Stay, lacking: set[int], uniform: Sequence[int], stable: Sequence[int]) -> None:
-        self._count("Atomicity", bool(stay.sent))
-        self._count("UniformAgreement", len(uniform))
-        self._count("SafeIndication", len(stable))
-        if lacking := {m for m in lacking if self._when(stay, m) > stay.first}:
+        self.cases["Atomicity"] += bool(stay.sent)
+        self.cases["UniformAgreement"] += len(uniform)
+        self.cases["SafeIndication"] += len(stable)
+        if lacking := lacking and {m for m in lacking if self._when(stay, m) > stay.first}:
             own = lacking.intersection(stay.sent)
             self._each("Atomicity", own)
             if lost := [m for m in own if self._when(stay, m) == inf]:
@@ -219,6 +235,8 @@ class InViews:
 
     def _told_outside(self, stay: Stay) -> None:
         log, told = stay.log, {*stay.safe}
+        if self.ledger.in_order and {self.ledger.sender[m] for m in told} == {log.number}:
+            return
         safe, last = zip(log.safe.messages, log.safe.lines, strict=True), stay.last
         early = [(m, at) for m, at in safe if m in told and stay.first < at < last]
         for column in (log.sent, log.got):
@@ -242,27 +260,30 @@ class InViews:
 
     # -- Order
 
-    def _sift_order(self, stays: list[Stay], delivered: Sequence[int]) -> None:
-        gots = [stay.got for stay in stays if stay.got]
-        if self.has_uniform and only(self.order.is_uniform, delivered) and self.found.asks("ReliableTotalOrder"):
-            *others, longest = sorted((only(self.order.is_uniform, got) for got in gots), key=len)
-            self._count("ReliableTotalOrder", sum(map(len, others)))
+    def _sift_order(self, stays: list[Stay], *, has_uniform: bool, has_gbcasts: bool) -> None:
+        gots = [(stay.got, only(self.is_ordered, stay.got)) for stay in stays if stay.got]
+        if has_uniform and self.found.asks("ReliableTotalOrder"):
+            uniform = (only(self.order.is_uniform, ordered) if has_gbcasts else ordered for _, ordered in gots)
+            *others, longest = sorted(uniform, key=len)
+            self.cases["ReliableTotalOrder"] += sum(map(len, others))
             for got in (*others, self._new([], longest)):
                 if got != longest[: len(got)]:
                     self._add("ReliableTotalOrder", next(c for c in zip(got, longest, strict=False) if c[0] != c[1]))
             self._each("ReliableTotalOrder", longest[len(got) :][:1])
         firsts: dict[int, tuple[Sequence[int], int, int]] = {}
-        for each in gots if self.has_gbcasts and only(self.is_gbcast, delivered) else ():
-            self._before_gbcasts(each, firsts)
+        for each, ordered in gots if has_gbcasts else ():
+            self._before_gbcasts(each, only(self.is_gbcast, ordered) if has_uniform else ordered, firsts)
 
-    def _before_gbcasts(self, got: Sequence[int], firsts: dict[int, tuple[Sequence[int], int, int]]) -> None:
+    def _before_gbcasts(
+        self, got: Sequence[int], gbcasts: Sequence[int], firsts: dict[int, tuple[Sequence[int], int, int]]
+    ) -> None:
         """Compares what a process has delivered between two GBCASTs with what the first has that delivered them."""
         since, place = 0, -1
-        for m in only(self.is_gbcast, got):
+        for m in gbcasts:
             place = got.index(m, place + 1)
             other, begin, end = firsts.setdefault(m, (got, since, place))
             if other is not got or end != place:
-                self._count("GBCASTOrder", 1)
+                self.cases["GBCASTOrder"] += 1
                 mine, theirs = got[since:place], other[begin:end]
                 differs = place != end or (mine != theirs and {*mine} != {*theirs})
                 if differs and (odd := {*got[:place]} ^ {*other[:end]}):

@@ -9,15 +9,15 @@ Spec: VSProperties (WeakTotalOrder, ABCASTOrder, StrongTotalOrder). Paper: 3.1.
 from __future__ import annotations
 
 from array import array
-from bisect import bisect_left
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import groupby, islice, pairwise
+from itertools import groupby, pairwise, repeat
 from typing import Final
 
 from vsync.check.histories import ABCASTS
 from vsync.check.reading import Reading
 from vsync.check.sieve.suspects import Suspects
-from vsync.traces.format import DEFAULT_GROUP, UNIFORM, Installed
+from vsync.traces.format import DEFAULT_GROUP, PRIMITIVES, UNIFORM, Installed
 from vsync.traces.stays import Stay
 
 LISTED_MAX: Final = 10_000
@@ -30,23 +30,25 @@ class OneOrder:
 
     def __init__(self, reading: Reading, found: Suspects) -> None:
         self.reading, self.found = reading, found
+        numbers = [PRIMITIVES.index(route.primitive) for route in reading.routes]
+        self._primitives = bytes([numbers[route] for route in reading.route])
         self.is_abcast, self.is_uniform = (self.flags(*kinds) for kinds in (ABCASTS, [UNIFORM]))
-        self._needed = array("I", [0]) * len(reading.route)  # how many sequences have yet to come to each message
+        self.has_abcasts = 1 in self.is_abcast
+        self._needed: list[int] = []  # how many sequences have yet to come to each message
         self._exists = True  # whether all deliveries of all processes are in one order
 
     def flags(self, *primitives: str) -> bytes:
         """For each message, whether it is of one of these primitives."""
-        asked = [route.primitive in primitives for route in self.reading.routes]
-        return bytes(map(asked.__getitem__, self.reading.route))
+        return self._primitives.translate(bytes(each in primitives for each in PRIMITIVES).ljust(256))
 
     def sift(self) -> None:
         """Finds the circles across all groups."""
         found, logs = self.found, self.reading.ledger.logs.values()
-        if 1 not in self.is_abcast or not found.asks("WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder"):
+        if not self.has_abcasts or not found.asks("WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder"):
             return
         abcasts = [only(self.is_abcast, log.got.messages) for log in logs]
         uniform = [only(self.is_uniform, each) for each in abcasts] if 1 in self.is_uniform else []
-        self._exists = not next(self._circles(abcasts), None)
+        self._exists = not next(self._circles(abcasts), None) if found.has_doubles else self._can_merge(abcasts)
         went_on: dict[str, int] = {}
         for stay in (stay for stays in self.reading.groups.values() for stay in stays if stay.view.id):
             if isinstance(stay.end, Installed):
@@ -66,26 +68,42 @@ class OneOrder:
 
     def sift_together(self, group: str, stays: list[Stay]) -> None:
         """Finds the circles of processes that go together from one view to the next."""
-        known = set[int]()
-        for stay in stays if stays[1:] else ():
-            column = stay.log.got
-            begin, end = bisect_left(column.lines, stay.first), bisect_left(column.lines, stay.last)
-            if end - begin < 2:
-                continue
-            first = self._first(column.messages[begin:end])
-            self.found.cases[group, "WeakTotalOrder"] += len(known & first) > 1
-            known |= first if len(first) > 1 else set()
+        if stays[1:]:
+            self.found.cases[group, "WeakTotalOrder"] += self._two_in_common(
+                stay.log.got.between(stay.first, stay.last) for stay in stays
+            )
         if not self._exists and self.found.asks("WeakTotalOrder"):
             sequences = (stay.log.got.between(stay.first, stay.last) for stay in stays)
             for circle in self._circles([only(self.is_abcast, got) for got in sequences]):
                 self.found.add("WeakTotalOrder", circle, group, stays[0].view.id)
 
-    def _first(self, got: Iterable[int]) -> set[int]:
-        is_abcast = self.is_abcast
-        return {*islice((m for m in got if is_abcast[m]), COMPARED_MAX)}
+    def _two_in_common(self, sequences: Iterable[array[int]]) -> int:
+        """How many sequences share two of their first ABCASTs with the first ones of those before them."""
+        known, cases = set[int](), 0
+        unread: list[array[int]] = []  # their first ones are not in `known` yet
+        for got in sequences if self.has_abcasts else ():
+            if known and len(first := self._first(got, 2)) == 2 and first <= known:  # so it is most often
+                cases += 1
+                unread.append(got)
+                continue
+            while unread:
+                known |= self._first(unread.pop())
+            if len(first := self._first(got)) > 1:
+                cases += len(known & first) > 1
+                known |= first
+        return cases
+
+    def _first(self, got: array[int], most: int = COMPARED_MAX) -> set[int]:
+        is_abcast, first = self.is_abcast, set[int]()
+        for m in got:
+            if is_abcast[m]:
+                first.add(m)
+                if not (most := most - 1):
+                    break
+        return first
 
     def _pairs_in_common(self, sequences: list[array[int]]) -> int:
-        first, pairs = array("I", [0]) * len(self._needed), 0
+        first, pairs = [0] * len(self.is_abcast), 0
         for number, got in enumerate(sequences, start=1):
             if number > 1 and got == sequences[0]:
                 pairs += max(0, len(got) - 1)
@@ -95,6 +113,24 @@ class OneOrder:
                 first[m] = first[m] or number
         return pairs
 
+    def _can_merge(self, given: list[array[int]]) -> bool:
+        """Whether there is no circle in sequences without doubles. It is quicker than to look for one."""
+        sequences = [got for got, _ in groupby(sorted(filter(None, given)))]
+        if len(sequences) < 2:
+            return True
+        needed = [0] * len(self.is_abcast)
+        for got in sequences:
+            for m in got:
+                needed[m] += 1
+        ready, waiting = [*map(iter, sequences)], defaultdict[int, list[Iterator[int]]](list)
+        while ready:
+            for m in (rest := ready.pop()):
+                if len(others := waiting[m]) + 1 < needed[m]:
+                    others.append(rest)
+                    break
+                ready += waiting.pop(m)
+        return not waiting
+
     def _circles(self, given: list[array[int]]) -> Iterator[list[int]]:
         """The messages of each circle. Of equal sequences one is enough."""
         different = [got for got, _ in groupby(sorted(filter(None, given)))]
@@ -103,9 +139,10 @@ class OneOrder:
             sequences = [array("I", (m for m, _ in groupby(got))) for got in different]
         elif len(different) < 2:
             return
-        for got in sequences:
+        for got in sequences if needed else ():
             for m in got:
                 needed[m] = 0
+        needed += repeat(0, len(self.is_abcast) - len(needed))
         for got in sequences:
             for m in got:
                 needed[m] += 1
