@@ -7,6 +7,7 @@ a guarantee. Mistakes that make it do so are planted here, most of them by forge
 from __future__ import annotations
 
 import io
+import json
 from collections.abc import Callable, Iterable
 from functools import lru_cache
 from pathlib import Path
@@ -20,8 +21,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vsync.check import open_views, view_conditions
-from vsync.check.judge import judge_events, judge_file, judge_irregular_file, judge_regular_file
+from vsync.check.judge import Judge, judge_events, judge_file, judge_irregular_file, judge_regular_file
 from vsync.check.judgement import Judgement
+from vsync.check.live import LiveJudge
 from vsync.check.one_order import OneOrder, Place
 from vsync.check.open_views import Irregular
 from vsync.check.regular import RegularJudge
@@ -43,7 +45,7 @@ from vsync.traces.format import (
 )
 from vsync.traces.merge import merge
 from vsync.traces.names import Names, Numbers, split
-from vsync.traces.writer import encoded, header_fields
+from vsync.traces.writer import encoded, event_fields, header_fields
 
 GOOD = [path for part in ("good", "scenarios") for path in sorted((traces_directory() / part).rglob("*.jsonl"))]
 BAD = [path for part in ("bad", "foreign") for path in sorted((traces_directory() / part).rglob("*.jsonl"))]
@@ -109,6 +111,20 @@ def test_what_it_accepts_of_bent_runs_is_accepted_by_the_thorough_judge(events: 
     quick = accepted(events)
     if quick is not None:
         assert_same(quick, judge_events(events))
+
+
+@given(st.one_of(HISTORIES, bent(st.sampled_from(range(2, 8)).map(lambda seed: list(run_of(seed))))))
+@settings(max_examples=200, deadline=None)
+def test_the_live_judge_says_what_the_thorough_one_says(events: list[ServiceEvent]) -> None:
+    """Each violation comes at the same event, and the verdict is the same to the last count, also in between."""
+    live, thorough = LiveJudge(Header()), Judge()
+    for line, event in enumerate(events, start=2):
+        assert live.observe(json.loads(encoded(event_fields(event)))) == thorough.observe(
+            attrs.evolve(event, line=line)
+        )
+        if line % 20 == 0:
+            assert live.judgement() == thorough.judgement()
+    assert live.judgement() == thorough.judgement()
 
 
 @given(legal())

@@ -81,14 +81,20 @@ class KeptNames:
 
 
 class RegularJudge:
-    """Judges the events of a regular trace as they come, in causal order."""
+    """Judges the events of a regular trace as they come, in causal order.
+
+    With `exact`, it forgets no view, and gives no verdict that counts less often than that of the thorough judge.
+    """
 
     def __init__(
         self,
         guarantees: Iterable[str] | None = None,
         claimed: Iterable[str] | None = None,
         promised: Iterable[str] | None = None,
+        *,
+        exact: bool = False,
     ) -> None:
+        self._exact = exact
         self.multicast = KeptNames()
         """The messages that have been multicast; the function that merges the logs needs them."""
         self._excluded = selected(guarantees, claimed, promised)
@@ -148,11 +154,9 @@ class RegularJudge:
         Raises Irregular if it is unknown whether a guarantee was put to the test.
         """
         groups = list(self._groups.values()) or [Group(DEFAULT_GROUP)]
-        for group in groups:
-            group.count_kept()
-        by_group = [(group, self._cases_in(group)) for group in groups]
-        for group, cases in by_group:
-            must(cases["WeakTotalOrder"] > 0 or not group.doubtful, "WeakTotalOrder")
+        by_group = [(group, *self._cases_in(group)) for group in groups]
+        for group, _, cases in by_group:
+            must(not group.doubtful or (cases["WeakTotalOrder"] > 0 and not self._exact), "WeakTotalOrder")
         kinds = {kind for kind, count in self._kinds.items() if count}
         cases = self._cases_in_all()
         findings = [
@@ -161,8 +165,8 @@ class RegularJudge:
             if checker.across_groups
         ]
         findings += [
-            unbroken(name, kinds=group.kinds, cases=cases[name], excluded=self._excluded, group=group.name)
-            for group, cases in by_group
+            unbroken(name, kinds=kinds, cases=cases[name], excluded=self._excluded, group=group.name)
+            for group, kinds, cases in by_group
             for name, checker in GUARANTEES.items()
             if not checker.across_groups
         ]
@@ -183,10 +187,12 @@ class RegularJudge:
             CausalAcrossPrimitives=caused,
         )
 
-    def _cases_in(self, group: Group) -> Counter[str]:
+    def _cases_in(self, group: Group) -> tuple[set[str], Counter[str]]:
+        """Returns the kinds of the events of a group, and the cases."""
+        group = group.with_kept()
         members = (process.memberships.get(group.name) for process in self._processes.values())
         excluding = sum(member.delivered for member in members if member and member.view and member.view.excluding)
-        return group.cases + Counter(
+        return group.kinds, group.cases + Counter(
             SelfInclusion=group.installs,
             InitialViewEvent=group.multicasts + group.deliveries,
             SendingViewDelivery=group.deliveries_sent_here,
@@ -532,7 +538,7 @@ class RegularJudge:
             self._order.close(message.place)
 
     def _drop_views(self, group: Group) -> None:
-        dropped = group.drop_over()
+        dropped = [] if self._exact else group.drop_over()
         for view in dropped:
             for sender in view.first_sent:
                 self._needed[sender] -= 1
