@@ -21,6 +21,7 @@ from vsync.check.judgement import Status
 from vsync.check.profiles import PROFILES
 from vsync.check.sieve.membership import plain_groups
 from vsync.errors import InputError
+from vsync.jobs.time_limit import time_limit
 from vsync.traces import format, ledger
 from vsync.traces.format import GAP, PROMISED, Header, Marked, open_trace
 from vsync.traces.names import Shelf
@@ -192,6 +193,15 @@ def test_the_shelf_is_a_dict(keys: list[tuple[int, str]]) -> None:
         shelf, plain = Shelf(), {}
         for number, key in enumerate(keys):
             assert shelf.setdefault(*key, number) == plain.setdefault(key, number)
+
+
+def test_counting_goes_on_after_two_views_with_one_number(tmp_path: Path) -> None:
+    """The install that breaks the guarantee counts as an install, so its process is not awaited for ever."""
+    views = [("a", 1, "a"), ("c", 2, "ac"), ("a", 2, "a")]
+    lines = [{"event": "install", "process": p, "view": {"id": n, "members": [*members]}} for p, n, members in views]
+    with time_limit(5, of_processor=True):
+        judgement = judge_file(written([*lines, {"event": "leave", "process": "a"}], str(tmp_path)))
+    assert [(f.guarantee, f.times) for f in judgement.findings if f.times] == [("PrimaryComponentMembership", 1)]
 
 
 def test_the_judges_get_few_events_of_a_long_trace(tmp_path: Path) -> None:

@@ -109,11 +109,8 @@ class PrimaryComponentMembership(Checker):
         same = self._installed.setdefault(event.view.id, event)
         if same is event:
             insort(self._numbers, event.view.id)
-        return (
-            self._differs(event, same)
-            or self._goes_past(now, new=same is event)
-            or self._nobody_goes_on(now, histories)
-        )
+        deserted = self._nobody_goes_on(now, histories)  # in any case: violations are counted beyond the first
+        return self._differs(event, same) or self._goes_past(now, new=same is event) or deserted
 
     def _nobody_goes_on(self, now: Happening, histories: Histories) -> Violation | None:
         """Returns the violation if no member of two successive views goes from the one to the other."""
