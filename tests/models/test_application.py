@@ -23,6 +23,7 @@ from vsync.symbol_table import PRIMITIVE, SENDER, SESSION, TO, SymbolTable
 from vsync.testing import Application, Call, ReplicasDiffer, SimulatedGroup, faults
 from vsync.testing.cars import PRICES, AloofCars, Cars, HastyCars, rows_are_answered_once
 from vsync.testing.machine import ApplicationMachine
+from vsync.traces.format import failure_of, open_trace
 from vsync.types import Address
 
 ROWS = st.integers(0, 1)
@@ -93,6 +94,27 @@ def test_updates_by_cbcast_are_found_out(tmp_path: Path) -> None:
     assert "vsync show .hypothesis/vsync/HastyCarsMachine-" in "".join(found.value.__notes__)
     judgement = judge_file(tmp_path / ".hypothesis" / "vsync" / "HastyCarsMachine.jsonl")
     assert {violation.guarantee for violation in judgement.violations} <= {"StateAtJoin"}
+
+
+class StillbornCars(Cars):
+    """The variant that cannot give its state to the second member."""
+
+    def state(self) -> bytes:
+        raise ZeroDivisionError("no state")
+
+
+def test_a_failure_while_the_group_is_founded_leaves_a_trace(tmp_path: Path) -> None:
+    """The error is the application's own, and the trace has it, with what has happened until then."""
+
+    class Stillborn(CarsMachine):
+        application = StillbornCars
+
+    with pytest.raises(ZeroDivisionError) as found:
+        Stillborn.search(HUNT)
+    assert "1. the group is founded, with a member at each of 3 sites" in "".join(found.value.__notes__)
+    with open_trace(tmp_path / ".hypothesis" / "vsync" / "Stillborn.jsonl") as reader:
+        assert failure_of(reader.header).error == "ZeroDivisionError: no state"
+        assert any(getattr(event, "kind", "") == "install" for event in reader)
 
 
 def test_shares_by_an_old_view_are_found_out() -> None:
@@ -205,6 +227,16 @@ def test_story(simulated_group):
     group.settle()
     assert len({{replica.state() for replica in group.replicas().values()}}) == 1
 """
+
+
+def test_the_fixture_keeps_the_trace_of_a_group_that_fails_while_it_is_founded(tmp_path: Path) -> None:
+    """The test never gets such a group, but the fixture has it."""
+    (tmp_path / "conftest.py").write_text('pytest_plugins = ["vsync.testing.fixtures"]\n')
+    (tmp_path / "test_story.py").write_text(STORY.format(cars="Cars") + "\nCars.state = lambda self: 1 / 0\n")
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", "kept", "test_story.py"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=tmp_path)
+    assert "draws what happened" in done.stdout
+    assert "ZeroDivisionError" in judge_file(tmp_path / "kept" / "test_story0" / "group-1.jsonl").notes[0]
 
 
 @pytest.mark.parametrize(("cars", "failed"), [("Cars", 0), ("HastyCars", 1)])

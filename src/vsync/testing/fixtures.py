@@ -47,14 +47,16 @@ def simulated_group(request: pytest.FixtureRequest, tmp_path: Path) -> Generator
     If the test fails, their traces are written into its temporary directory, and the report says where.
     """
     groups: list[SimulatedGroup] = []
+    founded: list[SimulatedGroup] = []  # a test may expect that the founding of a group fails
 
     def make(application: Callable[[Address], Application], *, sites: int = 3) -> SimulatedGroup:
-        groups.append(SimulatedGroup(application, sites=sites))
-        return groups[-1]
+        group = SimulatedGroup(application, sites=sites, on_made=groups.append)
+        founded.append(group)
+        return group
 
     yield make
     if not request.node.stash.get(FAILED, False):
-        for group in groups:
+        for group in founded:
             group.settle()
         return
     for number, group in enumerate(groups, start=1):

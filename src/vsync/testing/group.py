@@ -56,10 +56,17 @@ class SimulatedGroup(Generic[A]):
     """A group of processes that run an application on simulated sites.
 
     Arguments: ``application``, its class, or a function that makes the application of a process; ``sites``, the number
-    of sites at the beginning, with one member each.
+    of sites at the beginning, with one member each; ``on_made``, called with the group before it is founded, so that
+    the caller can ``write`` the run even if the founding fails.
     """
 
-    def __init__(self, application: Callable[[Address], A], *, sites: int = 3) -> None:
+    def __init__(
+        self,
+        application: Callable[[Address], A],
+        *,
+        sites: int = 3,
+        on_made: Callable[[SimulatedGroup[A]], object] = lambda group: None,
+    ) -> None:
         header = Header(source="vsync.testing", configuration={"sites": sites}, promises=PROMISED)
         self.lines: list[Line] = []
         self.header = header
@@ -73,6 +80,7 @@ class SimulatedGroup(Generic[A]):
         self._numbers: Counter[Address] = Counter()
         self._contacts: dict[Address, tuple[Address, ...]] = {}
         founders = tuple(self._next_site(number) for number in range(1, sites + 1))
+        on_made(self)
         self._make(moves.Found(sites=founders))
         for site in founders:
             self.join(site)

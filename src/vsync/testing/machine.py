@@ -111,9 +111,19 @@ class ApplicationMachine(RuleBasedStateMachine):
     @initialize()
     def found(self) -> None:
         """Start a group with one member at each site."""
-        self.over = False
+        self.over = True
         self._steps_taken: list[faults.Step] = []
-        self.group = SimulatedGroup(type(self).application, sites=self.sites)
+        made: list[SimulatedGroup] = []
+        try:
+            self.group = SimulatedGroup(type(self).application, sites=self.sites, on_made=made.append)
+        except HypothesisException:
+            raise
+        except failures.kinds() as error:
+            for group in made:
+                group.story.append(f"the group is founded, with a member at each of {self.sites} sites")
+                self._tell(error, group)
+            raise
+        self.over = False
 
     @rule(step=faults.arrivals())
     def arrive(self, step: faults.Step) -> None:
@@ -164,11 +174,14 @@ class ApplicationMachine(RuleBasedStateMachine):
         except HypothesisException:
             raise  # assume() discards the run
         except failures.kinds() as error:
-            self.group.failure, vars(error)["_vsync_steps"] = error, self._steps_taken
-            if not self._is_a_try:
-                failures.report(error, self.group.story, type(self), self.group.write)
+            self._tell(error, self.group)
             raise
         self.over = False
+
+    def _tell(self, error: BaseException, group: SimulatedGroup) -> None:
+        group.failure, vars(error)["_vsync_steps"] = error, self._steps_taken
+        if not self._is_a_try:
+            failures.report(error, group.story, type(self), group.write)
 
     @classmethod
     def _error_of(cls, steps: Sequence[faults.Step], *, is_a_try: bool) -> BaseException | None:
