@@ -279,6 +279,17 @@ def test_a_campaign_that_is_broken_off_tells_what_it_knows(
     assert told["problems"][0].startswith("one was killed from outside: 2 of 5 runs were made")
 
 
+def test_a_campaign_that_is_cut_short_speaks_only_of_its_runs(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """It does not say that all seeds hold, and counts no samples where there are none."""
+    monkeypatch.setattr(campaign, "results_of", lambda work, seeds, **_: map(work, (0, 2)))
+    assert main(["campaign", "--runs", "5"]) == 2
+    told = " ".join(capsys.readouterr().out.split())
+    assert "2 runs (some of the seeds 0 to 4): no guarantee is violated." in told
+    assert "2 of 5 runs were made; nothing is known of the others" in told
+
+
 def test_a_campaign_of_fewer_runs_than_asked_for_is_no_success(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

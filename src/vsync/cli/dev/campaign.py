@@ -210,10 +210,10 @@ def _stopped(report: Report, asked: int, judged: int, *, interrupted: bool) -> s
     if report.runs == asked and not interrupted:
         return ""
     reason = "stopped by Ctrl-C" if interrupted else report.broken_off or "expected all runs, but no more came"
-    return (
-        f"{reason}: {report.runs} of {asked} runs were made, and TLC has judged {judged} of their "
-        f"{len(report.samples)} samples; nothing is known of the others"
+    by_tlc = (
+        f", and TLC has judged {judged} of their {counted(len(report.samples), 'sample')}" if report.samples else ""
     )
+    return f"{reason}: {report.runs} of {asked} runs were made{by_tlc}; nothing is known of the others"
 
 
 def _sample_judged(
@@ -242,6 +242,8 @@ def _told(campaign: Campaign, columns: int) -> Iterator[Text]:
     """Yields the answer: the failures with commands that show them, or the size of the campaign."""
     report, failed = campaign.report, len(campaign.report.failures)
     seeds = f"seeds {campaign.first_seed} to {campaign.first_seed + max(0, campaign.asked - 1)}"
+    if report.runs < campaign.asked:
+        seeds = f"some of the {seeds}"
     if campaign.stopped:
         yield Text(f"{campaign.stopped[0].upper()}{campaign.stopped[1:]}.", style="yellow")
     if failed:
