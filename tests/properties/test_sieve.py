@@ -195,6 +195,31 @@ def test_the_shelf_is_a_dict(keys: list[tuple[int, str]]) -> None:
             assert shelf.setdefault(*key, number) == plain.setdefault(key, number)
 
 
+def test_logs_that_follow_each_other_find_their_messages_by_pages(tmp_path: Path) -> None:
+    """The numbers are those that a dict of all names gives, and few are looked for on the shelf twice."""
+    names = [(f"g{n % 2}", p, f"{p}{chr(0) * (n == 7)}{n // 2}") for n in range(3000) for p in "abc"]
+    events = []
+    for process in "abc":
+        events += [
+            {"event": "install", "process": process, "group": g, "view": {"id": 1, "members": [*"abc"]}}
+            for g in ("g0", "g1")
+        ]
+        for group, sender, name in names:
+            for kind in ("multicast", "deliver")[sender != process :]:
+                events.append({"event": kind, "process": process, "group": group, "message": name})
+    path, looks, on_shelf = written(events, str(tmp_path)), [], Shelf.setdefault
+
+    def read(at_hand_max: int) -> tuple[list, list]:
+        with patch.object(ledger, "AT_HAND_MAX", at_hand_max), open_trace(path) as reader:
+            found = ledger.Ledger(reader)
+        return found.sender, [*found.mentions()]
+
+    whole = read(len(events))
+    with patch.object(Shelf, "setdefault", lambda *given: looks.append(given) or on_shelf(*given)):
+        assert read(1000) == whole
+    assert len(names) < len(looks) < 1.2 * len(names)
+
+
 def test_counting_goes_on_after_two_views_with_one_number(tmp_path: Path) -> None:
     """The install that breaks the guarantee counts as an install, so its process is not awaited for ever."""
     views = [("a", 1, "a"), ("c", 2, "ac"), ("a", 2, "a")]

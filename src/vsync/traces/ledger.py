@@ -39,7 +39,7 @@ from vsync.traces.format import (
     ToldSafe,
     TraceReader,
 )
-from vsync.traces.names import Shelf
+from vsync.traces.names import AtHand, Pages, Shelf
 from vsync.traces.rows import Row, Rows
 
 AT_HAND_MAX = 10_000
@@ -113,22 +113,20 @@ class Ledger:
         """Whether no multicast is of a message mentioned before. Then each has a greater number than its causes."""
         self.after, self.above = array("I"), array("I")
         """For each message, if so: how many its sender had delivered before; the least number above all its causes."""
-        self._numbers: dict[str | None, dict[str, int]] = {}  # by group: the messages at hand
+        self._numbers: AtHand = {}
         self._plain: dict[str | None, int] = {}  # by group: its usual route
-        self._shelf = Shelf()
+        self._shelf, self._pages = Shelf(), Pages()
         self._running: dict[str, Log] = {}
         self._senders: dict[str, str] = {}
         self._known: dict[tuple[Any, ...], int] = {}  # routes by their fields, as the file has them
         self._installs: dict[tuple[Any, ...], Installed] = {}  # by group, number and members of a view
-        maker, cleared = Rows(), 0
+        maker, cleared, count = Rows(), 0, 0
         for first, rows, objects in reader.rows(maker):
             self._enter(reader, maker.classes, first, rows, objects)
             if first > cleared + max(AT_HAND_MAX, len(self._numbers)):
-                cleared = first
-                self._installs.clear()
-                for names in self._numbers.values():
-                    names.clear()
-        del self._numbers, self._shelf, self._installs
+                self._put_away(count)
+                cleared, count = first, len(self.sender)
+        del self._numbers, self._shelf, self._pages, self._installs
         self._route_numbers = {}
         for log in self.logs.values():
             if Installed in map(type, log.turns):
@@ -205,7 +203,9 @@ class Ledger:
                     way = known[row.group, row.primitive] if row.to is None else self._listed(row)
                     if type(name) is not str or not name:
                         raise KeyError
-                    m = names[name] = shelf.setdefault(plain[row.group], name, count := len(told))
+                    count = len(told)
+                    if self.in_order or (m := names.get(name)) is None:
+                        m = names[name] = shelf.setdefault(plain[row.group], name, count)
                     if m != count:
                         self._sent_late(m, log, way)
                     else:
@@ -236,6 +236,15 @@ class Ledger:
             if (event := reader.event(line, fields)) and not isinstance(event, (Stepped, Moved)):
                 self._take(event, fields)
 
+    def _put_away(self, first: int) -> None:
+        """Keeps nothing at hand. If a multicast is missing from this number on, the log that has it may still come."""
+        if NOBODY in self.sender[first:]:
+            self._pages.write(self._numbers, first)
+        self._pages.put_back()
+        self._installs.clear()
+        for names in self._numbers.values():
+            names.clear()
+
     def _installed_too(self, line: int, row: Row) -> None:
         """Enters an install of a view that the reader has found right at another process."""
         log, number, members = self._running[row.process], row.view["id"], row.view["members"]
@@ -257,6 +266,8 @@ class Ledger:
             self.told.append(None)
             self.after.append(0)
             self.above.append(0)
+        else:
+            self._pages.take(m, self._numbers)
         return m
 
     def _sent_late(self, m: int, log: Log, route: int) -> None:

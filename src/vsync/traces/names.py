@@ -106,6 +106,10 @@ class Names:
         return numbers is not None and number in numbers
 
 
+AtHand = dict[str | None, dict[str, int]]
+"""The numbers of some messages, by group and name."""
+
+
 class Shelf:
     """The numbers of all messages. They stand in long strings: a fifth of what a dict takes, but slower."""
 
@@ -124,3 +128,39 @@ class Shelf:
             return int(after[: after.index(" ")])
         self._parts[place] = f"{part}\0\0{name}\0{group} {number} "
         return number
+
+
+class Pages:
+    """The numbers of messages again, a page for each part of the file: one log names them in much the order of another.
+
+    So who finds one message on the shelf takes its whole page, and need not look for the next thousands.
+    """
+
+    TURNS_MAX: Final = 4
+    """So many pages are taken for one part of the file, however it jumps about."""
+
+    def __init__(self) -> None:
+        self._firsts: list[int] = []  # the first number of each page
+        self._pages: list[list[tuple[str | None, str, array[int]]]] = []  # for each group: the names, their numbers
+        self._taken: set[int] = set()
+
+    def write(self, at_hand: AtHand, first: int) -> None:
+        """Makes a page of the messages at hand that have this number or a greater one."""
+        page = []
+        for group, names in at_hand.items():
+            if new := [name for name, number in names.items() if number >= first and "\0" not in name]:
+                page.append((group, "\0".join(new), array("I", map(names.__getitem__, new))))
+        self._firsts.append(first)
+        self._pages.append(page)
+
+    def take(self, number: int, at_hand: AtHand) -> None:
+        """Puts the page with this number at hand."""
+        place = bisect_right(self._firsts, number) - 1
+        if place >= 0 and place not in self._taken and len(self._taken) < self.TURNS_MAX:
+            self._taken.add(place)
+            for group, names, numbers in self._pages[place]:
+                at_hand[group].update(zip(names.split("\0"), numbers, strict=True))
+
+    def put_back(self) -> None:
+        """Notes that nothing is at hand any more."""
+        self._taken.clear()
