@@ -339,6 +339,22 @@ async def test_lone_messages_are_acknowledged_late_but_in_the_end(live: Live) ->
 
 
 @story(worlds=("virtual",))
+async def test_a_flush_is_not_put_off_by_the_acknowledgement_of_other_messages(live: Live) -> None:
+    """That one may go out between the question of the flush and the delivery that it asks about."""
+    member, other, _ = await live.members()
+    clock, took = asyncio.get_running_loop().time, []
+    for pause_ms in range(0, 50, 2):
+        await asyncio.sleep(0.2)
+        await other.group.cbcast("other")
+        await asyncio.sleep(pause_ms / 1000)
+        began = clock()
+        await member.group.abcast("own", uniform=True)
+        await member.group.flush()
+        took.append(clock() - began)
+    assert max(took) < min(took) + 0.025
+
+
+@story(worlds=("virtual",))
 async def test_a_lone_message_does_not_wait_for_the_end_of_the_turn(live: Live) -> None:
     """Only if the turn before had one, too. After several, the first waits for the others again."""
     member, *_ = await live.members()

@@ -288,7 +288,7 @@ class Driver:
                 self._set_timer(timer, ACKNOWLEDGE_MS[0])
                 return
             self._waited_ms = self._came_bytes = 0
-            self.site.flush_calls.is_waited_for = False
+            self.site.flush_calls.is_waited_for = bool(self.site.flush_calls.asked)  # it may be about the next one
         self._carry_out(self.linked.timer_fired(timer, self._now_ms))
 
     def _may_wait(self) -> bool:

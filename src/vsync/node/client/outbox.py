@@ -79,9 +79,9 @@ class Outbox:
         self._route, self._bodies, self._size = route, [data], len(data) + BODY_BYTES
         if not self._will_send:
             self._will_send, self._turn_ends = True, self._time() + TURN_SECONDS
+            self._loop.call_soon(self._turn_over)
             if may_go_alone and self._was_alone and not self.expects_more:
                 self.send(at_once=True)
-            self._loop.call_soon(self._turn_over)
 
     def send(self, *, at_once: bool = False) -> None:
         """Hand the open parcel to the site, if there is one."""
