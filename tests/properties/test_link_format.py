@@ -20,6 +20,7 @@ from hypothesis import strategies as st
 from vsync.errors import RemoteProtocolError
 from vsync.protocols.link import Links
 from vsync.types import Address
+from vsync.wire import link_format
 from vsync.wire.link_format import (
     DATAGRAM_BYTES_MAX,
     FRAGMENT_BYTES_MAX,
@@ -254,3 +255,12 @@ def test_few_heavy_fragments_are_in_flight_and_the_rest_needs_no_timer(size: int
         if hasattr(effect, "data"):
             effects += ends[effect.to].datagram_received(effect.data, 0)
     assert [effect.payload for effect in effects if hasattr(effect, "payload")] == messages
+
+
+def test_a_wide_datagram_has_the_usual_crc_of_all_its_bytes() -> None:
+    """Another library computes it than for small ones. A flipped bit at the very end is noticed."""
+    ends = Address.of_site(1), Address.of_site(2)
+    data = link_format.datagram(*ends, 1, link_format.Fragment(part=bytes(range(250)) * 40, last=True), 0)
+    assert int.from_bytes(data[36:40]) == zlib.crc32(data[:36] + data[40:])
+    with pytest.raises(RemoteProtocolError, match="CRC"):
+        link_format.decode(data[:-1] + bytes([data[-1] ^ 1]))

@@ -229,12 +229,16 @@ class Group:
         self.deliveries_sent_here += deliveries * part.sent_here
         self.deliveries_repeated += max(0, deliveries - 1)
 
+    def count_kept(self) -> None:
+        """Counts the deliveries of the kept messages, at the end of the trace."""
+        for view in self.views.values():
+            for part in view.kept:
+                self.count(part)
+
     def with_kept(self) -> "Group":
         """Returns a copy in which the deliveries of the kept messages are counted, too."""
-        kept = [part for view in self.views.values() for part in view.kept]
-        other = attrs.evolve(self) if kept else self
-        for part in kept:
-            other.count(part)
+        other = attrs.evolve(self) if any(view.kept for view in self.views.values()) else self
+        other.count_kept()
         return other
 
     def knows(self, view_id: int) -> bool:

@@ -42,6 +42,9 @@ from vsync.messages import (
     Stamp,
 )
 from vsync.protocols.context import Context, Predecessors
+from vsync.protocols.context import behind as behind
+from vsync.protocols.context import beyond as beyond
+from vsync.protocols.context import merged as merged
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.held import Held
 from vsync.protocols.lent import Lent

@@ -189,14 +189,11 @@ class Agenda:
         """Schedule the arrival of one more packet, after those before it in the channel."""
         channel = source, destination
         arrival_ms = self._in_order(channel, self.now_ms + self._latency_ms(channel))
-        self.entered += 1
-        heappush(self.entries, (arrival_ms, self.entered, self._arrive, channel, destination, False))
+        self._enter(arrival_ms, self._arrive, channel, destination, False)
 
     def _latency_ms(self, channel: Channel) -> int:
-        most = self.configuration.latency_ms_max
-        while (drawn := self.chance.getrandbits(most.bit_length())) >= most:  # as `_between` does
-            pass
-        return 1 + drawn + self.clogged.get(channel, 0) if self.clogged else 1 + drawn
+        latency_ms = self._between(1, self.configuration.latency_ms_max)
+        return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
 
     def _in_order(self, channel: Channel, arrival_ms: int) -> int:
         """When something arrives that is due at this time, but overtakes nothing in its channel."""
