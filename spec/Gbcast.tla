@@ -18,6 +18,17 @@
 (* delivered elsewhere; one that changes the view takes five: Propose,      *)
 (* Acknowledge, Commit (SiteViews), Flush and Ready (Flush).                *)
 (*                                                                          *)
+(* That is 2n(n - 1) packets among n members. In a large view, only a       *)
+(* GBCAST goes to all. Another member hands over what it holds just to      *)
+(* those to whom it has sent something in the epoch (HandOver). Each says   *)
+(* that it has taken it. Then the member settles, and tells only the oldest *)
+(* member, the gatherer. When all have settled, each has every message that *)
+(* is for it, from its sender, and with its number if it has one. The       *)
+(* gatherer says so as it ends the epoch. That is four or five messages one *)
+(* after the other; a member with nothing to hand over takes two packets    *)
+(* and sends two, whatever n is. No message goes through the gatherer, and  *)
+(* on FIFO channels none comes after the end of its epoch.                  *)
+(*                                                                          *)
 (* If a member fails, the flush of the next view does the rest.  Either all *)
 (* who go on have settled, and then know the whole epoch; or nobody at all  *)
 (* has ended it.                                                            *)
@@ -32,17 +43,42 @@ VARIABLES
     \* @type: PROCESS -> Set(<<PROCESS, Int, Int>>);
     closes,        \* <<q, k, e>>: q has told it all of epoch e of view k
     \* @type: PROCESS -> Set(<<PROCESS, Int, Int>>);
-    settles        \* <<q, k, e>>: q knows all of it, from everyone
+    settles,       \* <<q, k, e>>: q knows all of it, from everyone; in a large
+                   \* view, the others have all that q had for them
+    \* @type: PROCESS -> Set(PROCESS);
+    awaited        \* in a large view: who has yet to take what it has handed over
 
-closure == <<closes, settles>>
+closure == <<closes, settles, awaited>>
 
 ClosePacket(k, e, messages) == Packet("close", k, messages, <<e>>)
 SettlePacket(k, e)          == Packet("settle", k, {}, <<e>>)
+
+(* In a large view.                                                         *)
+HandoverPacket(k, e, messages) == Packet("handover", k, messages, <<e>>)
+TakenPacket(k, e)              == Packet("taken", k, {}, <<e>>)
+AllSettledPacket(k, e)         == Packet("all settled", k, {}, <<e>>)
 
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
 Mark(p, q) == <<q, current[p], epoch[p]>>
+
+Gatherer(view) == view.members[1]
+Gathers(p) == Large(p) /\ p = Gatherer(CurrentView(p))
+
+(* Whom p tells that it has settled.                                        *)
+Listeners(p) == IF Large(p) THEN {Gatherer(CurrentView(p))} ELSE Members(CurrentView(p))
+
+(* To whom p hands over at least: the destinations of its own messages, the *)
+(* senders of those for which it has proposed a number, and whoever has     *)
+(* still to get a packet about a message that p has forgotten. (A member    *)
+(* cannot see what is under way. It remembers to whom it has multicast in   *)
+(* the epoch.)                                                              *)
+Contacts(p) ==
+    {q \in Members(CurrentView(p)) \ {p} :
+        \/ \E m \in received[p] : m.id[1] = p /\ q \in m.to
+        \/ \E x \in proposals[p] : x.id[1] = q
+        \/ \E i \in DOMAIN net[p][q] : net[p][q][i].type \in {"data", "order", "release"}}
 
 (* Somebody is closing the epoch of p.                                      *)
 ToClose(p) == \E q \in Members(CurrentView(p)) : Mark(p, q) \in closes[p]
@@ -57,7 +93,8 @@ MaySettle(p) ==
     /\ closing[p]
     /\ ~ Blocked(p)
     /\ Mark(p, p) \notin settles[p]
-    /\ \A q \in Members(CurrentView(p)) : Mark(p, q) \in closes[p]
+    /\ IF Large(p) THEN awaited[p] = {}
+       ELSE \A q \in Members(CurrentView(p)) : Mark(p, q) \in closes[p]
 
 (* All members know all of the epoch.                                       *)
 AllSettled(p) ==
@@ -92,15 +129,20 @@ GbcastInit ==
     /\ AbcastInit
     /\ closes  = [p \in Process |-> {}]
     /\ settles = [p \in Process |-> {}]
+    /\ awaited = [p \in Process |-> {}]
 
 Unclosed == <<world, known, current, flushes, readies, time, context, heard, lent, epoch, numbering>>
 
-(* p tells the others all that it holds of the view.                        *)
-TellAll(p, held) ==
+(* p tells these members all that it holds of the view.                     *)
+TellAll(p, Q, held) ==
     /\ closing' = [closing EXCEPT ![p] = TRUE]
     /\ closes' = [closes EXCEPT ![p] = @ \cup {Mark(p, p)}]
-    /\ SendTo(p, Members(CurrentView(p)),
-              ClosePacket(current[p], epoch[p], {m \in held : m.view = current[p]}))
+    /\ \E messages \in {{m \in held : m.view = current[p]}} :
+        IF Large(p)
+        THEN /\ SendTo(p, Q, HandoverPacket(current[p], epoch[p], messages))
+             /\ awaited' = [awaited EXCEPT ![p] = Q \ {p}]
+        ELSE /\ SendTo(p, Q, ClosePacket(current[p], epoch[p], messages))
+             /\ UNCHANGED awaited
 
 (* The n-th multicast of p is a GBCAST to these.                            *)
 MulticastAlone(p, n, to) ==
@@ -109,7 +151,7 @@ MulticastAlone(p, n, to) ==
     /\ \E m \in {Message(<<p, n>>, current[p], to, Stamp(p, "gbcast", clock[p]))} :
         /\ received' = [received EXCEPT ![p] = @ \cup {m}]
         /\ history' = [history EXCEPT ![p] = MulticastedAs(p, m.id, "gbcast")]
-        /\ TellAll(p, received[p] \cup {m})
+        /\ TellAll(p, Members(CurrentView(p)), received[p] \cup {m})
     /\ UNCHANGED <<Unclosed, settles>>
 
 (* p hears that its epoch is being closed, and does its part.               *)
@@ -118,29 +160,71 @@ Close(p) ==
     /\ ~ Frozen(p)
     /\ ToClose(p)
     /\ HasBegun(p)
-    /\ TellAll(p, received[p])
+    /\ ~ Large(p)
+    /\ TellAll(p, Members(CurrentView(p)), received[p])
     /\ UNCHANGED <<Unclosed, received, history, settles>>
+
+(* The same in a large view, towards the members Q.                         *)
+HandOver(p, Q) ==
+    /\ p \notin crashed
+    /\ ~ Frozen(p)
+    /\ ToClose(p)
+    /\ HasBegun(p)
+    /\ Large(p)
+    /\ Contacts(p) \subseteq Q /\ Q \subseteq Members(CurrentView(p)) \ {p}
+    /\ TellAll(p, Q, received[p])
+    /\ UNCHANGED <<Unclosed, received, history, settles>>
+
+(* p takes what q holds, which has come in packet x.                        *)
+Gather(p, q, x) ==
+    /\ received' = Holding(p, {m \in x.messages : m.view > current[p] \/ m.time.epoch >= epoch[p]})
+    /\ closes' = [closes EXCEPT ![p] = @ \cup {<<q, x.view, x.time[1]>>}]
+    /\ UNCHANGED <<Unclosed, closing, history, settles, awaited>>
 
 ReceiveClose(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "close")
-        /\ \E x \in {net[q][p][i]} :
-            /\ received' = Holding(p, {m \in x.messages : m.view > current[p] \/ m.time.epoch >= epoch[p]})
-            /\ closes' = [closes EXCEPT ![p] = @ \cup {<<q, x.view, x.time[1]>>}]
-        /\ UNCHANGED <<Unclosed, closing, history, settles>>
+        /\ Gather(p, q, net[q][p][i])
+
+(* p takes a handover, and says so at once, in whatever epoch it is itself. *)
+ReceiveHandover(p, q) ==
+    \E i \in Arriving(net, q, p) : \E x \in {net[q][p][i]} :
+        /\ p \notin crashed
+        /\ x.type = "handover"
+        /\ ~ FromExcluded(p, q, x)
+        /\ Gather(p, q, x)
+        /\ net' = Send(Take(net, q, p, i), p, {q} \ crashed, <<TakenPacket(x.view, x.time[1])>>)
+
+(* The packet is about the epoch that p is in.                              *)
+OfEpoch(p, x) == x.view = current[p] /\ x.time[1] = epoch[p]
+
+ReceiveTaken(p, q) ==
+    \E i \in DOMAIN net[q][p] :
+        /\ Arrives(p, q, i, "taken")
+        /\ awaited' = IF OfEpoch(p, net[q][p][i]) THEN [awaited EXCEPT ![p] = @ \ {q}] ELSE awaited
+        /\ UNCHANGED <<Unclosed, closing, received, history, closes, settles>>
 
 Settle(p) ==
     /\ p \notin crashed
     /\ MaySettle(p)
     /\ settles' = [settles EXCEPT ![p] = @ \cup {Mark(p, p)}]
-    /\ SendTo(p, Members(CurrentView(p)), SettlePacket(current[p], epoch[p]))
-    /\ UNCHANGED <<Unclosed, closing, received, history, closes>>
+    /\ SendTo(p, Listeners(p), SettlePacket(current[p], epoch[p]))
+    /\ UNCHANGED <<Unclosed, closing, received, history, closes, awaited>>
 
 ReceiveSettle(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "settle")
         /\ settles' = [settles EXCEPT ![p] = @ \cup {<<q, net[q][p][i].view, net[q][p][i].time[1]>>}]
-        /\ UNCHANGED <<Unclosed, closing, received, history, closes>>
+        /\ UNCHANGED <<Unclosed, closing, received, history, closes, awaited>>
+
+(* p hears from the gatherer that all have settled.                         *)
+ReceiveAllSettled(p, q) ==
+    \E i \in DOMAIN net[q][p] :
+        /\ Arrives(p, q, i, "all settled")
+        /\ settles' = IF OfEpoch(p, net[q][p][i])
+                      THEN [settles EXCEPT ![p] = @ \cup {Mark(p, r) : r \in Members(CurrentView(p))}]
+                      ELSE settles
+        /\ UNCHANGED <<Unclosed, closing, received, history, closes, awaited>>
 
 (* The epoch is closed, and p delivers what is left of it in order.         *)
 DeliverRest(p, m) ==
@@ -154,7 +238,8 @@ DeliverRest(p, m) ==
 
 (* All of the epoch is delivered but its GBCASTs: p delivers them, forgets  *)
 (* the epoch, and goes on to the next.  So do the others, and need not be   *)
-(* told what p has delivered.                                               *)
+(* told what p has delivered. The gatherer tells them that all have         *)
+(* settled.                                                                 *)
 End(p) ==
     /\ p \notin crashed
     /\ Closed(p)
@@ -175,10 +260,14 @@ End(p) ==
     /\ closing' = [closing EXCEPT ![p] = FALSE]
     /\ closes'  = [closes EXCEPT ![p] = {x \in @ : x[2] # current[p] \/ x[3] > epoch[p]}]
     /\ settles' = [settles EXCEPT ![p] = {x \in @ : x[2] # current[p] \/ x[3] > epoch[p]}]
+    /\ awaited' = [awaited EXCEPT ![p] = {}]
     /\ proposals' = [proposals EXCEPT ![p] = {}]
     /\ noted'     = [noted EXCEPT ![p] = {}]
     /\ released'  = [released EXCEPT ![p] = {}]
-    /\ UNCHANGED <<world, known, current, flushes, readies, clock, net>>
+    /\ IF Gathers(p) /\ AllSettled(p)
+       THEN SendTo(p, Members(CurrentView(p)), AllSettledPacket(current[p], epoch[p]))
+       ELSE UNCHANGED net
+    /\ UNCHANGED <<world, known, current, flushes, readies, clock>>
 
 (* p installs the next view when there is nothing of this one left.         *)
 InstallNext(p) ==
@@ -186,6 +275,7 @@ InstallNext(p) ==
     /\ InstallInOrder(p)
     /\ closes'  = [closes EXCEPT ![p] = {x \in @ : x[2] > current[p]}]
     /\ settles' = [settles EXCEPT ![p] = {x \in @ : x[2] > current[p]}]
+    /\ awaited' = [awaited EXCEPT ![p] = {}]
 
 AbcastReactInEpoch(p) ==
     /\ \/ Below(p)
@@ -201,5 +291,18 @@ GbcastReact(p) ==
     \/ AbcastReactInEpoch(p)
     \/ Close(p) \/ Settle(p) \/ End(p) \/ InstallNext(p)
     \/ \E m \in received[p] : DeliverRest(p, m)
-    \/ \E q \in Process : ReceiveClose(p, q) \/ ReceiveSettle(p, q)
+    \/ \E Q \in SUBSET Process : HandOver(p, Q)
+    \/ \E q \in Process :
+        \/ ReceiveClose(p, q)    \/ ReceiveSettle(p, q)
+        \/ ReceiveHandover(p, q) \/ ReceiveTaken(p, q) \/ ReceiveAllSettled(p, q)
+
+(****************************************************************************)
+(* Who may send what                                                        *)
+(****************************************************************************)
+
+(* Only the gatherer of a view speaks for all its members.                  *)
+GenuineForAll(q, packet) == packet.type = "all settled" => q = Gatherer(views[packet.view])
+
+GenuineForAllInv ==
+    \A p, q \in Process : \A i \in DOMAIN net[q][p] : GenuineForAll(q, net[q][p][i])
 =============================================================================

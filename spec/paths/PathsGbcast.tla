@@ -8,12 +8,16 @@
 (****************************************************************************)
 EXTENDS MCGbcast, StepsOfAbcast
 
+(* In place of Few: a view of three members is large.                       *)
+Two == 2
+
 PathsInit == Init /\ step = <<"Init">>
 
 PathsReact(p) ==
     \/ StepOfAbcast(p) /\ UNCHANGED closure
     \/ Acknowledging /\ StepOfAcknowledging(p) /\ UNCHANGED <<numbering, closure>>
     \/ Close(p) /\ step' = <<"Close", p>>
+    \/ ToClose(p) /\ HandOver(p, Contacts(p)) /\ step' = <<"HandOver", p, Contacts(p)>>
     \/ Settle(p) /\ step' = <<"Settle", p>>
     \/ \E m \in received[p] : DeliverRest(p, m) /\ step' = <<"DeliverRest", p, m.id>>
     \/ End(p) /\ step' = <<"End", p>>
@@ -21,6 +25,9 @@ PathsReact(p) ==
     \/ \E q \in Process :
         \/ ReceiveClose(p, q) /\ step' = <<"ReceiveClose", p, q>>
         \/ ReceiveSettle(p, q) /\ step' = <<"ReceiveSettle", p, q>>
+        \/ ReceiveHandover(p, q) /\ step' = <<"ReceiveHandover", p, q>>
+        \/ ReceiveTaken(p, q) /\ step' = <<"ReceiveTaken", p, q>>
+        \/ ReceiveAllSettled(p, q) /\ step' = <<"ReceiveAllSettled", p, q>>
 
 (* MCGbcast's MulticastSome, with the list and the kind told.               *)
 PathsMulticast(p) ==

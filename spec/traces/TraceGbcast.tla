@@ -99,6 +99,7 @@ TraceInit ==
     /\ released  = [p \in Process |-> {}]
     /\ closes    = [p \in Process |-> {}]
     /\ settles   = [p \in Process |-> {}]
+    /\ awaited   = [p \in Process |-> {}]
 
 (****************************************************************************)
 (* The recorded step, by its name and arguments.                            *)
@@ -167,6 +168,7 @@ AbcastStep(e) ==
 GbcastStep(e) ==
     CASE e.action = "Gbcast!MulticastAlone" -> MulticastAlone(e.p, e.n, e.to)
       [] e.action = "Gbcast!Close"  -> Close(e.p)
+      [] e.action = "Gbcast!HandOver" -> HandOver(e.p, e.Q)
       [] e.action = "Gbcast!Settle" -> Settle(e.p)
       [] e.action = "Gbcast!End"    -> End(e.p)
       [] e.action = "Gbcast!InstallNext" -> InstallNext(e.p)
@@ -176,6 +178,13 @@ GbcastStep(e) ==
             /\ Came(e).view = e.k /\ Came(e).time = <<e.e>> /\ Ids(Came(e).messages) = e.ids
       [] e.action = "Gbcast!ReceiveSettle" ->
             ReceiveSettle(e.p, e.q) /\ Came(e).view = e.k /\ Came(e).time = <<e.e>>
+      [] e.action = "Gbcast!ReceiveHandover" ->
+            /\ ReceiveHandover(e.p, e.q)
+            /\ Came(e).view = e.k /\ Came(e).time = <<e.e>> /\ Ids(Came(e).messages) = e.ids
+      [] e.action = "Gbcast!ReceiveTaken" ->
+            ReceiveTaken(e.p, e.q) /\ Came(e).view = e.k /\ Came(e).time = <<e.e>>
+      [] e.action = "Gbcast!ReceiveAllSettled" ->
+            ReceiveAllSettled(e.p, e.q) /\ Came(e).view = e.k /\ Came(e).time = <<e.e>>
 
 Step(e) ==
     CASE e.module = "Flush"       -> FlushStep(e)  /\ UNCHANGED <<ordering, numbering, closure>>
@@ -241,6 +250,7 @@ Differing(e) ==
                 <<"noted",     held("noted",     noted'[e.p],     noted[e.p],     idOfNoted)>>,
                 <<"released",  held("released",  released'[e.p],  released[e.p],  itself)>>,
                 <<"closes",    as("closes",    closes'[e.p],    closes[e.p])>>,
+                <<"awaited",   as("awaited",   awaited'[e.p],   awaited[e.p])>>,
                 <<"settles",   as("settles",   settles'[e.p],   settles[e.p])>>} : ~ x[2]}
 
 Judge ==

@@ -382,7 +382,32 @@ class Close(Travels, frozen=True, kw_only=True, tag=0x2B):
 
 
 class Settled(Travels, frozen=True, kw_only=True, tag=0x2C):
-    """About an epoch of a view: "I have every message of it that any member had".  Spec: Gbcast!SettlePacket."""
+    """About an epoch of a view: "I have every message of it that any member had".  Spec: Gbcast!SettlePacket.
+
+    In a large view, to the gatherer: "the others have all that I had for them".
+    """
+
+    view: Natural
+    epoch: Natural
+
+
+class Handover(Travels, frozen=True, kw_only=True, tag=0x30):
+    """``Close`` in a large view; the receiver answers with ``Taken``.  Spec: Gbcast!HandoverPacket."""
+
+    view: Natural
+    epoch: Natural
+    messages: tuple[Message, ...]
+
+
+class Taken(Travels, frozen=True, kw_only=True, tag=0x31):
+    """About an epoch of a large view: "I have what you have handed over".  Spec: Gbcast!TakenPacket."""
+
+    view: Natural
+    epoch: Natural
+
+
+class AllSettled(Travels, frozen=True, kw_only=True, tag=0x3A):
+    """From the gatherer of a large view: all members have settled the epoch.  Spec: Gbcast!AllSettledPacket."""
 
     view: Natural
     epoch: Natural
@@ -486,10 +511,11 @@ class StateDeclined(Travels, frozen=True, kw_only=True, tag=0x36):
 
 FlushPacket = DeliveryAsked | DeliveryConfirmed
 TransferPacket = StateAsked | StateBlock | BlockReceived | TransferDone | StateDeclined
-OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | Close | Settled
+EpochPacket = Close | Settled | Handover | Taken | AllSettled
+OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | EpochPacket
 Packet = Data | Flush | Ready | Acknowledgement | OrderPacket
 PACKETS = frozenset(get_args(Packet))
-WITH_MESSAGES = frozenset({Data, Flush, Close})
+WITH_MESSAGES = frozenset({Data, Flush, Close, Handover})
 
 
 def is_packet(payload: object) -> TypeGuard[Packet]:
@@ -501,7 +527,7 @@ def messages_in(packet: Packet) -> tuple[Message, ...]:
     """The messages that a packet contains; a new one of its sender comes last."""
     if type(packet) is Data:  # match and isinstance would be slower, and this is asked about each packet
         return (*packet.carried, packet.message) if packet.carried else (packet.message,)
-    if type(packet) is Close:
+    if type(packet) is Close or type(packet) is Handover:
         return packet.messages
     return packet.unstable if type(packet) is Flush else ()
 

@@ -15,6 +15,8 @@ from vsync.effects import Deliver
 from vsync.errors import LocalProtocolError
 from vsync.messages import Data, Gathered
 from vsync.protocols.waiting_requests import ALONE_BYTES_MIN, TOGETHER_BYTES_MAX, TOGETHER_MAX
+from vsync.sim import moves
+from vsync.sim.world import World
 from vsync.types import Address
 
 ADA, EVE, MAX = (Address.of_site(number).process(1) for number in (1, 2, 3))
@@ -181,3 +183,20 @@ def test_the_size_of_a_multicast_is_forgotten_with_it(sites: Sites) -> None:
     sites.run()
     assert not sites.site(ADA).multicasts.received
     assert not sites.site(ADA).multicasts._bytes
+
+
+def test_the_trace_of_who_stops_has_the_multicasts_of_its_company() -> None:
+    """Two processes of a site wait for company when one crashes. It still delivers what the other has multicast."""
+    lines: list[dict] = []
+    world, site = World(recording=False, on_line=lines.append), Address.of_site(1)
+    stays, stops = site.process(1), site.process(2)
+    world.make(moves.Found(sites=(site,)))
+    for process in (stays, stops):
+        world.make(moves.StartProcess(process=process))
+        world.make(moves.JoinGroup(process=process, name="g"))
+    for process in (stays, stays, stops):
+        world.make(moves.Multicast(process=process, to=tuple(world.groups()), payload="m"), at_ms=1)
+    world.make(moves.CrashProcess(process=stops), at_ms=1)
+    events = [(line["event"], line["process"]) for line in lines if line.get("message") == f"{stays}:2"]
+    assert events[0] == ("multicast", str(stays))
+    assert ("deliver", str(stops)) in events

@@ -61,6 +61,7 @@ class Growth:
     multicast: ``ordering_bytes``, and the number of other messages ``carried`` with it. ``view_messages`` and
     ``view_ms`` (virtual time) count from the suspicion by all sites until all have installed the view. ``latency_ms``
     is the latency of a packet. ``heartbeats`` is how many datagrams an idle site sends a second, on average.
+    ``change_messages`` are those of a change of a group when no multicast has been made since the last one.
     """
 
     sites: int
@@ -73,6 +74,7 @@ class Growth:
     view_messages: int
     view_ms: int
     heartbeats: float = 0.0
+    change_messages: int = 0
 
     def as_json(self) -> dict[str, Any]:
         """The fields by their names."""
@@ -144,6 +146,11 @@ def _growth(number: int) -> Growth:
     _multicast(run, MULTICASTS)
     multicasting = run.meter
     copies = multicasting.messages["Data"]
+    for process, group in run.world.memberships()[-2:]:
+        run.set_meter()
+        run.make(moves.LeaveGroup(process=process, group=group))
+        run.run()
+    changing = run.meter
     run.set_meter()
     begun_ms = run.now_ms
     run.make(moves.CrashSite(site=sites[-1]))
@@ -162,6 +169,7 @@ def _growth(number: int) -> Growth:
         view_messages=run.meter.messages.total(),
         view_ms=max(time_ms for time_ms, _ in run.meter.installs) - begun_ms,
         heartbeats=heartbeats(number),
+        change_messages=changing.messages.total(),
     )
 
 

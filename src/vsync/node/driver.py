@@ -112,7 +112,7 @@ class Driver:
         self._waited_ms = self._came_bytes = 0  # since the last acknowledgement of deliveries
         self._unsent: dict[int, list[bytes]] = {}
         self._busy: dict[Client, None] = {}
-        self._directory = self.site.groups.directory
+        self._revision = self.site.groups.revision
         self._stored: object = None
         self._gathers = self._will_step = self._is_stepping = False
 
@@ -236,8 +236,8 @@ class Driver:
     def _carry_out(self, effects: Iterable[LinkedEffect]) -> None:
         if self.ended:
             return
-        if self._directory is not self.site.groups.directory:
-            self._directory = self.site.groups.directory
+        if self._revision != self.site.groups.revision:
+            self._revision = self.site.groups.revision
             for each in self.clients.values():
                 each.groups_changed()
         for effect in effects:

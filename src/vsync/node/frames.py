@@ -19,7 +19,7 @@ from vsync.errors import RemoteProtocolError
 from vsync.node.bodies import decoder_of, encoded
 from vsync.types import SITE_MAX, Address, SiteView
 
-VERSIONS = (3, 3)
+VERSIONS = (4, 4)
 """The oldest and the newest version that this release speaks with other nodes."""
 
 LENGTH_BYTES: Final = 4

@@ -117,9 +117,8 @@ class Seats:
 
     def note_groups(self) -> None:
         """Note each group as it is when the site adds the process: that is told of it later, with all changes since."""
-        for group in self.site.groups.directory.values():
-            if self.me in group.view.members:
-                self._groups.setdefault(group.address, group)
+        for group in self.site.groups.groups_of(self.me):
+            self._groups.setdefault(group.address, group)
 
     def told(self, effect: Told) -> bool:
         """Take what the site tells the process; return whether it concerns a seat."""

@@ -5,6 +5,10 @@ message that it holds; each of them does the same. A member that has heard from 
 member that has received this announcement from all delivers the remaining messages of the epoch, then the GBCASTs, and
 begins the next epoch. If a member fails meanwhile, the flush of the next view completes the epoch.
 
+In a large view, only a GBCAST goes to all. Another member hands its messages over just to those to whom it has sent
+something in the epoch. When they have taken them, it tells the oldest member, which tells all when all have done so. So
+the work of a member for a GBCAST depends on whom it talks to, and not on the size of the view.
+
 Whoever has something to multicast begins it before it closes the next epoch. So a member that makes one GBCAST after
 the other does not keep the others from multicasting.
 
@@ -19,7 +23,7 @@ from typing import Any, ClassVar
 
 from vsync.actions import action
 from vsync.effects import BeginEpoch, Deliver, ProcessEffect, RecordMulticast
-from vsync.messages import Close, Content, Message, Primitive, Settled
+from vsync.messages import AllSettled, Close, Content, Handover, Message, Packet, Primitive, Settled, Taken
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import Handlers
 from vsync.types import Address, MessageId
@@ -37,18 +41,41 @@ class GbcastMachine(AbcastMachine):
     handlers: ClassVar[Handlers] = AbcastMachine.handlers | {
         Close: lambda self, q, packet: self.receive_close(q, packet.view, packet.epoch, packet.messages),
         Settled: lambda self, q, packet: self.receive_settle(q, packet.view, packet.epoch),
+        Handover: lambda self, q, packet: self.receive_handover(q, packet.view, packet.epoch, packet.messages),
+        Taken: lambda self, q, packet: self.receive_taken(q, packet.view, packet.epoch),
+        AllSettled: lambda self, q, packet: self.receive_all_settled(q, packet.view, packet.epoch),
     }
 
-    __slots__ = ("_marks", "closes", "patient", "settles")
+    __slots__ = ("_marks", "awaited", "closes", "patient", "settles")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
         self.closes: set[Mark] = set()
         self.settles: set[Mark] = set()
+        self.awaited: set[Address] = set()
         self.patient = False  # whether the protocols above may have something to begin first (``go_on``)
         self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch
 
     # -- Decisions ------------------------------------------------------------------------------
+
+    def gathers(self) -> bool:
+        """Whether this is the oldest member of a large view.  Spec: Gbcast!Gathers."""
+        return self.large and self.views[self.current].members[0] == self.who
+
+    def listeners(self) -> tuple[Address, ...]:
+        """Whom this member tells that it has settled.  Spec: Gbcast!Listeners."""
+        members = self.views[self.current].members
+        return members[:1] if self.large else members
+
+    def contacts(self) -> frozenset[Address]:
+        """To whom this member of a large view has sent something that may matter.  Spec: Gbcast!Contacts, or more."""
+        return frozenset(self.lent.reached.union([id.sender for id in self.proposals]) - {self.who})
+
+    def genuine(self, q: Address, packet: Packet) -> bool:
+        """Whether q is the gatherer, if it speaks for all members.  Spec: Gbcast!GenuineForAll."""
+        if type(packet) is AllSettled and packet.view in self.views and q != self.views[packet.view].members[0]:
+            return False
+        return AbcastMachine.genuine(self, q, packet)
 
     def to_close(self) -> bool:
         """Whether another member is closing the epoch and this one has not joined in yet.  Spec: Gbcast!ToClose."""
@@ -61,13 +88,13 @@ class GbcastMachine(AbcastMachine):
         return not self.patient and not self.may_begin_next()
 
     def may_settle(self) -> bool:
-        """Whether all members have sent their messages of the epoch.  Spec: Gbcast!MaySettle."""
-        return (
-            self.closing and self.closes >= self._marks and not (self._mark(self.who) in self.settles or self.blocked)
-        )
+        """Whether all members have sent their messages; in a large view, taken its own.  Spec: Gbcast!MaySettle."""
+        if not self.closing or (self.awaited if self.large else not self.closes >= self._marks):
+            return False
+        return not (self._mark(self.who) in self.settles or self.blocked)
 
     def all_settled(self) -> bool:
-        """Whether every member has announced that it has the whole epoch.  Spec: Gbcast!AllSettled."""
+        """Whether every member has settled, so that all have their messages.  Spec: Gbcast!AllSettled."""
         return self.settles >= self._marks and self.current > 0
 
     def closed(self) -> bool:
@@ -107,34 +134,59 @@ class GbcastMachine(AbcastMachine):
         )
         self.sent = n
         self.hold_own(m)
-        return [RecordMulticast(message=m), *self._tell_all()]
+        return [RecordMulticast(message=m), *self._tell_all(self.views[self.current].members)]
 
     @action("Gbcast!Close")
     def close(self) -> list[ProcessEffect]:
         """Join in closing the epoch: stop multicasting, and send all messages held."""
         assert self.to_close()
         assert self.has_begun()
-        return self._tell_all()
+        return self._tell_all(self.views[self.current].members)
+
+    @action("Gbcast!HandOver")
+    def hand_over(self, Q: frozenset[Address]) -> list[ProcessEffect]:
+        """Join in closing the epoch of a large view: stop multicasting, and send these members all messages held."""
+        assert self.to_close()
+        assert self.has_begun()
+        return self._tell_all(tuple(sorted(Q)))
 
     @action("Gbcast!ReceiveClose")
     def receive_close(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
         """Take all messages that q holds."""
-        if messages:
-            self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
-        self.closes.add((q, k, e))
+        self._gather(q, k, e, messages)
+        return []
+
+    @action("Gbcast!ReceiveHandover")
+    def receive_handover(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> list[ProcessEffect]:
+        """Take all messages that q holds, and say so."""
+        self._gather(q, k, e, messages)
+        return self.send((q,), Taken(view=k, epoch=e))
+
+    @action("Gbcast!ReceiveTaken")
+    def receive_taken(self, q: Address, k: int, e: int) -> list[ProcessEffect]:
+        """Learn that q has what this member has handed over."""
+        if (k, e) == (self.current, self.epoch):
+            self.awaited.discard(q)
         return []
 
     @action("Gbcast!Settle")
     def settle_epoch(self) -> list[ProcessEffect]:
-        """Announce that this member has the whole epoch."""
+        """Announce that this member has the whole epoch; in a large view, that the others have its part."""
         assert self.may_settle()
         self.settles.add(self._mark(self.who))
-        return self.send(self.views[self.current].members, Settled(view=self.current, epoch=self.epoch))
+        return self.send(self.listeners(), Settled(view=self.current, epoch=self.epoch))
 
     @action("Gbcast!ReceiveSettle")
     def receive_settle(self, q: Address, k: int, e: int) -> list[ProcessEffect]:
-        """Learn that q has the whole epoch."""
+        """Learn that q has settled."""
         self.settles.add((q, k, e))
+        return []
+
+    @action("Gbcast!ReceiveAllSettled")
+    def receive_all_settled(self, q: Address, k: int, e: int) -> list[ProcessEffect]:
+        """Learn from the gatherer that all members have settled."""
+        if (k, e) == (self.current, self.epoch):
+            self.settles |= self._marks
         return []
 
     @action("Gbcast!DeliverRest")
@@ -144,8 +196,11 @@ class GbcastMachine(AbcastMachine):
 
     @action("Gbcast!End")
     def end(self) -> list[ProcessEffect]:
-        """Deliver the GBCASTs, forget the epoch, and begin the next."""
+        """Deliver the GBCASTs, forget the epoch, and begin the next. The gatherer says that all have settled."""
         assert self.may_end()
+        told: list[ProcessEffect] = []
+        if self.gathers() and self.all_settled():
+            told = self.send(self.views[self.current].members, AllSettled(view=self.current, epoch=self.epoch))
         mine = [m for m in self.gbcasts() if self.who in m.to]
         for m in mine:
             self.time[m.id.sender] = max(self.time.get(m.id.sender, 0), m.id.number)
@@ -155,7 +210,7 @@ class GbcastMachine(AbcastMachine):
         self.closing = False
         self._forget_marks()
         self.forget_all_numbers()
-        return [*[Deliver(message=m) for m in mine], BeginEpoch(epoch=self.epoch)]
+        return [*told, *[Deliver(message=m) for m in mine], BeginEpoch(epoch=self.epoch)]
 
     @action("Gbcast!InstallNext")
     def install(self) -> list[ProcessEffect]:
@@ -179,7 +234,7 @@ class GbcastMachine(AbcastMachine):
         if not self.current or not (self.closes or self.settles or self.known > self.current):
             return None
         if not self.closing and self.to_close() and self.has_begun():
-            return self.close()
+            return self.hand_over(self.contacts()) if self.large else self.close()
         if self.closing and self.may_settle():
             return self.settle_epoch()
         all_settled = self.all_settled()
@@ -215,6 +270,7 @@ class GbcastMachine(AbcastMachine):
 
     def snapshot(self) -> dict[str, Any]:
         return super().snapshot() | {
+            **({"awaited": [str(q) for q in sorted(self.awaited)]} if self.large else {}),
             "closes": [[str(q), k, e] for q, k, e in sorted(self.closes)],
             "settles": [[str(q), k, e] for q, k, e in sorted(self.settles)],
         }
@@ -224,14 +280,25 @@ class GbcastMachine(AbcastMachine):
     def _mark(self, q: Address) -> Mark:
         return (q, self.current, self.epoch)
 
-    def _tell_all(self) -> list[ProcessEffect]:
+    def _tell_all(self, to: tuple[Address, ...]) -> list[ProcessEffect]:
+        """Close the epoch, and tell these members all that is held.  Spec: Gbcast!TellAll."""
         self.closing = True
         self.closes.add(self._mark(self.who))
         held = tuple(self.held(self.current))
-        return self.send(self.views[self.current].members, Close(view=self.current, epoch=self.epoch, messages=held))
+        if not self.large:
+            return self.send(to, Close(view=self.current, epoch=self.epoch, messages=held))
+        self.awaited = set(to) - {self.who}
+        return self.send(to, Handover(view=self.current, epoch=self.epoch, messages=held))
+
+    def _gather(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> None:
+        """Take what q holds as it closes an epoch.  Spec: Gbcast!Gather."""
+        if messages:
+            self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
+        self.closes.add((q, k, e))
 
     def _forget_marks(self) -> None:
         """Keep only the marks of this epoch, which has just begun, and of later ones."""
+        self.awaited.clear()
         k, e = past = self.current, self.epoch
         self.closes = {mark for mark in self.closes - self._marks if mark[1:] >= past}
         self.settles = {mark for mark in self.settles - self._marks if mark[1:] >= past}

@@ -35,9 +35,9 @@ the oldest site lacks the directory, then all sites that had it have failed. So 
 only at such sites, and the oldest site begins with an empty directory.
 
 Unlike Birman and Joseph 1987, where a site caches the views of groups that have no members there, each site here knows
-all groups: lookups are free and never stale, but changes go to all sites. And a refusal is not a reply but travels like
-a change, although it changes nothing. A reply could overtake the request on its way to the site of a new member, which
-would then keep the request for ever.
+all groups (``vsync.protocols.known_groups``): lookups are free and never stale, but changes go to all sites. And a
+refusal is not a reply but travels like a change, although it changes nothing. A reply could overtake the request on its
+way to the site of a new member, which would then keep the request for ever.
 
 Spec: Groups.
 Paper: Birman and Joseph 1987, sections 2.4, 3.1, 3.2 and 4.
@@ -45,7 +45,7 @@ Paper: Birman and Joseph 1987, sections 2.4, 3.1, 3.2 and 4.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from itertools import repeat
 from typing import Any
 
@@ -76,7 +76,6 @@ from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
     AddMember,
     Configure,
-    Content,
     CreateGroup,
     DirectoryShown,
     EnrolProcess,
@@ -98,7 +97,8 @@ from vsync.messages import (
     multicasts_in,
     spoken_for,
 )
-from vsync.protocols.directory import NO_VIEW, bereft, changed, decides, in_vain, may_join, unanswered
+from vsync.protocols.directory import NO_VIEW, Directory, bereft, changed, decides, in_vain, may_join, unanswered
+from vsync.protocols.known_groups import KnownGroups
 from vsync.protocols.newcomers import AsTold, Newcomer, Newcomers, as_known, unwelcomed_in
 from vsync.protocols.waiting_requests import REQUESTS_MAX as REQUESTS_MAX
 from vsync.protocols.waiting_requests import OnWay, WaitingRequests, asked_once, nothing_is
@@ -114,9 +114,6 @@ from vsync.requests import (
 )
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address, Group, Kind, MessageId, View
-
-#: For how many lists of destinations a site keeps in mind whom they reach.
-REACHED_MAX = 1 << 8
 
 #: Why a process does not become a member.
 WRONG_CREDENTIALS = "wrong credentials"
@@ -138,7 +135,7 @@ class Asking:
     sites: frozenset[Address]
 
 
-class GroupsMachine:
+class GroupsMachine(KnownGroups):
     """The process groups, as one site knows them, and the processes of this site.
 
     Inputs: ``start``, ``process_crashed`` and ``request`` for the processes of this site; ``delivered``, ``epoch_over``
@@ -147,16 +144,14 @@ class GroupsMachine:
     """
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
+        super().__init__()
         self.who = who
         self.recording = recording
-        self.site_view = NO_VIEW
-        self.directory: dict[Address, Group] = {}
-        self.before: dict[Address, Group] = {}  # the directory before the last changes
+        self.before: Directory = {}  # the groups that the last changes were about, as they were before
         self.informed = False
         self.beginning = 0  # the view of the sites in which they have last begun anew
         self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
         self.asked: dict[tuple[Address, Address], JoinAsked] = {}  # by group and process
-        self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
         self.failed_here: set[Address] = set()  # local processes that have failed, until all groups have excluded them
         self.requests = WaitingRequests()
         self.has_news = False  # whether the last request may change what begins next
@@ -169,76 +164,15 @@ class GroupsMachine:
         self.joining: dict[tuple[Address, str], Joining] = {}  # what local processes wait for, by the group's name
         self.asking: dict[tuple[Address, Address], Asking] = {}  # the sites that they have asked, by group and process
         self.founded = 0  # how many groups local processes have founded
-        self._reached: dict[tuple[Address, ...], tuple[frozenset[Address], tuple[Address, ...]]] = {}
-        self._reached_in: tuple[dict[Address, Group], View] = self.directory, self.site_view
         self.newcomers = Newcomers()  # the members whom nobody has welcomed, as far as this site knows
 
     # -- Looking --------------------------------------------------------------------------------
-
-    def lookup(self, name: str) -> Group | None:
-        """The group of this name, if there is one.  Paper: Birman and Joseph 1987, section 3.2 (pg_lookup)."""
-        return next((group for group in self.directory.values() if group.name == name and group.view.members), None)
-
-    def groups_of(self, process: Address) -> list[Group]:
-        """The groups that a process is in, ordered by address."""
-        return [group for _, group in sorted(self.directory.items()) if process in group.view.members]
-
-    def recipients(self, to: Iterable[Address]) -> frozenset[Address]:
-        """The processes to which these groups and processes refer now.  Spec: Groups!Recipients."""
-        found: set[Address] = set()
-        for each in to:
-            if each.kind is not Kind.GROUP:
-                found.add(each)
-            elif each in self.directory:
-                found.update(self.directory[each].view.members)
-        return frozenset(found)
-
-    def sites_of(self, to: Iterable[Address]) -> frozenset[Address]:
-        """The sites of the view where these groups and processes live.  Spec: Groups!SitesOf."""
-        at = {p.at for p in self.recipients(to)}
-        return frozenset([site for site in self.site_view.members if site in at])
-
-    def reached(self, to: tuple[Address, ...]) -> tuple[frozenset[Address], tuple[Address, ...]]:
-        """The sites to which a multicast to these groups and processes goes, and the local processes that get it.
-
-        They are worked out once for each list of destinations, until the groups, the sites or the processes change.
-        """
-        if self._reached_in[0] is not self.directory or self._reached_in[1] is not self.site_view:
-            self._reached_in = self.directory, self.site_view
-            self._reached.clear()
-        if (found := self._reached.get(to)) is None:
-            recipients = self.recipients(to)
-            found = self.sites_of(to), tuple(sorted(p for p in self.running if p in recipients))
-            if len(self._reached) >= REACHED_MAX:
-                self._reached.clear()
-            self._reached[to] = found
-        return found
 
     def waits_for(self) -> list[str]:
         """What is still to be done here, in words; empty when nothing is.  Spec: Groups!Settled."""
         waiting = [*self.requests, *self.calling.values(), *self.changes, *self.asked.values(), *sorted(self.killed)]
         newcomers = [f"{p} to be welcomed in {g}" for g, p in sorted(self.newcomers.unwelcomed)]
         return [*map(str, waiting), *newcomers, *(f"{site} to be informed" for site in sorted(self.uninformed))]
-
-    def genuine(self, site: Address, said: Content | GroupChange) -> bool:
-        """Whether a correct site may send this content, which is being delivered.  Spec: Groups!Genuine, GenuineChange.
-
-        The site of the oldest member says who is added or refused. The site of any member may add a process that has
-        not asked, or configure the group. The oldest site says which groups exist.
-        """
-        match said:
-            case AddMember(group=g) | JoinRefused(group=g) if g in self.directory:
-                return decides(site, self.directory[g])
-            case EnrolProcess(group=g, by=member) | Configure(group=g, process=member) if g in self.directory:
-                return member in self.directory[g].view.members
-            case KillGroup(group=g, process=p, credentials=credentials) if g in self.directory:
-                return self.may_kill(p, g, credentials)
-            case DirectoryShown():
-                return site == self.site_view.members[0]
-            case Welcome(newcomers=newcomers):
-                return all(any(q.at == site and q != p for q in self._view_of(g).members) for g, p in newcomers)
-            case _:
-                return True
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -436,6 +370,7 @@ class GroupsMachine:
     def found(self, view: View) -> list[GroupsEffect]:
         """Start the system with these sites; all know that there are no groups yet."""
         self.site_view = view
+        self._reached.clear()
         self.informed = True
         return []
 
@@ -552,9 +487,10 @@ class GroupsMachine:
         """Apply these changes; each group that they affect gets one new view."""
         if not self.informed:
             return []  # a new site lacks the directory; it will be sent the result
-        effects = [effect for change in changes for effect in self._notice(change, changes)]
-        after = changed(self.directory, changes, self.site_view.members, self.newcomers.unwelcomed)
-        return effects + self._go_on(after, changes)
+        before = self.concerned_by(changes)
+        effects = [effect for change in changes for effect in self._notice(before, change, changes)]
+        after = changed(before, changes, self.site_view.members, self.newcomers.unwelcomed)
+        return effects + self._go_on(before, after, changes)
 
     @action("Groups!ApplySites")
     def apply_sites(self, view: View) -> list[GroupsEffect]:
@@ -562,7 +498,8 @@ class GroupsMachine:
         old, self.site_view = self.site_view, view
         new = {site for site in view.members if site not in old.members}
         self.uninformed = (self.uninformed | new) & set(view.members) - {self.who}
-        return self._go_on(bereft(self.directory, view.members, self.newcomers.unwelcomed))
+        before = self.with_members_outside(view.members)
+        return self._go_on(before, bereft(before, view.members, self.newcomers.unwelcomed))
 
     @action("Groups!TellDirectory")
     def tell_directory(self) -> list[GroupsEffect]:
@@ -590,7 +527,7 @@ class GroupsMachine:
     def inform(self, groups: tuple[Group, ...], unwelcomed: tuple[Newcomer, ...] = ()) -> list[GroupsEffect]:
         """Take the directory, if this site is new; from now on, all sites of the view have it."""
         if not self.informed:
-            self.directory = {group.address: group for group in groups}
+            self.enter(groups)
             self.newcomers.go_on(frozenset(unwelcomed))
             self.informed = True
         self.uninformed = set()
@@ -743,11 +680,6 @@ class GroupsMachine:
             case LeaveGroup(group=g):
                 return self.leave(p, g) if p in self._view_of(g).members else self._deny(p, g, IS_NOT_IN_IT)
 
-    def may_kill(self, p: Address, g: Address, credentials: str) -> bool:
-        """Whether the process is a member of the group, or has the credentials to become one.  Spec: Groups!MayKill."""
-        group = self.directory[g]
-        return p in group.view.members or credentials == group.credentials
-
     def _deny(self, p: Address, g: Address, reason: str) -> list[GroupsEffect]:
         """Tell a process why its request concerning a group is refused."""
         self._end(p)
@@ -786,9 +718,6 @@ class GroupsMachine:
         stale = [g for g, number in cached if self._view_of(g).id != number]
         return [ForProcess(process=p, effect=CorrectCache(group=g, view=self._view_of(g))) for g in stale]
 
-    def _view_of(self, g: Address) -> View:
-        return self.directory[g].view if g in self.directory else NO_VIEW
-
     def _refuse(self, p: Address, name: str, reason: str) -> list[GroupsEffect]:
         self.joining.pop((p, name), None)
         self._end(p)
@@ -799,11 +728,11 @@ class GroupsMachine:
         self.calling.pop(p, None)
         self.killing.pop(p, None)
 
-    def _notice(self, change: GroupChange, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
+    def _notice(self, before: Directory, change: GroupChange, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
         """Tell the local processes concerned about one of the changes that are about to be applied together."""
         match change:
             case CreateGroup(process=p, name=name) if p in self.running:
-                if in_vain(self.directory, changes, change, self.site_view.members):
+                if in_vain(before, changes, change, self.site_view.members):
                     return self._create_in_vain(p, name)
             case JoinRefused(group=g, process=p, credentials=credentials, reason=reason):
                 asking = self.asking.get((g, p))
@@ -846,27 +775,25 @@ class GroupsMachine:
         self._end(joining.process)
         self.requests.put_back(joining)
 
-    def _go_on(self, after: Mapping[Address, Group], changes: tuple[GroupChange, ...] = ()) -> list[GroupsEffect]:
-        """Replace the directory by the one after these changes, and report the new views.
+    def _go_on(self, before: Directory, after: Directory, changes: tuple[GroupChange, ...] = ()) -> list[GroupsEffect]:
+        """Replace a part of the directory by what it is after these changes, and report the new views.
 
         Spec: Groups!GoOn.
         """
-        left = frozenset((c.group, c.process) for c in changes if isinstance(c, LeaveGroup))
-        self.before, self.directory = self.directory, dict(after)
-        self.newcomers.go_on(unwelcomed_in(self.before, self.newcomers.unwelcomed, after))
-        effects: list[GroupsEffect] = [
-            effect
-            for g, p in sorted(self.newcomers.before - self.newcomers.unwelcomed)
-            if p in self.running
-            for effect in self._never_joined(g, p)
-        ]
-        for g, group in sorted([(g, group) for g, group in after.items() if group is not self.before.get(g)]):
-            old = self.before[g].view if g in self.before else NO_VIEW
+        left = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
+        groups = [group for g, group in sorted(after.items()) if group is not before.get(g)]
+        self.before = before
+        self.enter(groups)
+        unconcerned = [newcomer for newcomer in self.newcomers.unwelcomed if newcomer[0] not in before]
+        self.newcomers.go_on(unwelcomed_in(before, self.newcomers.unwelcomed, after).union(unconcerned))
+        effects: list[GroupsEffect] = []
+        for g, p in sorted(self.newcomers.before - self.newcomers.unwelcomed):
+            if p in self.running:
+                effects += self._never_joined(g, p)
+        for group in groups:
+            old = before[group.address].view if group.address in before else NO_VIEW
             if group.view != old:
                 effects += self._tell(group, old, left)
-            if not group.view.members:
-                del self.directory[g]
-        self._reached.clear()
         dropped = self._drop_what_is_answered(changes)
         return effects + self._end_calls((*changes, *dropped))
 
@@ -943,10 +870,6 @@ class GroupsMachine:
     def _sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
         """The sites where the group has got a member since p asked to join."""
         return self.reached((g,))[0] - self.asking[g, p].sites
-
-    def accepts(self, request: JoinAsked) -> bool:
-        """Whether the request has the group's credentials.  Spec: Groups!Accepts."""
-        return request.credentials == self.directory[request.group].credentials
 
     def _undecided(self) -> tuple[Address, Address] | None:
         """A process and the group that it asks to join, if this site must decide about it now."""

@@ -13,17 +13,22 @@ from vsync.types import Address, MessageId
 
 
 class Lent:
-    """``holders`` says who has got each message that is still held; ``recalled``, what each has yet to be told."""
+    """``holders`` says who has got each message that is still held; ``recalled``, what each has yet to be told.
+
+    ``reached`` are the destinations of all multicasts of this member in the epoch.
+    """
 
     def __init__(self, who: Address) -> None:
         self.who = who
         self.holders: dict[MessageId, set[Address]] = {}
         self.recalled: dict[Address, set[MessageId]] = {}
+        self.reached: set[Address] = set()
 
     def lend(self, m: Message, carried: Iterable[Message]) -> None:
         """Note who gets a copy of what with this multicast.  Spec: CbcastLists!Lending."""
         others = m.to - {self.who}
         self.holders[m.id] = set(others)
+        self.reached |= others
         for x in carried:
             if new := others - x.to - {x.id.sender}:
                 self.holders.setdefault(x.id, set()).update(new)
@@ -45,8 +50,11 @@ class Lent:
                 self.holders.setdefault(id, set()).add(q)
         return tuple([id for id in ids if id not in held])
 
+    def pairs(self) -> set[tuple[MessageId, Address]]:
+        """The pairs of a message and a member that has yet to be told that it is stable."""
+        held = {(id, q) for id, holders in self.holders.items() for q in holders}
+        return held | {(id, q) for q, ids in self.recalled.items() for id in ids}
+
     def as_json(self) -> list[list[str]]:
-        """The pairs of a message and a member, as they appear in a trace."""
-        pairs = [(id, q) for id, holders in self.holders.items() for q in holders]
-        pairs += [(id, q) for q, ids in self.recalled.items() for id in ids]
-        return [[str(id), str(q)] for id, q in sorted(set(pairs))]
+        """The same, as they appear in a trace."""
+        return [[str(id), str(q)] for id, q in sorted(self.pairs())]

@@ -46,6 +46,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection
+from itertools import chain
 from typing import Any
 
 from attrs import define, field
@@ -79,13 +80,13 @@ class _Group:
     """What a site knows of a group.
 
     ``view`` is the number of its view, ``with_state`` the members that share the state, ``early`` packets about later
-    views, ``left`` the local members that have left and still owe something.
+    views; ``here`` are the machines of its local members, by address.
     """
 
     view: int = 0
     with_state: frozenset[Address] = frozenset()
-    early: deque[tuple[Address, TransferPacket]] = field(factory=deque)
-    left: list[MemberMachine] = field(factory=list)
+    early: list[tuple[Address, TransferPacket]] = field(factory=list)
+    here: list[MemberMachine] = field(factory=list)
 
 
 class StateTransferMachine:
@@ -106,6 +107,7 @@ class StateTransferMachine:
         self.inboxes: dict[Address, Inbox] = {}  # of the running processes that are members
         self.sites: frozenset[Address] | None = None  # those that work, once that is known
         self._groups: dict[Address, _Group] = {}
+        self._left: dict[Address, list[MemberMachine]] = {}  # by group: local members that have left, and owe something
         self._latest: dict[int, Address] = {}  # for each machine, its latest group that had a view here
 
     # -- Inputs ---------------------------------------------------------------------------------
@@ -130,35 +132,26 @@ class StateTransferMachine:
         Errors: ``LocalProtocolError`` if a view was skipped, if ``with_state`` names a process that is not a member, or
         if it omits a member that shared the state before.
         """
-        known = self._groups.get(group)
-        before = known.with_state if known else frozenset()
-        if view.id != previous.id + 1 or (known and known.view not in (0, previous.id)):
+        known = self._groups.get(group) or _Group()
+        before = known.with_state
+        if view.id != previous.id + 1 or known.view not in (0, previous.id):
             raise LocalProtocolError(f"views of {group} come one after the other; after {previous.id} came {view.id}")
-        if not with_state <= frozenset(view.members) or not before & frozenset(view.members) <= with_state:
+        if not with_state.issubset(view.members) or not before.intersection(view.members) <= with_state:
             raise LocalProtocolError(
                 f"with_state has to name all members of {group} who share its state, {sorted(before)} among them "
                 f"as far as they are still members; {sorted(with_state)} came, for the members {view.members}"
             )
         self._latest[group.site] = max(group, self._latest.get(group.site, group))
-        early, left = (known.early, known.left) if known else (deque[tuple[Address, TransferPacket]](), [])
-        self._groups[group] = _Group(view.id, with_state, left=left)
-        newcomers = with_state - frozenset(previous.members) if view.id > 1 else frozenset()
-        sharing = View(id=view.id, members=tuple(p for p in view.members if p in with_state))
+        self._groups[group] = known
+        known.view, known.with_state = view.id, with_state
         effects: list[TransferEffect] = []
-        leaving = [self.members.pop((group, process)) for process in self._local(group) if process not in with_state]
-        for member in (*left, *leaving):
-            effects += member.hear_end(sharing)
-        for member in leaving:
-            effects += self._let_go(member)
-        left += leaving
-        for process in sharing.members:
-            if process.at == self.who:
-                effects += self._hear(group, process, sharing, newcomers, running)
-        for site, packet in early:
-            effects += self._take_packet(site, packet)
-        effects = self._settle(effects, group)
+        if known.here or known.early or group in self._left or self.who in [p.at for p in with_state]:
+            sharing = View(id=view.id, members=tuple([p for p in view.members if p in with_state]))
+            newcomers = with_state.difference(previous.members) if view.id > 1 else _NOBODY
+            effects = self._settle(self._take_view(group, sharing, newcomers, running), group)
         if not view.members:
             del self._groups[group]
+            self._left.pop(group, None)
         return effects
 
     def waiting(self) -> frozenset[Address]:
@@ -256,7 +249,7 @@ class StateTransferMachine:
 
     def state_withheld(self, process: Address, group: Address) -> list[TransferEffect]:
         """Note that a process which has left a group will hand over no more states of it."""
-        for member in self._groups[group].left if group in self._groups else ():
+        for member in self._left.get(group, ()):
             member.stopped |= member.who == process
         return self._settle([], group)
 
@@ -278,7 +271,7 @@ class StateTransferMachine:
     def snapshot(self) -> dict[str, Any]:
         """The variables of all members here."""
         members = {f"{process} {group}": member for (group, process), member in sorted(self.members.items())}
-        left = {f"{m.who} {m.group} until {m.left_at}": m for known in self._groups.values() for m in known.left}
+        left = {f"{m.who} {m.group} until {m.left_at}": m for each in self._left.values() for m in each}
         return {name: member.snapshot() for name, member in (members | left).items()}
 
     # -- Helpers --------------------------------------------------------------------------------
@@ -294,20 +287,39 @@ class StateTransferMachine:
             case _:
                 return []
 
-    def _local(self, group: Address) -> list[Address]:
-        return [process for of, process in sorted(self.members) if of == group]
-
     def _machines(self) -> list[MemberMachine]:
         """Those of all local members, also of those that have left and still owe something."""
-        return [*self.members.values(), *(member for known in self._groups.values() for member in known.left)]
+        return [*self.members.values(), *(member for _, left in sorted(self._left.items()) for member in left)]
 
     def _in_group(self, group: Address) -> list[MemberMachine]:
-        known = self._groups.get(group)
-        return [self.members[key] for key in sorted(self.members) if key[0] == group] + (known.left if known else [])
+        here = self._groups[group].here if group in self._groups else []
+        return here + self._left[group] if group in self._left else here
 
     def _member_in(self, group: Address, process: Address, view: int) -> MemberMachine | None:
         """The machine of a process as a member of this view; it may have left since, and joined again."""
         return next((m for m in self._in_group(group) if m.who == process and m.was_in(view)), None)
+
+    def _take_view(
+        self, group: Address, sharing: View, newcomers: frozenset[Address], running: Collection[Address]
+    ) -> list[TransferEffect]:
+        """Tell the local members, and those that have left, who shares the state in the next view of a group."""
+        known = self._groups[group]
+        effects: list[TransferEffect] = []
+        leaving = [self.members.pop((group, each.who)) for each in known.here if each.who not in known.with_state]
+        if left := self._left.get(group, []) + leaving:
+            self._left[group] = left
+        for member in left:
+            effects += member.hear_end(sharing)
+        for member in leaving:
+            effects += self._let_go(member)
+        here = [process for process in sharing.members if process.at == self.who]
+        for process in here:
+            effects += self._hear(group, process, sharing, newcomers, running)
+        known.here = [self.members[group, process] for process in sorted(here)]
+        early, known.early = known.early, []
+        for site, packet in early:
+            effects += self._take_packet(site, packet)
+        return effects
 
     def _hear(
         self,
@@ -340,7 +352,7 @@ class StateTransferMachine:
 
     def _take_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
         """Take the action that a packet asks for; a packet about a later view waits for that view."""
-        known = self._groups.setdefault(packet.group, _Group())
+        known = self._groups.get(packet.group) or self._groups.setdefault(packet.group, _Group())
         if (packet.left if isinstance(packet, StateDeclined) else packet.view) > known.view:
             if not isinstance(packet, StateBlock):  # blocks come only after this site has asked for them in that view
                 known.early.append((site, packet))
@@ -391,8 +403,8 @@ class StateTransferMachine:
         for member in self._in_group(group):
             if (taken := member.next_action(self.sites)) is not None:
                 return taken
-        if known := self._groups.get(group):
-            known.left[:] = [member for member in known.left if member.pending]
+        if group in self._left and (owing := [member for member in self._left.pop(group) if member.pending]):
+            self._left[group] = owing
         return None
 
     def _go_on(self, process: Address, due: list[ToPass]) -> list[TransferEffect]:
@@ -407,5 +419,5 @@ class StateTransferMachine:
 
     def _is_over(self, group: Address, groups: Collection[Address]) -> bool:
         """Whether the group has no members any more. It cannot be a new one: a site numbers its groups in order."""
-        known = [*self._latest.values(), *groups]
+        known = chain(self._latest.values(), groups)
         return group not in groups and any(group <= other for other in known if other.site == group.site)

@@ -306,13 +306,7 @@ class World:
             case moves.CallWrongly():
                 self._called_wrongly(move)
             case moves.CrashProcess(process=process):
-                self.struck.update(midst_of(self.sites[process.at], process))
-                noticed = self.sites[process.at].process_crashed(process)
-                told = [effect for effect in noticed if isinstance(effect, ForProcess) and effect.process == process]
-                for effect in told:
-                    self._for_process(process, effect.effect)
-                self._process_gone(process)
-                self._carry_out(process.at, [effect for effect in noticed if effect not in told])
+                self._crash_process(process)
             case moves.CrashSite(site=who, lost=lost):
                 self._crash_site(who)
                 for destination, packets in lost:
@@ -537,6 +531,18 @@ class World:
             self._event("safe", process, message=str(message.id), **within)
 
     # -- Failures -------------------------------------------------------------------------------
+
+    def _crash_process(self, process: Address) -> None:
+        """Record the crash after all that the process is still told, and what others are told before: its causes."""
+        self.struck.update(midst_of(self.sites[process.at], process))
+        noticed = self.sites[process.at].process_crashed(process)
+        told = [effect for effect in noticed if isinstance(effect, ForProcess)]
+        while told and told[-1].process != process:
+            told.pop()
+        for effect in told:
+            self._for_process(effect.process, effect.effect)
+        self._process_gone(process)
+        self._carry_out(process.at, [effect for effect in noticed if effect not in told])
 
     def _process_gone(self, process: Address) -> None:
         self.gone.add(process)

@@ -20,7 +20,20 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
-from vsync.messages import Bundle, Close, Data, Flush, Message, Omitted, Packet, Part, Payload, Vouch, messages_in
+from vsync.messages import (
+    Bundle,
+    Close,
+    Data,
+    Flush,
+    Handover,
+    Message,
+    Omitted,
+    Packet,
+    Part,
+    Payload,
+    Vouch,
+    messages_in,
+)
 from vsync.types import MessageId
 from vsync.wire.codec import PACKET_BYTES_MAX, decode, encode
 
@@ -60,7 +73,7 @@ def _holding(packet: Packet, held: tuple[Message, ...]) -> Packet:
             return replace(packet, carried=held)
         case Flush():
             return replace(packet, unstable=held)
-        case Close():
+        case Close() | Handover():
             return replace(packet, messages=held)
         case _:
             assert not held

@@ -11,12 +11,14 @@ from collections.abc import Callable, Iterable
 from typing import Any, Final, get_args
 
 from vsync.messages import (
+    WITH_MESSAGES,
     Change,
     Close,
     Data,
     DirectoryShown,
     Flush,
     Gathered,
+    Handover,
     Message,
     NumberGiven,
     NumberNoted,
@@ -80,7 +82,7 @@ def _may_change(change: Change) -> bool:
     return change.who.kind is Kind.SITE if of_site else change.who.kind is not Kind.GROUP
 
 
-def _of_messages(packet: Data | Flush | Close) -> str | None:
+def _of_messages(packet: Data | Flush | Close | Handover) -> str | None:
     for message in messages_in(packet):
         if rule := _of_message(message):
             return rule
@@ -137,7 +139,7 @@ def _distinct(items: Iterable[Address]) -> bool:
 
 _RULES: Final[dict[type, Callable[[Any], str | None]]] = {
     **dict.fromkeys(get_args(ViewsMessage), _of_views),
-    **dict.fromkeys((Data, Flush, Close), _of_messages),
+    **dict.fromkeys(WITH_MESSAGES, _of_messages),
     **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), _of_number),
     Stability: lambda said: _of_senders([id.sender for id in said.stable]),
 }

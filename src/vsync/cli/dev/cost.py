@@ -85,6 +85,7 @@ def drawn(grown: list[Growth]) -> str:
             Panel(title="messages between sites per multicast", values=tuple(one.messages for one in grown)),
             Panel(title="bytes per multicast", values=tuple(one.bytes for one in grown)),
             Panel(title="bytes of ordering information per copy", values=tuple(one.ordering_bytes for one in grown)),
+            Panel(title="messages of a change of a group", values=tuple(float(one.change_messages) for one in grown)),
             Panel(title="messages of a view change", values=tuple(float(one.view_messages) for one in grown)),
             Panel(
                 title=f"a view change, in ms (a packet takes {latency_ms})",
@@ -115,8 +116,8 @@ def _primitives_table(each: list[PrimitiveCost]) -> Table:
 def _growth_table(grown: list[Growth]) -> Table:
     table = Table(title="Growth: groups of eight that overlap, multicasts that follow upon each other")
     for title in (
-        "sites", "messages", "for stability", "bytes", "ordering bytes", "carried", "view: messages", "view: ms",
-        "heartbeats",
+        "sites", "messages", "for stability", "bytes", "ordering bytes", "carried", "group change",
+        "view: messages", "view: ms", "heartbeats",
     ):  # fmt: skip
         table.add_column(title, justify="right")
     for one in grown:
@@ -127,6 +128,7 @@ def _growth_table(grown: list[Growth]) -> Table:
             f"{one.bytes:,.0f}",
             f"{one.ordering_bytes:.0f}",
             f"{one.carried:.2f}",
+            str(one.change_messages),
             str(one.view_messages),
             str(one.view_ms),
             f"{one.heartbeats:.0f}",

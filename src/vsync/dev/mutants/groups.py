@@ -70,9 +70,8 @@ def failed_sites_keep_their_processes(plant: Planting) -> None:
     apply_sites = GroupsMachine.apply_sites
 
     def lasting(self: GroupsMachine, view: View) -> list[GroupsEffect]:
-        kept = dict(self.directory)
         effects = apply_sites(self, view)
-        self.directory = kept
+        self.enter(self.before.values())
         return [effect for effect in effects if not isinstance(effect, ForProcess | GroupViewInstalled)]
 
     plant.setattr(GroupsMachine, "apply_sites", lasting)

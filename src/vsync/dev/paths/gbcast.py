@@ -14,10 +14,18 @@ from vsync.dev.paths.graph import State, Step
 from vsync.dev.paths.lists import AbcastStage
 from vsync.dev.paths.values import Value, function
 from vsync.effects import BeginEpoch, ProcessEffect
-from vsync.messages import Close, Packet, Primitive, Settled
+from vsync.messages import AllSettled, Close, Handover, Packet, Primitive, Settled, Taken
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.gbcast import GbcastMachine, Mark
 from vsync.types import Address
+
+_RECEIVING: dict[type, str] = {
+    Close: "ReceiveClose",
+    Settled: "ReceiveSettle",
+    Handover: "ReceiveHandover",
+    Taken: "ReceiveTaken",
+    AllSettled: "ReceiveAllSettled",
+}
 
 
 class GbcastStage(AbcastStage):
@@ -26,7 +34,8 @@ class GbcastStage(AbcastStage):
     decisions: ClassVar[frozenset[str]] = frozenset(
         {
             *(AbcastStage.decisions - {"InstallInOrder"}),
-            *("Close", "Settle", "DeliverRest", "End", "InstallNext", "ReceiveClose", "ReceiveSettle"),
+            *("Close", "Settle", "DeliverRest", "End", "HandOver", "InstallNext"),
+            *_RECEIVING.values(),
         }
     )
     machine_type: type[FlushMachine] = GbcastMachine
@@ -48,7 +57,9 @@ class GbcastStage(AbcastStage):
                 self.carry_out(p, self.member(p).end())
             case ("InstallNext", p):
                 self.install(p)
-            case ("ReceiveClose" | "ReceiveSettle", p, q):
+            case ("HandOver", p, to):
+                self.carry_out(p, self.member(p).hand_over(frozenset(self.addresses[q] for q in to)))
+            case (str(name), p, q) if name in _RECEIVING.values():
                 packet, _ = self.channels[q, p].pop(0)
                 self.receive(p, self.addresses[q], packet)
             case _:
@@ -62,7 +73,7 @@ class GbcastStage(AbcastStage):
             super().sees(p, effect)
 
     def receiving(self, packet: Packet) -> str:
-        return {Close: "ReceiveClose", Settled: "ReceiveSettle"}.get(type(packet)) or super().receiving(packet)
+        return _RECEIVING.get(type(packet)) or super().receiving(packet)
 
     def due_with_messages(self, p: str) -> Iterator[Step]:
         member = self.member(p)
@@ -74,7 +85,7 @@ class GbcastStage(AbcastStage):
         if member.current == 0:
             return
         if member.to_close():
-            yield ("Close", p)
+            yield ("HandOver", p, self.set_value(member.contacts())) if member.large else ("Close", p)
         if member.may_settle():
             yield ("Settle", p)
         if member.all_settled() and not member.ready() and (m := member.next_of_rest()) is not None:
@@ -87,6 +98,7 @@ class GbcastStage(AbcastStage):
         return super().state() | {
             "closes": function({p: self.marks_of(member.closes) for p, member in members.items()}),
             "settles": function({p: self.marks_of(member.settles) for p, member in members.items()}),
+            "awaited": function({p: self.set_value(frozenset(member.awaited)) for p, member in members.items()}),
         }
 
     def marks_of(self, marks: Iterable[Mark]) -> Value:
@@ -98,5 +110,26 @@ class GbcastStage(AbcastStage):
                 return self.packet_record("close", packet.view, messages, time=(e,))
             case Settled(epoch=e):
                 return self.packet_record("settle", packet.view, time=(e,))
+            case Handover(epoch=e, messages=messages):
+                return self.packet_record("handover", packet.view, messages, time=(e,))
+            case Taken(epoch=e):
+                return self.packet_record("taken", packet.view, time=(e,))
+            case AllSettled(epoch=e):
+                return self.packet_record("all settled", packet.view, time=(e,))
             case _:
                 return super().packet_value(p, packet)
+
+
+class LargeGbcastMachine(GbcastMachine):
+    """A member to which a view of three is large, as in models with ``Few <- Two``."""
+
+    def enter(self) -> list[ProcessEffect]:
+        effects = super().enter()
+        self.large = len(self.views[self.current].members) > 2
+        return effects
+
+
+class LargeGbcastStage(GbcastStage):
+    """The state machines of Gbcast, in a view that counts as large."""
+
+    machine_type: type[FlushMachine] = LargeGbcastMachine

@@ -25,6 +25,7 @@ from vsync.protocols.abcast import AbcastMachine, ordered
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.context import Predecessors
 from vsync.protocols.flush import FlushMachine
+from vsync.protocols.lent import Lent
 from vsync.types import Address, MessageId
 
 
@@ -163,11 +164,14 @@ class ListsStage(FlushStage):
                     for p, member in members.items()
                 }
             ),
-            "lent": function({p: frozenset(map(tuple, member.lent.as_json())) for p, member in members.items()}),
+            "lent": function({p: self.lent_value(member.lent) for p, member in members.items()}),
             "epoch": function({p: member.epoch for p, member in members.items()}),
             "closing": function({p: member.closing for p, member in members.items()}),
             "lists": frozenset(self.lists),
         }
+
+    def lent_value(self, lent: Lent) -> Value:
+        return frozenset((self.id_value(id), self.names[q]) for id, q in lent.pairs())
 
     def time_of(self, time: Mapping[Address, int]) -> Value:
         return function({p: time.get(address, 0) for p, address in self.addresses.items()})

@@ -12,7 +12,7 @@ from pathlib import Path
 from attrs import frozen
 
 from vsync.dev.paths.flush import Bounds, FlushStage
-from vsync.dev.paths.gbcast import GbcastStage
+from vsync.dev.paths.gbcast import GbcastStage, LargeGbcastStage
 from vsync.dev.paths.graph import Graph, read_graph
 from vsync.dev.paths.lists import AbcastStage, ListsStage, held_once
 from vsync.dev.paths.site_views import SiteViewsStage
@@ -108,6 +108,7 @@ _OF_STAGE: dict[type[ListsStage], tuple[str, type]] = {
     ListsStage: ("CbcastLists", CbcastListsMachine),
     AbcastStage: ("Abcast", AbcastMachine),
     GbcastStage: ("Gbcast", GbcastMachine),
+    LargeGbcastStage: ("Gbcast", GbcastMachine),
 }
 
 MODELS = {
@@ -202,6 +203,17 @@ MODELS = {
             2,
             2,
             kinds="gbcast cbcast",
+        ),
+        _multicasts(
+            LargeGbcastStage,
+            "Large",
+            "3 members of which the first gathers; 2 multicasts of the others to each other, ABCASTs or GBCASTs",
+            3,
+            2,
+            talkers="p2 p3",
+            lists=("p2 p3",),
+            kinds="gbcast abcast",
+            as_held=held_once,
         ),
         PathModel(
             name="PathsSiteViews",

@@ -125,6 +125,22 @@ def large_view() -> list[Line]:
     return run.lines
 
 
+@recorded(
+    "gbcast/gathered_epoch",
+    "vsync.dev.recorded.multicasts: among nine sites, an epoch ends when one handover is taken, and the oldest says so",
+    sites=9,
+)
+def gathered_epoch() -> list[Line]:
+    """The channel from the third site to the fourth is slow, and the epoch waits for the ABCAST in it."""
+    run = Multicasts(9)
+    run.multicast(THREE, "abcast", TWO, FOUR)
+    run.multicast(TWO, "gbcast")
+    while channels := [channel for channel in run.network.arriving() if channel != (THREE, FOUR)]:
+        run.arrive(*channels[0])
+    run.settle()
+    return run.lines
+
+
 # -- Places ---------------------------------------------------------------------------------------
 
 
@@ -408,3 +424,20 @@ def takes_more_for_stable(trace: Draft) -> Line:
     told = trace.first("CbcastLists!ReceiveStability")
     told["arguments"]["stable"] = [f"{TWO}:1"]
     return told
+
+
+@tampered("gbcast/gatherer_ends_early", gathered_epoch, "the gatherer ends an epoch before the last member has settled")
+def gatherer_ends_early(trace: Draft) -> Line:
+    """The message in which the last member says so is missing."""
+    step = trace.first("Gbcast!End", by=str(ONE))
+    trace.remove(_before(trace, step))
+    return step
+
+
+@tampered("gbcast/hands_over_to_too_few", gathered_epoch, "a destination is left out of a handover")
+def hands_over_to_too_few(trace: Draft) -> Line:
+    """The third site leaves out the fourth, and does not wait for it."""
+    step = trace.first("Gbcast!HandOver", by=str(THREE))
+    step["arguments"]["Q"].remove(str(FOUR))
+    step["variables"]["awaited"].remove(str(FOUR))
+    return step

@@ -58,6 +58,10 @@ _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Gbcast!ReceiveClose": ("q", "k", "e", "messages"),
     "Gbcast!Settle": (),
     "Gbcast!ReceiveSettle": ("q", "k", "e"),
+    "Gbcast!HandOver": ("Q",),
+    "Gbcast!ReceiveHandover": ("q", "k", "e", "messages"),
+    "Gbcast!ReceiveTaken": ("q", "k", "e"),
+    "Gbcast!ReceiveAllSettled": ("q", "k", "e"),
     "Gbcast!DeliverRest": ("m",),
     "Gbcast!End": (),
     "Gbcast!InstallNext": (),
@@ -68,11 +72,11 @@ _INITIAL: Final[Mapping[str, Any]] = (
     dict.fromkeys(("known", "current", "epoch", "clock"), 0)
     | {name: {} for name in ("received", "time", "heard")}
     | {name: [] for name in ("flushes", "readies", "context", "proposals", "noted", "released", "closes", "settles")}
-    | {"closing": False, "lent": []}
+    | {"closing": False, "lent": [], "awaited": []}
 )
 
 #: The variables that are left out of a line when they have this value, as they always do in small views.
-_SMALL: Final[dict[str, Any]] = {"lent": []}
+_SMALL: Final[dict[str, Any]] = {"lent": [], "awaited": []}
 
 
 def _member_steps(trace: Sequence[Line]) -> Steps:
@@ -151,7 +155,7 @@ def _argument(name: str, arguments: Mapping[str, Any], names: Names) -> dict[str
             return {name: int(arguments[name])}
         case "m" | "id":
             return {"m": message(arguments[name], names)}
-        case "to" | "continuing":
+        case "to" | "continuing" | "Q":
             return {name: names.set(arguments[name])}
         case "kind":
             return {"kind": f'"{word(arguments["kind"])}"'}
@@ -190,6 +194,8 @@ def _variable(name: str, value: Any, before: Any, names: Names) -> Any:
             )
         case "noted" | "lent":
             return set_of(f"<<{message(m, names)}, {names(q)}>>" for m, q in value)
+        case "awaited":
+            return names.set(value)
         case "released":
             return messages(value, names)
         case "closes" | "settles":
