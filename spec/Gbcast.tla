@@ -80,6 +80,9 @@ Contacts(p) ==
         \/ \E x \in proposals[p] : x.id[1] = q
         \/ \E i \in DOMAIN net[p][q] : net[p][q][i].type \in {"data", "order", "release"}}
 
+(* It may hand over to others, too.                                         *)
+Audiences(p) == SUBSET Process
+
 (* Somebody is closing the epoch of p.                                      *)
 ToClose(p) == \E q \in Members(CurrentView(p)) : Mark(p, q) \in closes[p]
 
@@ -291,7 +294,7 @@ GbcastReact(p) ==
     \/ AbcastReactInEpoch(p)
     \/ Close(p) \/ Settle(p) \/ End(p) \/ InstallNext(p)
     \/ \E m \in received[p] : DeliverRest(p, m)
-    \/ \E Q \in SUBSET Process : HandOver(p, Q)
+    \/ \E Q \in Audiences(p) : HandOver(p, Q)
     \/ \E q \in Process :
         \/ ReceiveClose(p, q)    \/ ReceiveSettle(p, q)
         \/ ReceiveHandover(p, q) \/ ReceiveTaken(p, q) \/ ReceiveAllSettled(p, q)

@@ -150,7 +150,8 @@ class LinkedSite:
     def timer_fired(self, timer: str, now_ms: int) -> list[LinkedEffect]:
         """React to a timer of the site or of a link; a stale one is ignored."""
         if of_link(timer):
-            out = self._linked(self.links.timer_fired(timer.removeprefix(LINK), now_ms), now_ms)
+            effects = self.links.timer_fired(timer.removeprefix(LINK), now_ms)
+            out = self._linked(effects, now_ms) if effects else []
             return out + self.outgoing((), now_ms) if self.due else out
         if timer == BEAT and self.heartbeats:
             self.heartbeats.period_over()

@@ -268,8 +268,11 @@ def senders_in(content: Content) -> tuple[Address, ...]:
 def spoken_for(content: Content) -> tuple[Address, ...]:
     """The processes for which this content speaks: they must live at the site that sends it.  Spec: Groups!Genuine."""
     if type(content) is GroupChanges:
-        own = [c for c in content.changes if type(c) not in (AddMember, JoinRefused)]
-        return tuple([c.by if type(c) is EnrolProcess else c.process for c in own])
+        found = []
+        for c in content.changes:
+            if type(c) is not AddMember and type(c) is not JoinRefused:
+                found.append(c.by if type(c) is EnrolProcess else c.process)
+        return tuple(found)
     if type(content) is JoinAsked or type(content) is KillGroup:
         return (content.process,)
     return senders_in(content)

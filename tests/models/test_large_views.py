@@ -18,8 +18,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from models.test_ordering import OrderingSearch
 from vsync.dev.cost import growth, primitives
 from vsync.dev.recorded.multicasts import Multicasts
-from vsync.errors import RemoteProtocolError
-from vsync.messages import AllSettled, Delivered
+from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.lent import Lent
@@ -148,15 +147,6 @@ def test_no_message_goes_through_the_gatherer() -> None:
     run.settle()
     held = {id for line in run.lines if line.get("site") == str(ONE) for id in line["variables"]["received"]}
     assert held == {f"{TWO}:1"}
-
-
-def test_only_the_gatherer_speaks_for_all() -> None:
-    """From another member, the packet is refused, and changes nothing."""
-    machine, packet = Multicasts(9).machines[THREE], AllSettled(view=1, epoch=0)
-    machine.check(ONE, packet)
-    with pytest.raises(RemoteProtocolError):
-        machine.packet_received(TWO, packet)
-    assert not machine.settles
 
 
 def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:

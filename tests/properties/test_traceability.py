@@ -49,7 +49,8 @@ PARTS = {
         "ForgetNumbers": "what CbcastLists!Forget does, seen from Abcast",
     },
     "Gbcast": {
-        "TellAll": "a part of MulticastAlone and Close",
+        "TellAll": "a part of MulticastAlone, Close and HandOver",
+        "Gather": "what ReceiveClose and ReceiveHandover have in common",
         "Unclosed": "what Gbcast leaves alone",
     },
     "SiteViews": {
@@ -109,6 +110,7 @@ PARTS = {
 DERIVED = {
     "SiteViews": {"Suspect", "Ask", "TakeOver", "Reconsider", "Crash", "Cease"},
     "CbcastLists": {"Multicast", "Deliver"},
+    "Gbcast": {"ReceiveClose"},
 }
 #: The modules that a module extends, and whose variables it shows too.
 EXTENDED = {

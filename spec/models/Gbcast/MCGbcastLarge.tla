@@ -6,6 +6,9 @@ EXTENDS MCGbcastLive
 
 Two == 2
 
+(* In place of Audiences, which keeps the states few.                       *)
+ContactsOnly(p) == {Contacts(p)}
+
 (* The third member makes a multicast of one of the Kinds, and one of the   *)
 (* Talkers a GBCAST.                                                        *)
 OneAndAGbcast(p) ==

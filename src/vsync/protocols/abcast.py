@@ -27,20 +27,16 @@ from vsync.messages import (
     NumberGiven,
     NumberNoted,
     NumberProposed,
-    Packet,
     Primitive,
     ProcessMessage,
     Released,
 )
 from vsync.protocols.cbcast_lists import CbcastListsMachine, Handlers, in_order
-from vsync.protocols.flush import FlushMachine
+from vsync.protocols.flush import Rules
 from vsync.protocols.waiting_requests import travels_alone
 from vsync.types import Address, MessageId
 
 Place = tuple[int, int, int, int]
-
-#: The packets about the number of a message, and whether they go to its sender; the others come from there.
-_ABOUT_NUMBERS: dict[type, bool] = {NumberProposed: True, NumberNoted: True, NumberGiven: False, Released: False}
 
 
 def ordered(m: Message) -> bool:
@@ -61,6 +57,11 @@ class AbcastMachine(CbcastListsMachine):
         NumberGiven: lambda self, q, packet: self.receive_order(q, packet.id, packet.number),
         NumberNoted: lambda self, q, packet: self.receive_noted(q, packet.view, packet.id),
         Released: lambda self, q, packet: self.receive_release(q, packet.view, packet.id),
+    }
+    rules: ClassVar[Rules] = {
+        **CbcastListsMachine.rules,
+        **dict.fromkeys((NumberProposed, NumberNoted), lambda self, q, packet: self.is_from_destination(q, packet)),
+        **dict.fromkeys((NumberGiven, Released), lambda self, q, packet: packet.id.sender == q),
     }
 
     __slots__ = ("_heap", "_places", "clock", "noted", "proposals", "released")
@@ -167,16 +168,9 @@ class AbcastMachine(CbcastListsMachine):
         """Whether this member has yet to propose a number for the message.  Spec: Abcast!Propose."""
         return m.id.sender != self.who and not self.number(m.id) and not self.proposed(m.id, self.who)
 
-    def genuine(self, q: Address, packet: Packet) -> bool:
-        """Whether a correct member q may say this about the number of a message.  Spec: Abcast!GenuineNumber."""
-        to_sender = _ABOUT_NUMBERS.get(type(packet))
-        if to_sender is not None:
-            id: MessageId = packet.id  # type: ignore[union-attr]
-            if id.sender != (self.who if to_sender else q):
-                return False
-            if to_sender and (m := self.received.get(id)) is not None and q not in m.to:
-                return False
-        return FlushMachine.genuine(self, q, packet)
+    def is_from_destination(self, q: Address, packet: NumberProposed | NumberNoted) -> bool:
+        """Whether this is about a message of this member to q.  Spec: Abcast!GenuineNumber."""
+        return packet.id.sender == self.who and ((m := self.received.get(packet.id)) is None or q in m.to)
 
     # -- Actions --------------------------------------------------------------------------------
 

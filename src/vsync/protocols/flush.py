@@ -18,17 +18,20 @@ Paper: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper, Stephenson
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from itertools import repeat
 from operator import attrgetter
-from typing import Any
+from typing import Any, ClassVar
 
 from vsync.actions import action
 from vsync.effects import ProcessEffect, Send
 from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.messages import WITH_MESSAGES, Data, Flush, Message, Packet, Ready, messages_in
+from vsync.messages import Data, Flush, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
 
 Mark = tuple[Address, int]
+Rules = dict[type, Callable[[Any, Address, Any], bool]]
+"""For a class of packets: whether a correct member may send this one, if that depends on more than its view."""
 
 _ID = attrgetter("id")
 
@@ -39,6 +42,11 @@ class FlushMachine:
     Arguments: ``who`` is the address of the process; with ``recording``, actions record their trace lines. The
     attributes bear the names of the TLA+ variables.
     """
+
+    rules: ClassVar[Rules] = {
+        Data: lambda self, q, packet: packet.message.id.sender == q and self.are_of_its_view(packet),
+        Flush: lambda self, q, packet: self.are_of_earlier_views(packet),
+    }
 
     # With those of the machines above, they are more than Python finds quickly without slots.
     __slots__ = (
@@ -78,20 +86,23 @@ class FlushMachine:
         Membership is checked only for the views that this process still knows.
         """
         k = packet.view
-        members = self._members.get(k)
-        if not k > 0 or (members is not None and q not in members):
+        if not k > 0 or (k in self._members and q not in self._members[k]):
             return False
-        if type(packet) not in WITH_MESSAGES:
-            return True
-        if type(packet) is Data:
-            if packet.message.id.sender != q:
-                return False
-            if not packet.carried:
-                return packet.message.view == k
-        if type(packet) is Flush:
-            return all([m.view < k and self._may_be_in(m.view, m.id.sender) for m in packet.unstable])
+        rule = self.rules.get(type(packet))
+        return rule is None or rule(self, q, packet)
+
+    def are_of_its_view(self, packet: Packet) -> bool:
+        """Whether all messages in a packet were multicast in its view, by members."""
+        members = self._members.get(packet.view)
         for m in messages_in(packet):
-            if m.view != k or (members is not None and m.id.sender not in members):
+            if m.view != packet.view or (members is not None and m.id.sender not in members):
+                return False
+        return True
+
+    def are_of_earlier_views(self, packet: Flush) -> bool:
+        """Whether all messages in a flush were multicast before its view, by members."""
+        for m in packet.unstable:
+            if m.view >= packet.view or (m.view in self._members and m.id.sender not in self._members[m.view]):
                 return False
         return True
 
@@ -110,12 +121,15 @@ class FlushMachine:
 
     def may_install(self) -> bool:
         """Whether the flush of some later view is complete.  Spec: Flush!MayInstall."""
-        return any(map(self.has_readies, self._awaited()))
+        for k in self._awaited():
+            if self.has_readies(k):
+                return True
+        return False
 
     def to_confirm(self) -> int | None:
         """A view for which the process may send ``Ready`` now, if there is one.  Spec: Flush!Confirm."""
         for k in self._awaited():
-            if self.who in self.continuing(k) and (self.who, k) not in self.readies and self.has_flushes(k):
+            if (self.who, k) not in self.readies and self.who in self.continuing(k) and self.has_flushes(k):
                 return k
         return None
 
@@ -231,11 +245,7 @@ class FlushMachine:
     def _have_all(self, marks: set[Mark], k: int) -> bool:
         """Whether there is a mark for view k of each member that continues into it."""
         continuing = self._continuing[k]
-        return len(marks) >= len(continuing) and marks.issuperset([(q, k) for q in continuing])
-
-    def _may_be_in(self, k: int, q: Address) -> bool:
-        members = self._members.get(k)
-        return members is None or q in members
+        return len(marks) >= len(continuing) and marks.issuperset(zip(continuing, repeat(k)))
 
     def _awaited(self) -> range:
         """The views that the process was told of and has not installed, latest first."""

@@ -18,14 +18,15 @@ Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communic
 
 from __future__ import annotations
 
-from itertools import filterfalse
+from itertools import filterfalse, repeat
 from typing import Any, ClassVar
 
 from vsync.actions import action
 from vsync.effects import BeginEpoch, Deliver, ProcessEffect, RecordMulticast
-from vsync.messages import AllSettled, Close, Content, Handover, Message, Packet, Primitive, Settled, Taken
+from vsync.messages import AllSettled, Close, Content, Handover, Message, Primitive, Settled, Taken
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import Handlers
+from vsync.protocols.flush import Rules
 from vsync.types import Address, MessageId
 
 Mark = tuple[Address, int, int]
@@ -45,8 +46,13 @@ class GbcastMachine(AbcastMachine):
         Taken: lambda self, q, packet: self.receive_taken(q, packet.view, packet.epoch),
         AllSettled: lambda self, q, packet: self.receive_all_settled(q, packet.view, packet.epoch),
     }
+    rules: ClassVar[Rules] = {
+        **AbcastMachine.rules,
+        **dict.fromkeys((Close, Handover), lambda self, q, packet: self.are_of_its_view(packet)),
+        AllSettled: lambda self, q, packet: self.may_speak_for_all(q, packet.view),
+    }
 
-    __slots__ = ("_marks", "awaited", "closes", "patient", "settles")
+    __slots__ = ("_marks", "_own", "awaited", "closes", "patient", "settles")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
@@ -55,6 +61,7 @@ class GbcastMachine(AbcastMachine):
         self.awaited: set[Address] = set()
         self.patient = False  # whether the protocols above may have something to begin first (``go_on``)
         self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch
+        self._own: Mark = (who, 0, 0)
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -71,11 +78,9 @@ class GbcastMachine(AbcastMachine):
         """To whom this member of a large view has sent something that may matter.  Spec: Gbcast!Contacts, or more."""
         return frozenset(self.lent.reached.union([id.sender for id in self.proposals]) - {self.who})
 
-    def genuine(self, q: Address, packet: Packet) -> bool:
-        """Whether q is the gatherer, if it speaks for all members.  Spec: Gbcast!GenuineForAll."""
-        if type(packet) is AllSettled and packet.view in self.views and q != self.views[packet.view].members[0]:
-            return False
-        return AbcastMachine.genuine(self, q, packet)
+    def may_speak_for_all(self, q: Address, k: int) -> bool:
+        """Whether q is the gatherer of view k, as far as this member knows.  Spec: Gbcast!GenuineForAll."""
+        return k not in self.views or q == self.views[k].members[0]
 
     def to_close(self) -> bool:
         """Whether another member is closing the epoch and this one has not joined in yet.  Spec: Gbcast!ToClose."""
@@ -91,7 +96,7 @@ class GbcastMachine(AbcastMachine):
         """Whether all members have sent their messages; in a large view, taken its own.  Spec: Gbcast!MaySettle."""
         if not self.closing or (self.awaited if self.large else not self.closes >= self._marks):
             return False
-        return not (self._mark(self.who) in self.settles or self.blocked)
+        return self._own not in self.settles and not self.blocked
 
     def all_settled(self) -> bool:
         """Whether every member has settled, so that all have their messages.  Spec: Gbcast!AllSettled."""
@@ -173,7 +178,7 @@ class GbcastMachine(AbcastMachine):
     def settle_epoch(self) -> list[ProcessEffect]:
         """Announce that this member has the whole epoch; in a large view, that the others have its part."""
         assert self.may_settle()
-        self.settles.add(self._mark(self.who))
+        self.settles.add(self._own)
         return self.send(self.listeners(), Settled(view=self.current, epoch=self.epoch))
 
     @action("Gbcast!ReceiveSettle")
@@ -277,13 +282,10 @@ class GbcastMachine(AbcastMachine):
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _mark(self, q: Address) -> Mark:
-        return (q, self.current, self.epoch)
-
     def _tell_all(self, to: tuple[Address, ...]) -> list[ProcessEffect]:
         """Close the epoch, and tell these members all that is held.  Spec: Gbcast!TellAll."""
         self.closing = True
-        self.closes.add(self._mark(self.who))
+        self.closes.add(self._own)
         held = tuple(self.held(self.current))
         if not self.large:
             return self.send(to, Close(view=self.current, epoch=self.epoch, messages=held))
@@ -298,8 +300,10 @@ class GbcastMachine(AbcastMachine):
 
     def _forget_marks(self) -> None:
         """Keep only the marks of this epoch, which has just begun, and of later ones."""
+        k, e = self.current, self.epoch
+        for marks in (self.closes, self.settles):
+            marks -= self._marks
+            if marks:
+                marks -= {mark for mark in marks if mark[1:] < (k, e)}
         self.awaited.clear()
-        k, e = past = self.current, self.epoch
-        self.closes = {mark for mark in self.closes - self._marks if mark[1:] >= past}
-        self.settles = {mark for mark in self.settles - self._marks if mark[1:] >= past}
-        self._marks = frozenset([(q, k, e) for q in self._members[k]])
+        self._marks, self._own = frozenset(zip(self._members[k], repeat(k), repeat(e))), (self.who, k, e)

@@ -22,7 +22,7 @@ from typing import Any, TypeVar
 
 from attrs import define, field
 
-from vsync.linked_site import of_link
+from vsync.linked_site import LINK
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
 from vsync.sim.moves import Move
@@ -57,6 +57,7 @@ class Agenda:
         self.configuration = configuration
         self.chance = chance
         self.counts = counts
+        self.latency_bits = configuration.latency_ms_max.bit_length()
         self.now_ms = 0
         self.entries: list[_Entry] = []
         self.entered = 0
@@ -104,7 +105,7 @@ class Agenda:
         heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
 
     def _between(self, least: int, most: int) -> int:
-        """Draw a number, as ``randint`` does, but without its checks: there is one for each packet and timer."""
+        """Draw a number, as ``randint`` does, but without its checks: there is one for each timer."""
         bits = (most - least + 1).bit_length()
         while (drawn := least + self.chance.getrandbits(bits)) > most:
             pass
@@ -169,14 +170,11 @@ class Agenda:
         """Schedule the consequences of a move."""
         for news in all_news:
             if type(news) is Sent:
-                if news.datagram is None:
-                    self.schedule_arrival(news.source, news.destination)
-                else:
-                    self._schedule_datagram((news.source, news.destination), news.datagram)
+                self.schedule_arrival(news.source, news.destination, news.datagram)
             elif type(news) is TimerSet:
                 timer, owner = news.timer, news.owner
                 due_ms = self.now_ms + self._between(timer.min_ms, timer.max_ms)
-                self._enter(due_ms, self._fire, (owner, timer.timer), owner, of_link(timer.timer))
+                self._enter(due_ms, self._fire, (owner, timer.timer), owner, timer.timer.startswith(LINK))
             elif type(news) is BulkOpened:
                 self._schedule_blocks(news)
 
@@ -185,29 +183,29 @@ class Agenda:
         until_ms = max(self.arrival_ms.get(channel, 0), self.now_ms + delay_ms)
         self.arrival_ms[channel] = self.held_until_ms[channel] = until_ms
 
-    def schedule_arrival(self, source: Address, destination: Address) -> None:
-        """Schedule the arrival of one more packet, after those before it in the channel."""
+    def schedule_arrival(self, source: Address, destination: Address, datagram: int | None = None) -> None:
+        """Schedule the arrival of one more packet, or of this datagram, after those before it in the channel.
+
+        A datagram may overtake them; then it delays no others.
+        """
         channel = source, destination
-        arrival_ms = self._in_order(channel, self.now_ms + self._latency_ms(channel))
-        self._enter(arrival_ms, self._arrive, channel, destination, False)
+        arrival_ms = self.now_ms + self._latency_ms(channel)
+        if datagram is None or not (percent := self.configuration.reordering) or self.chance.random() * 100 >= percent:
+            if (earliest_ms := self.arrival_ms.get(channel, 0)) > arrival_ms:
+                arrival_ms = earliest_ms
+            else:
+                self.arrival_ms[channel] = arrival_ms
+        self.entered += 1
+        if datagram is None:
+            heappush(self.entries, (arrival_ms, self.entered, self._arrive, channel, destination, False))
+        else:
+            self.of_links += 1
+            heappush(self.entries, (arrival_ms, self.entered, self._datagram, datagram, destination, True))
 
     def _latency_ms(self, channel: Channel) -> int:
-        latency_ms = self._between(1, self.configuration.latency_ms_max)
+        while (latency_ms := 1 + self.chance.getrandbits(self.latency_bits)) > self.configuration.latency_ms_max:
+            pass  # as ``_between``, which would have to count the bits each time
         return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
-
-    def _in_order(self, channel: Channel, arrival_ms: int) -> int:
-        """When something arrives that is due at this time, but overtakes nothing in its channel."""
-        if (earliest := self.arrival_ms.get(channel, 0)) > arrival_ms:
-            return earliest
-        self.arrival_ms[channel] = arrival_ms
-        return arrival_ms
-
-    def _schedule_datagram(self, channel: Channel, number: int) -> None:
-        """Schedule a datagram: usually after the previous ones; if it overtakes them, it delays no others."""
-        arrival_ms = self.now_ms + self._latency_ms(channel)
-        if not ((percent := self.configuration.reordering) and self.chance.random() * 100 < percent):
-            arrival_ms = self._in_order(channel, arrival_ms)
-        self._enter(arrival_ms, self._datagram, number, channel[1], True)
 
     def _datagram(self, number: int) -> None:
         """Let a datagram arrive, or lose, duplicate or damage it."""

@@ -421,7 +421,7 @@ def _collected_afterwards() -> Iterator[None]:
 @_collected_afterwards()
 def _campaign_run(seed: int, *, how: _How, keep: Path, samples: Path | None) -> Run:
     drawn = node_configuration_for(seed) if how.nodes else configuration_for(seed)
-    configuration = attrs.evolve(drawn, all_steps=how.all_steps)
+    configuration = attrs.evolve(drawn, all_steps=True) if how.all_steps else drawn
     if samples is not None and seed in how.sampled:
         run = _replayed(written_run(configuration, seed, samples / f"{seed}.jsonl"))
     else:

@@ -8,7 +8,7 @@ Paper: Birman and Joseph 1987, section 2.1.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import attrs
@@ -17,10 +17,19 @@ from attrs import field, frozen, validators
 from vsync.errors import InputError
 from vsync.protocols.state_transfer import BULK_BYTES_MIN, Limits
 
+Validator = Callable[[Any, Any, Any], None]
+
+
+def _between(least: int, most: int) -> Validator:
+    """Accept a whole number within these bounds. Only one that is refused goes through the validators of attrs."""
+    refuse: Validator = validators.and_(validators.instance_of(int), validators.ge(least), validators.le(most))
+    return lambda of, field, value: None if type(value) is int and least <= value <= most else refuse(of, field, value)
+
+
 #: What a field accepts that counts something.
-COUNT = validators.and_(validators.instance_of(int), validators.ge(0), validators.le(1_000_000))
-_PERCENT = validators.and_(validators.instance_of(int), validators.ge(0), validators.le(90))
-_SOME = validators.and_(validators.instance_of(int), validators.ge(1), validators.le(1000))
+COUNT = _between(0, 1_000_000)
+_PERCENT = _between(0, 90)
+_SOME = _between(1, 1000)
 
 
 @frozen(kw_only=True)
