@@ -114,6 +114,24 @@ async def test_the_last_of_three_blocks_and_says_so(live: Live) -> None:
     await one.ready()
 
 
+@story(10, worlds=("virtual", "real"))
+async def test_gbcasts_among_ten_nodes_outlast_the_gatherer(live: Live) -> None:
+    """The view is large before the crash of the oldest node, and after it. All have the same messages before each."""
+    members = await live.members(4)
+    for turn in range(6):
+        for number, member in enumerate(members[1:]):
+            await member.group.cbcast(f"c {turn} {number}")
+            await member.group.gbcast(f"g {turn} {number}")
+        if turn == 2:
+            await until(lambda: len(members[1].log) > 6)
+            assert live.lives(1).driver.site.multicasts.gathers()
+            live.crash(1)
+    await until(lambda: all(len(member.log) == 36 for member in members[1:]))
+    before = [{m: set(each.log[:at]) for at, m in enumerate(each.log) if m[0] == "g"} for each in members[1:]]
+    assert before[0] == before[1] == before[2]
+    assert live.lives(2).driver.site.multicasts.gathers()
+
+
 @story(10)
 async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
     """Twice. All ten are in one view."""
