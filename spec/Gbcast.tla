@@ -76,7 +76,7 @@ Listeners(p) == IF Large(p) THEN {Gatherer(CurrentView(p))} ELSE Members(Current
 (* the epoch.)                                                              *)
 Contacts(p) ==
     {q \in Members(CurrentView(p)) \ {p} :
-        \/ \E m \in received[p] : m.id[1] = p /\ q \in m.to
+        \/ \E m \in received[p] : m.id[1] = p /\ Present(p, m) /\ q \in m.to
         \/ \E x \in proposals[p] : x.id[1] = q
         \/ \E i \in DOMAIN net[p][q] : net[p][q][i].type \in {"data", "order", "release"}}
 

@@ -91,19 +91,13 @@ def test_a_gathered_gbcast_takes_four_delays() -> None:
     assert [one.before for one in primitives(9) if one.kind == "gbcast" and not one.crash] == [4]
 
 
-def all_but(run: Multicasts, slow: tuple[Address, Address]) -> None:
-    """Let everything arrive, except in one channel."""
-    while channels := [channel for channel in run.network.arriving() if channel != slow]:
-        run.arrive(*channels[0])
-
-
 def ends_before(slow: tuple[Address, Address], kind: str) -> bool:
     """Whether an epoch ends while a channel holds back a multicast of the third site to the fourth, or the answer."""
     run = Multicasts(9)
     run.multicast(THREE, kind, FOUR)
-    all_but(run, slow)
+    run.arrive_except(*slow)
     run.multicast(TWO, "gbcast")
-    all_but(run, slow)
+    run.arrive_except(*slow)
     ends = any(machine.epoch for machine in run.machines.values())
     run.settle()
     assert all(machine.epoch == 1 for machine in run.machines.values())
@@ -129,13 +123,13 @@ def test_an_epoch_waits_for_the_copy_of_a_message_that_is_forgotten() -> None:
     run.multicast(THREE, "cbcast", FOUR, five)
     run.arrive(THREE, five)
     run.multicast(five, "cbcast", ONE, FOUR)
-    all_but(run, (THREE, FOUR))
+    run.arrive_except(THREE, FOUR)
     for who, timer in sorted(run.timers):
         run.carry_out(who, run.fired(who, timer))
-    all_but(run, (THREE, FOUR))
+    run.arrive_except(THREE, FOUR)
     assert not run.machines[THREE].received
     run.multicast(TWO, "gbcast")
-    all_but(run, (THREE, FOUR))
+    run.arrive_except(THREE, FOUR)
     assert not any(machine.epoch for machine in run.machines.values())
 
 

@@ -56,6 +56,11 @@ class Alone:
         packet = self.network.take(source, destination)
         self.carry_out(destination, self.received(destination, source, packet))
 
+    def arrive_except(self, source: Address, destination: Address) -> None:
+        """Let all packets arrive, and those that follow from them, except in this channel."""
+        while channels := [channel for channel in self.network.arriving() if channel != (source, destination)]:
+            self.arrive(*channels[0])
+
     def lose(self, source: Address, destination: Address) -> None:
         """Lose what is under way from one that has crashed."""
         self.network.shorten(source, destination, self.network.waiting(source, destination))

@@ -135,8 +135,30 @@ def gathered_epoch() -> list[Line]:
     run = Multicasts(9)
     run.multicast(THREE, "abcast", TWO, FOUR)
     run.multicast(TWO, "gbcast")
-    while channels := [channel for channel in run.network.arriving() if channel != (THREE, FOUR)]:
-        run.arrive(*channels[0])
+    run.arrive_except(THREE, FOUR)
+    run.settle()
+    return run.lines
+
+
+@recorded(
+    "gbcast/own_message_comes_back",
+    "vsync.dev.recorded.multicasts: among nine sites, a flush brings one its own message of an epoch that it has ended",
+    sites=9,
+)
+def own_message_comes_back() -> list[Line]:
+    """The fourth site is told of a view before the end of the epoch. The third need not hand its message over again."""
+    run = Multicasts(9)
+    run.multicast(THREE, "cbcast", FOUR)
+    run.multicast(ONE, "gbcast")
+    while not run.machines[ONE].epoch:
+        run.arrive(*run.network.arriving()[0])
+    *others, last = run.machines
+    run.crash(last)
+    run.agree(*others)
+    run.tell(FOUR)
+    run.arrive_except(ONE, FOUR)
+    run.multicast(TWO, "gbcast")
+    run.arrive(TWO, THREE)
     run.settle()
     return run.lines
 
