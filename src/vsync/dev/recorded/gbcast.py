@@ -148,7 +148,7 @@ def gathered_epoch() -> list[Line]:
 def own_message_comes_back() -> list[Line]:
     """The fourth site is told of a view before the end of the epoch. The third need not hand its message over again."""
     run = Multicasts(9)
-    run.multicast(THREE, "cbcast", FOUR)
+    run.multicast(THREE, "cbcast", FOUR, FIVE)
     run.multicast(ONE, "gbcast")
     while not run.machines[ONE].epoch:
         run.arrive(*run.network.arriving()[0])
