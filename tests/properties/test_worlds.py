@@ -245,3 +245,10 @@ def test_an_ordeal_finds_the_fault_that_it_is_for(ordeal, sites, mend, broken, m
         seed, failure = next((s, f) for s in range(100) if (f := judged_run(world, s, recording=False).failure))
     assert any(name in failure for name in broken.split("|")), failure
     assert not judged_run(world, seed, recording=False).failure
+
+
+def test_memory_is_not_judged_while_a_packet_is_under_way() -> None:
+    """In this run, a joiner has its state, but the news has not reached the site that keeps four copies for it."""
+    run = judged_run(node_configuration_for(4008393), 4008393, recording=False)
+    assert not run.failure
+    assert next(each.cases for each in run.progress if each.guarantee == "BoundedMemory")

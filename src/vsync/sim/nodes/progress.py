@@ -21,6 +21,7 @@ from vsync.sim.moves import Move
 from vsync.sim.nodes.calls import Calls
 from vsync.sim.nodes.kept import imprint, tables
 from vsync.sim.nodes.premises import Fates
+from vsync.sim.rest import under_way_over_links
 from vsync.sim.world import SITES, World
 from vsync.types import Address
 from vsync.wire.link_format import FRAGMENT_BYTES_MAX
@@ -267,7 +268,7 @@ class Progress:
 
     def measure(self) -> None:
         """Judge what the sites keep, if nothing is under way."""
-        if self.unfinished():
+        if self.unfinished() or under_way_over_links(self.world):
             return
         groups = next(iter(self.world.sites.values())).groups.directory.values() if self.world.sites else ()
         there = len(self.fates.machines) + len(self.world.processes())
