@@ -57,7 +57,6 @@ class Agenda:
         self.configuration = configuration
         self.chance = chance
         self.counts = counts
-        self.latency_bits = configuration.latency_ms_max.bit_length()
         self.now_ms = 0
         self.entries: list[_Entry] = []
         self.entered = 0
@@ -105,7 +104,7 @@ class Agenda:
         heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
 
     def _between(self, least: int, most: int) -> int:
-        """Draw a number, as ``randint`` does, but without its checks: there is one for each timer."""
+        """Draw a number, as ``randint`` does, but without its checks: there is one for each packet and timer."""
         bits = (most - least + 1).bit_length()
         while (drawn := least + self.chance.getrandbits(bits)) > most:
             pass
@@ -203,8 +202,7 @@ class Agenda:
             heappush(self.entries, (arrival_ms, self.entered, self._datagram, datagram, destination, True))
 
     def _latency_ms(self, channel: Channel) -> int:
-        while (latency_ms := 1 + self.chance.getrandbits(self.latency_bits)) > self.configuration.latency_ms_max:
-            pass  # as ``_between``, which would have to count the bits each time
+        latency_ms = self._between(1, self.configuration.latency_ms_max)
         return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
 
     def _datagram(self, number: int) -> None:

@@ -127,7 +127,7 @@ def large_view() -> list[Line]:
 
 @recorded(
     "gbcast/gathered_epoch",
-    "vsync.dev.recorded.multicasts: among nine sites, an epoch ends when one handover is taken, and the oldest says so",
+    "vsync.dev.recorded.multicasts: among nine sites, the oldest ends an epoch when all handovers are taken",
     sites=9,
 )
 def gathered_epoch() -> list[Line]:
