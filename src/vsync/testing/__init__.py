@@ -23,6 +23,7 @@ from vsync.testing.group import SimulatedGroup
 from vsync.testing.journals import Diverged, replay
 from vsync.testing.searching import search
 from vsync.testing.states import ReplicasDiffer
+from vsync.testing.virtual_loop import block
 from vsync.types import Address, View
 
 __all__ = [
@@ -35,6 +36,7 @@ __all__ = [
     "SimulatedGroup",
     "SymbolTable",
     "View",
+    "block",
     "crashes",
     "replay",
     "search",

@@ -1,46 +1,202 @@
 """An event loop in virtual time: when nothing is left to do, its clock jumps to the next timer.
 
-Libraries for this keep real sockets, or have sockets without delays and cuts. Here nodes get a network of the
-simulator's own (``virtual_network``), so the loop needs no I/O at all, and a run depends on nothing but its seed.
+Nodes use the simulator's own network (``virtual_network``), so the loop needs no I/O, and a run depends on nothing but
+its seed. Timers that are due at the same time fire in the order in which they were set. Tasks and futures hash by a
+counter, because asyncio keeps them in sets, for instance to cancel the tasks of a ``TaskGroup``.
 
-Spec: none.
-Paper: none.
+One loop runs many simulated processes. A callback belongs to the process in whose context it was scheduled, so a
+process can be paused, blocked or killed while the others continue.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextvars
+import math
+import time
+from collections import deque
+from collections.abc import Callable
+from heapq import heappop, heappush
+from itertools import count
 from typing import Any, Final
 
 from vsync.errors import InputError
 
 TURN_SECONDS: Final = 1e-5
-"""How long a turn of the loop takes: so time passes even if a task never waits for it."""
+"""How long an iteration of the loop takes, so that time passes even if no task ever waits for it."""
+RESOLUTION_SECONDS: Final = 1e-9
+
+PROCESS: Final[contextvars.ContextVar[VirtualProcess | None]] = contextvars.ContextVar("process", default=None)
+"""The simulated process that the running code belongs to."""
+
+
+class VirtualProcess:
+    """An operating-system process in a ``VirtualLoop``: the tasks, timers and callbacks that start from ``run``."""
+
+    def __init__(self) -> None:
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, VirtualLoop)
+        self.tasks: dict[asyncio.Task[Any], None] = {}
+        self.is_paused = self.is_killed = False
+        self.is_suspended = False  # paused or blocked
+        self.blocked_until = 0.0
+        self.on_block: Callable[[float], object] | None = None
+        self.backlog: list[asyncio.Handle] = []  # what has become due while it was suspended
+        self._loop = loop
+        self._context = contextvars.copy_context()
+        self._context.run(PROCESS.set, self)
+
+    def run(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        """Call a function as part of this process, and return its result."""
+        return self._context.copy().run(function, *arguments)
+
+    def pause(self) -> None:
+        """Run nothing of this process until ``resume``, as after SIGSTOP."""
+        self.is_paused = True
+        self._update()
+
+    def resume(self) -> None:
+        """Run what has become due, in that order. So overdue timers may fire before the process reads its sockets."""
+        self.is_paused = False
+        self._update()
+
+    def kill(self) -> None:
+        """Cancel all tasks of this process."""
+        self.is_killed, self.is_paused, self.blocked_until = True, False, 0.0
+        for task in list(self.tasks):
+            task.cancel()
+        self._update()
+
+    def block_until(self, when: float) -> None:
+        """Run nothing more of this process before this time."""
+        if not self.is_killed:
+            self.blocked_until = when
+            self._update()
+            self._loop.call_at(when, self._unblock, when, context=self._loop.kernel)
+
+    def _unblock(self, when: float) -> None:
+        if when == self.blocked_until:
+            self.blocked_until = 0.0
+            self.backlog.sort(key=lambda handle: isinstance(handle, asyncio.TimerHandle))  # asyncio polls first
+            self._update()
+
+    def _update(self) -> None:
+        before, self.is_suspended = self.is_suspended, self.is_paused or self.blocked_until > 0
+        self._loop.suspended += self.is_suspended - before
+        if not self.is_suspended:
+            self._loop.run_first(self.backlog)
+            self.backlog = []
+
+
+def block(seconds: float) -> None:
+    """Block the calling process for so many seconds, as ``time.sleep`` or a long computation would.
+
+    In a simulation, the call returns at once with the loop's time advanced for this process alone. Its other tasks and
+    timers, and its embedded node, run again when the rest of the cluster has reached that time. Outside a simulation,
+    the call sleeps.
+    """
+    loop = asyncio._get_running_loop()
+    if isinstance(loop, VirtualLoop):
+        loop.block(seconds)
+    else:
+        time.sleep(seconds)
+
+
+class _Future(asyncio.Future[Any]):
+    number: int
+
+    def __hash__(self) -> int:
+        return self.number
+
+
+class _Task(asyncio.Task[Any]):
+    number: int
+
+    def __hash__(self) -> int:
+        return self.number
 
 
 class VirtualLoop(asyncio.BaseEventLoop):
     """A loop for tasks, timers and futures; it has no sockets, threads or subprocesses."""
 
+    _ready: deque[asyncio.Handle]
+    _stopping: bool
+
     def __init__(self) -> None:
         super().__init__()
-        self._now = 0.0
-        self._selector = self  # the base class waits by calling its ``select``
+        self.kernel = contextvars.Context()  # for callbacks that belong to no process
+        self.suspended = 0  # how many processes are
+        self._now = self._shared_now = 0.0  # they differ for the rest of a callback that has blocked its process
+        self._timers: list[tuple[float, int, asyncio.TimerHandle]] = []
+        self._timer_numbers, self._numbers = count(), count(1)
+        self.set_task_factory(self._new_task)
 
     def time(self) -> float:
         return self._now
 
-    def select(self, timeout: float | None) -> list[Any]:
-        """Let the time pass for which the loop would wait."""
-        if timeout is None:
-            raise RuntimeError("all tasks wait for each other, and no timer is set")
-        self._now += max(timeout, TURN_SECONDS)
-        return []
+    def block(self, seconds: float) -> None:
+        """Let time pass inside the running callback: for its process, or for all if it belongs to none."""
+        if seconds <= 0:
+            return
+        self._now += seconds
+        if process := PROCESS.get():
+            process.block_until(self._now)
+            if process.on_block:
+                process.on_block(seconds)
+        else:
+            self._shared_now = self._now
+
+    def run_first(self, handles: list[asyncio.Handle]) -> None:
+        """Run these callbacks before all that are ready."""
+        self._ready.extendleft(reversed(handles))
+
+    def call_at(  # type: ignore[override]
+        self, when: float, callback: Callable[..., object], *arguments: Any, context: contextvars.Context | None = None
+    ) -> asyncio.TimerHandle:
+        timer = asyncio.TimerHandle(when, callback, arguments, self, context)
+        if when < math.inf:
+            heappush(self._timers, (when, next(self._timer_numbers), timer))
+        return timer
+
+    def create_future(self) -> asyncio.Future[Any]:
+        future = _Future(loop=self)
+        future.number = next(self._numbers)
+        return future
 
     def run_in_executor(self, *arguments: Any) -> Any:  # type: ignore[override]
-        raise InputError("expected no threads in a simulation, for a run could not be repeated: call it directly")
+        raise InputError("a simulation has no threads, because a run could not be repeated: call the function directly")
 
-    def _process_events(self, events: list[Any]) -> None:
-        pass
+    def _new_task(self, loop: asyncio.AbstractEventLoop, coroutine: Any, **options: Any) -> asyncio.Task[Any]:
+        task = _Task.__new__(_Task)
+        task.number = next(self._numbers)  # the constructor already puts the task in a set
+        asyncio.Task.__init__(task, coroutine, loop=self, **options)
+        if process := PROCESS.get():
+            process.tasks[task] = None
+            task.add_done_callback(process.tasks.pop, context=self.kernel)
+        return task
+
+    def _run_once(self) -> None:
+        ready, timers = self._ready, self._timers
+        now = self._shared_now + TURN_SECONDS
+        if not ready and not self._stopping:
+            while timers and timers[0][2].cancelled():
+                heappop(timers)
+            if not timers:
+                raise RuntimeError("all tasks wait for each other, and no timer is set")
+            now = max(now, timers[0][0])
+        self._now = self._shared_now = now
+        now += RESOLUTION_SECONDS
+        while timers and timers[0][0] < now:
+            ready.append(heappop(timers)[2])
+        for _ in range(len(ready)):
+            handle: Any = ready.popleft()
+            if handle._cancelled:
+                continue
+            if self.suspended and (process := handle._context.get(PROCESS)) and process.is_suspended:
+                process.backlog.append(handle)
+            else:
+                handle._run()
+                self._now = self._shared_now
 
     def _write_to_self(self) -> None:
         pass
