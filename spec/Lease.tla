@@ -1,0 +1,241 @@
+-------------------------------- MODULE Lease --------------------------------
+(****************************************************************************)
+(* Leases: a site acts for its processes only while no view without it can  *)
+(* have been committed.                                                     *)
+(*                                                                          *)
+(* A site asks the sites of its view, itself included, for a lease. A grant *)
+(* is a promise neither to propose nor to accept a view without the asker   *)
+(* for a while. With the grants of a majority the site holds a lease, which *)
+(* it counts from its own requests. Every majority that could exclude it    *)
+(* contains a site that has to wait until the lease has ended.              *)
+(*                                                                          *)
+(* A lease outlasts its view, and a majority of a later view need not meet  *)
+(* the one that granted it. So a site grants nothing once it has accepted a *)
+(* proposal, which makes every lease older than the next view; and a site   *)
+(* that installs a view makes the same promise to all sites in it. A node   *)
+(* that starts has forgotten its promises, so it makes them to everybody    *)
+(* before its stored votes testify.                                         *)
+(*                                                                          *)
+(* SiteViews is abstracted: a view is committed when a majority of the      *)
+(* previous one has accepted it, and the sites learn of that at any later   *)
+(* time. Ballots are left out, which only allows more. So is an operator    *)
+(* who forces a quorum: he has to know that the other sites have ended.     *)
+(*                                                                          *)
+(* Clocks are not compared, so a point in time is represented by how long   *)
+(* it is until then, on the clock of the site that has noted it. Packets    *)
+(* may be delayed, lost, reordered and duplicated. One whose lease would be *)
+(* over already has no effect, and is dropped.                              *)
+(*                                                                          *)
+(* Source: Gray and Cheriton, Leases, 1989.                                 *)
+(* Python: src/vsync/protocols/lease.py                                     *)
+(****************************************************************************)
+EXTENDS Integers, Sequences, FiniteSets
+
+CONSTANTS
+    Site,           \* the sites that there may ever be
+    Asker,          \* those whose leases are modelled; promises to others only delay views
+    LeaseTime,      \* the length of a lease, on the asker's clock
+    Drift,          \* a clock runs at most 1 + Drift times as fast as another
+    TrustRefusals,  \* whether a refused connection is taken for the end of a site
+    Firewalled      \* the sites for which a firewall may refuse connections
+
+VARIABLES
+    views,          \* the committed views, each a set of sites: seen by no site
+    status,         \* "running"; "ended"; or "witness", when its node has started again
+    installed,      \* the number of the site's view; 0 if it has none yet
+    accepted,       \* the proposals that it has accepted in that view
+    unwanted,       \* the sites that it wants out of that view
+    promises,       \* for each asker, how long the site has promised to keep it
+    grants,         \* for each site of its view, how long the latest grant lasts
+    lease,          \* how long its lease lasts
+    net             \* the requests and grants in flight
+
+voting == <<views, installed, accepted, unwanted>>
+vars   == <<voting, status, promises, grants, lease, net>>
+
+(* Assumption: bounded drift. In a unit of time every clock advances by one *)
+(* of these amounts, also while its process or its host is suspended.       *)
+Rates == 1..(1 + Drift)
+
+(* Assumption: a refusal that is trusted means that the process has ended.  *)
+ASSUME HonestRefusals == TrustRefusals => Firewalled = {}
+
+PromiseTime == LeaseTime * (1 + Drift)
+
+(* A grant repeats the view and the time of the request that it answers.    *)
+Packet(type, asker, by, view, left) ==
+    [type |-> type, asker |-> asker, by |-> by, view |-> view, left |-> left]
+
+LeaseTypeOK ==
+    /\ \A k \in DOMAIN views : views[k] \subseteq Site
+    /\ status \in [Site -> {"running", "ended", "witness"}]
+    /\ installed \in [Site -> 0..Len(views)]
+    /\ \A s \in Site : accepted[s] \subseteq SUBSET Site /\ unwanted[s] \subseteq Site
+    /\ promises \in [Site -> [Asker -> 0..PromiseTime]]
+    /\ grants \in [Asker -> [Site -> 0..LeaseTime]]
+    /\ lease \in [Asker -> 0..LeaseTime]
+    /\ \A m \in net : m.asker \in Asker /\ m.left \in 1..LeaseTime
+
+Max(S)         == CHOOSE x \in S : \A y \in S : y <= x
+Majority(Q, S) == 2 * Cardinality(Q \cap S) > Cardinality(S)
+Latest         == views[Len(views)]
+View(s)        == views[installed[s]]
+Works(s)       == status[s] = "running" /\ installed[s] > 0
+Nothing(S)     == [x \in S |-> 0]
+PromisesTo(Q)  == [a \in Asker |-> IF a \in Q THEN PromiseTime ELSE 0]
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* The site may act for its processes.                                      *)
+Holds(a) == status[a] = "running" /\ lease[a] > 0
+
+InView(s, k)   == installed[s] = k
+HasAccepted(s) == accepted[s] # {}
+WantsOut(s, a) == a \in unwanted[s]
+
+(* s may grant a request that a has made in view k.                         *)
+MayGrant(s, a, k) == InView(s, k) /\ ~ HasAccepted(s) /\ ~ WantsOut(s, a)
+
+(* s may propose or accept a view without a.                                *)
+MayExclude(s, a) == promises[s][a] = 0
+
+MayPropose(s, next) == \A a \in (Asker \cap View(s)) \ next : MayExclude(s, a)
+MayAccept(s, next)  == \A a \in (Asker \cap Latest) \ next : MayExclude(s, a)
+
+(* The node of a says that a has ended, or its port refuses a connection.   *)
+Refuses(a)    == status[a] # "running" \/ a \in Firewalled
+KnownEnded(a) == status[a] = "witness" \/ (TrustRefusals /\ Refuses(a))
+
+(* A grant lasts from the request, which is certainly before the promise.   *)
+Lasts(grant) == grant.left
+
+PromisesAtInstall(s, view) == PromisesTo(view)
+PromisesAtStart            == PromisesTo(Site)
+
+(****************************************************************************)
+(* Actions of the lease                                                     *)
+(****************************************************************************)
+LeaseInit(founders) ==
+    /\ views = <<founders>>
+    /\ status = [s \in Site |-> "running"]
+    /\ installed = [s \in Site |-> IF s \in founders THEN 1 ELSE 0]
+    /\ accepted = [s \in Site |-> {}] /\ unwanted = [s \in Site |-> {}]
+    /\ promises = [s \in Site |-> PromisesTo(IF s \in founders THEN founders ELSE {})]
+    /\ grants = [a \in Asker |-> Nothing(Site)] /\ lease = Nothing(Asker)
+    /\ net = {}
+
+Request(a) ==
+    /\ Works(a)
+    /\ net' = net \cup {Packet("request", a, a, installed[a], LeaseTime)}
+    /\ UNCHANGED <<voting, status, promises, grants, lease>>
+
+Grant(s, m) ==
+    /\ m.type = "request" /\ Works(s) /\ MayGrant(s, m.asker, m.view)
+    /\ promises' = [promises EXCEPT ![s][m.asker] = PromiseTime]
+    /\ net' = net \cup {[m EXCEPT !.type = "grant", !.by = s]}
+    /\ UNCHANGED <<voting, status, grants, lease>>
+
+(* The lease lasts as long as the grants of a majority do.                  *)
+ReceiveGrant(a, m) ==
+    /\ m.type = "grant" /\ m.asker = a /\ Works(a) /\ m.view = installed[a]
+    /\ grants' = [grants EXCEPT ![a][m.by] = Max({@, Lasts(m)})]
+    /\ lease' = [lease EXCEPT ![a] = Max({@} \cup
+            {t \in 1..LeaseTime : Majority({s \in Site : grants'[a][s] >= t}, View(a))})]
+    /\ UNCHANGED <<voting, status, promises, net>>
+
+(* s installs its next view; a joiner, the first that it is in. An excluded *)
+(* site never learns of that here, which is the worst case.                 *)
+Install(s) ==
+    \E k \in DOMAIN views :
+        /\ status[s] = "running" /\ k > installed[s] /\ s \in views[k]
+        /\ \A j \in (installed[s] + 1)..(k - 1) : s \notin views[j]
+        /\ installed' = [installed EXCEPT ![s] = k]
+        /\ accepted' = [accepted EXCEPT ![s] = {}]
+        /\ unwanted' = [unwanted EXCEPT ![s] = {}]
+        /\ promises' = [promises EXCEPT ![s] = PromisesAtInstall(s, views[k])]
+        /\ grants' = [a \in Asker |-> IF a = s THEN Nothing(Site) ELSE grants[a]]
+        /\ UNCHANGED <<views, status, lease, net>>
+
+Release(s, a) ==
+    /\ status[s] # "ended" /\ promises[s][a] > 0 /\ KnownEnded(a)
+    /\ promises' = [promises EXCEPT ![s][a] = 0]
+    /\ UNCHANGED <<voting, status, grants, lease, net>>
+
+(****************************************************************************)
+(* Site views, failures and time                                            *)
+(****************************************************************************)
+
+(* The proposals for the next view. Earlier ones can change nothing any     *)
+(* more.                                                                    *)
+Current   == {s \in Site : installed[s] = Len(views)}
+Proposals == UNION {accepted[s] : s \in Current}
+
+(* A site that was excluded never comes back.                               *)
+Propose(s, next) ==
+    /\ Works(s) /\ s \in Current /\ MayPropose(s, next)
+    /\ next # {} /\ \A k \in DOMAIN views : next \cap views[k] \subseteq Latest
+    /\ accepted' = [accepted EXCEPT ![s] = @ \cup {next}]
+    /\ UNCHANGED <<views, installed, unwanted, status, promises, grants, lease, net>>
+
+Accept(s, next) ==
+    /\ Works(s) /\ s \in Current /\ next \in Proposals /\ MayAccept(s, next)
+    /\ accepted' = [accepted EXCEPT ![s] = @ \cup {next}]
+    /\ UNCHANGED <<views, installed, unwanted, status, promises, grants, lease, net>>
+
+(* s has a proposal that it may not accept yet. It stops renewing the       *)
+(* promises that are in the way, even if it suspects nobody itself.         *)
+Defer(s, next) ==
+    /\ Works(s) /\ s \in Current /\ next \in Proposals /\ ~ MayAccept(s, next)
+    /\ unwanted' = [unwanted EXCEPT ![s] = @ \cup (Latest \ next)]
+    /\ UNCHANGED <<views, installed, accepted, status, promises, grants, lease, net>>
+
+(* A witness accepts a proposal. It takes over a later view without any     *)
+(* promise: the coordinator has installed that view, and has waited.        *)
+Testify(s, next) ==
+    /\ status[s] = "witness" /\ s \in Latest /\ next \in Proposals /\ MayAccept(s, next)
+    /\ installed' = [installed EXCEPT ![s] = Len(views)]
+    /\ accepted' = [accepted EXCEPT ![s] = (IF s \in Current THEN @ ELSE {}) \cup {next}]
+    /\ UNCHANGED <<views, unwanted, status, promises, grants, lease, net>>
+
+Commit(next) ==
+    /\ Majority({s \in Current : next \in accepted[s]}, Latest)
+    /\ views' = Append(views, next)
+    /\ UNCHANGED <<installed, accepted, unwanted, status, promises, grants, lease, net>>
+
+(* The view and the votes are stored; the promises are not.                 *)
+Crash(s) ==
+    /\ status[s] # "ended"
+    /\ status' = [status EXCEPT ![s] = "ended"]
+    /\ promises' = [promises EXCEPT ![s] = Nothing(Asker)]
+    /\ UNCHANGED <<voting, grants, lease, net>>
+
+Start(s) ==
+    /\ status[s] = "ended"
+    /\ status' = [status EXCEPT ![s] = "witness"]
+    /\ promises' = [promises EXCEPT ![s] = PromisesAtStart]
+    /\ UNCHANGED <<voting, grants, lease, net>>
+
+(* A unit of time passes, and the clock of each site s advances by rate[s]. *)
+Tick(rate) ==
+    LET Less(t, s) == IF t > rate[s] THEN t - rate[s] ELSE 0
+    IN  /\ promises' = [s \in Site |-> [a \in Asker |-> Less(promises[s][a], s)]]
+        /\ grants' = [a \in Asker |-> [s \in Site |-> Less(grants[a][s], a)]]
+        /\ lease' = [a \in Asker |-> Less(lease[a], a)]
+        /\ net' = {[m EXCEPT !.left = Less(@, m.asker)] :
+                        m \in {n \in net : n.left > rate[n.asker]}}
+        /\ UNCHANGED <<voting, status>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* Exclusion. No site holds a lease once a view without it is committed.    *)
+ExclusionInv == \A a \in Asker : Holds(a) => a \in Latest
+
+(* Progress. Promises only delay a view: if the sites run and hear the      *)
+(* proposal, it is committed, although the site to be excluded keeps        *)
+(* asking.                                                                  *)
+ProgressProp == Proposals # {} ~> Proposals = {}
+=============================================================================

@@ -1,0 +1,49 @@
+------------------------------- MODULE MCLease -------------------------------
+(****************************************************************************)
+(* Bounds for model checking Lease: the first views, the views that may be  *)
+(* proposed, how many are committed, and who may crash. Time and requests   *)
+(* have no bound.                                                           *)
+(****************************************************************************)
+EXTENDS Lease, TLC
+
+CONSTANTS
+    Firsts,        \* the views to begin with
+    Candidates,    \* the views that may be proposed, one at a time by each site
+    MaxViews,
+    Fragile        \* the sites that may crash and testify, any number of times
+
+Init == \E founders \in Firsts : LeaseInit(founders)
+
+Asks   == \E a \in Asker : Request(a) \/ \E m \in net : ReceiveGrant(a, m)
+Passes == \E rate \in [Site -> Rates] : Tick(rate)
+
+Next ==
+    \/ Asks \/ Passes
+    \/ \E s \in Site :
+        \/ Install(s) \/ (\E m \in net : Grant(s, m)) \/ \E a \in Asker : Release(s, a)
+        \/ s \in Fragile /\ (Crash(s) \/ Start(s))
+        \/ \E next \in Candidates \ {Latest} :
+            \/ Len(views) < MaxViews /\ accepted[s] = {} /\ Propose(s, next)
+            \/ Accept(s, next) \/ Testify(s, next)
+    \/ \E next \in Proposals : Commit(next)
+
+Spec == Init /\ [][Next]_vars
+
+(* Defer only takes grants away, so the models of safety leave it out.      *)
+Defers(s) == \E next \in Proposals : Defer(s, next)
+
+FairSpec ==
+    /\ Init /\ [][Next \/ \E s \in Site : Defers(s)]_vars
+    /\ WF_vars(Passes) /\ WF_vars(\E next \in Proposals : Commit(next))
+    /\ \A s \in Site : SF_vars(Defers(s)) /\ SF_vars(\E next \in Proposals : Accept(s, next))
+
+SometimesHoldsInv    == \A a \in Asker : ~ Holds(a)
+SometimesExcludedInv == \A a \in Asker : ~ (Works(a) /\ a \notin Latest)
+SometimesOutlastsInv == \A a \in Asker : ~ (Holds(a) /\ installed[a] < Len(views))
+SometimesThirdViewInv == ~ (Len(views) = 3 /\ ~ SometimesExcludedInv)
+SometimesDefersInv   == \A s \in Site : unwanted[s] = {}
+SometimesTestifiesStep ==
+    ~ \E s \in Site : status[s] = "witness" /\ accepted'[s] # accepted[s]
+SometimesReleasesStep ==
+    ~ \E s \in Site, a \in Asker : Release(s, a) /\ \E t \in Site \ {s} : promises'[t][a] > 0
+=============================================================================
