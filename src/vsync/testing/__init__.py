@@ -11,6 +11,7 @@ Each event is checked against all guarantees of virtual synchrony. All members m
 at the end, and your own conditions must hold.
 
 An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`, `search` and `replay`.
+Record what its clients are told in a `History`, and check that with `check_linearizable` and the other checkers.
 
 `README.md` in this folder is the manual, and `vsync.testing.cars` an example. Searching needs Hypothesis, which the
 extra `testing` of the package installs.
@@ -20,6 +21,22 @@ from vsync.symbol_table import SymbolTable
 from vsync.testing.application import Application, Call
 from vsync.testing.cluster import Cluster, crashes, simulate
 from vsync.testing.group import SimulatedGroup
+from vsync.testing.histories import (
+    COUNTER,
+    KEY_VALUE,
+    REGISTER,
+    History,
+    HistoryViolation,
+    Model,
+    Operation,
+    Undecided,
+    Verdict,
+    check_durable,
+    check_linearizable,
+    check_mutual_exclusion,
+    check_order,
+    check_serializable,
+)
 from vsync.testing.journals import Diverged, replay
 from vsync.testing.searching import search
 from vsync.testing.states import ReplicasDiffer
@@ -27,16 +44,30 @@ from vsync.testing.virtual_loop import block
 from vsync.types import Address, View
 
 __all__ = [
+    "COUNTER",
+    "KEY_VALUE",
+    "REGISTER",
     "Address",
     "Application",
     "Call",
     "Cluster",
     "Diverged",
+    "History",
+    "HistoryViolation",
+    "Model",
+    "Operation",
     "ReplicasDiffer",
     "SimulatedGroup",
     "SymbolTable",
+    "Undecided",
+    "Verdict",
     "View",
     "block",
+    "check_durable",
+    "check_linearizable",
+    "check_mutual_exclusion",
+    "check_order",
+    "check_serializable",
     "crashes",
     "replay",
     "search",

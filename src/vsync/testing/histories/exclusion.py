@@ -1,0 +1,87 @@
+"""Mutual exclusion with fencing tokens.
+
+A holder that crashes or is paused never records when it lost its lock. So a hold counts only for as long as there is
+evidence of it: from the end of ``acquire`` to the start of the holder's last successful ``use`` or ``release``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from vsync.testing.histories.history import Operation
+from vsync.testing.histories.verdict import Verdict, by_key, violated
+
+NAME: Final = "mutual exclusion"
+
+
+class _Hold(NamedTuple):
+    acquire: Operation
+    last: Operation
+
+
+def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) -> Verdict:
+    """Check that at most ``permits`` processes hold each lock at a time, and that its fencing tokens only grow.
+
+    The key of an operation names the lock. ``acquire`` returns the token, or None for a lock without tokens. ``use``
+    says that the process still holds the lock, and ``release`` that it held it until then. Other actions are ignored.
+    Raises ``ValueError`` if ``permits`` is less than 1.
+    """
+    if permits < 1:
+        raise ValueError(f"permits is {permits}, but a lock has at least 1")
+    for operations in by_key(history, "acquire", "use", "release").values():
+        holds = _holds(operations)
+        grants = [each for each in operations if each.action == "acquire" and each.result is not None]
+        for verdict in (_too_many(holds, permits), _token_out_of_order(grants, holds if permits == 1 else [])):
+            if verdict is not None:
+                return verdict
+    return Verdict(property=NAME, status="holds")
+
+
+def _holds(operations: list[Operation]) -> list[_Hold]:
+    """The holds for which there is evidence, in the order of their beginnings."""
+    current: dict[str, Operation] = {}
+    last: dict[Operation, Operation] = {}
+    for operation in operations:
+        if operation.action == "acquire" and operation.outcome == "ok":
+            current[operation.process] = operation
+        elif operation.action != "acquire" and (acquire := current.get(operation.process)):
+            if operation.outcome == "ok" and acquire.precedes(operation):
+                last[acquire] = operation
+            if operation.action == "release" and operation.outcome != "failed":
+                del current[operation.process]
+    return sorted((_Hold(*pair) for pair in last.items()), key=lambda hold: hold.acquire.completed)
+
+
+def _too_many(holds: list[_Hold], permits: int) -> Verdict | None:
+    holding: list[_Hold] = []
+    for hold in holds:
+        holding = [*(other for other in holding if hold.acquire.precedes(other.last)), hold]
+        if len(holding) > permits:
+            names = ", ".join(other.acquire.process for other in holding)
+            reason = f"{names} hold the lock at the same time, but it admits only {permits}"
+            return violated(NAME, reason, [operation for other in holding for operation in other])
+    return None
+
+
+def _token_out_of_order(grants: list[Operation], exclusive: list[_Hold]) -> Verdict | None:
+    """Tokens differ; they follow real time; and those of an exclusive lock follow the order of its holds."""
+    first_to_end: Operation | None = None  # among those with a token that is at least as great
+    previous: Operation | None = None
+    for grant in sorted(grants, key=lambda each: each.result, reverse=True):
+        if previous and previous.result == grant.result:
+            return violated(NAME, f"the fencing token {grant.result} is granted twice", [previous, grant])
+        if first_to_end and first_to_end.precedes(grant):
+            return _goes_back(first_to_end, grant)
+        if first_to_end is None or grant.completed < first_to_end.completed:
+            first_to_end = grant
+        previous = grant
+    for earlier, later in pairwise(hold.acquire for hold in exclusive if hold.acquire.result is not None):
+        if earlier.result > later.result:
+            return _goes_back(earlier, later)
+    return None
+
+
+def _goes_back(earlier: Operation, later: Operation) -> Verdict:
+    return violated(NAME, f"the fencing token goes back from {earlier.result} to {later.result}", [earlier, later])

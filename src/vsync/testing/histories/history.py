@@ -1,0 +1,265 @@
+"""A history of operations, in memory or in a file that the processes of one host share.
+
+An operation is recorded twice: before it starts and after it ends. The order of these records is the real-time order
+that the checkers use. It is exact even where clocks are not: many events of a simulation have the same virtual time,
+and processes that share a file append to it one after the other. Times are kept for reports.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import tempfile
+import time
+from collections.abc import Hashable, Iterator
+from pathlib import Path
+from typing import Any, Final, Literal, Self
+
+import msgspec
+from attrs import define, field
+
+from vsync.errors import InputError
+from vsync.node import Refused
+
+FORMAT: Final = "vsync-history"
+VERSION: Final = 1
+_TEXT_MAX: Final = 100
+
+Outcome = Literal["ok", "failed", "unknown"]
+
+
+@define(kw_only=True, eq=False)
+class Operation:
+    """One call of a client. ``History.invoke`` makes it; end it with ``ok`` or ``fail``, or use it in a ``with`` block.
+
+    Its outcome is ``ok`` if it took effect, ``failed`` if it certainly did not, and ``unknown`` otherwise. An operation
+    with an unknown outcome may take effect at any time after its start, or never.
+
+    ``invoked`` and ``completed`` are positions in the history; ``start`` and ``end`` are times of the event loop.
+    ``completed`` and ``end`` are infinite as long as the outcome is unknown.
+    """
+
+    process: str
+    action: str
+    key: str | None
+    argument: Any
+    result: Any = None
+    outcome: Outcome = "unknown"
+    invoked: int
+    completed: float = math.inf
+    start: float
+    end: float = math.inf
+    _history: History = field(repr=False)
+
+    def ok(self, result: Any = None) -> None:
+        """Record that the operation took effect and returned ``result``."""
+        self._history._complete(self, "ok", result)
+
+    def fail(self) -> None:
+        """Record that the operation had no effect and never will."""
+        self._history._complete(self, "failed", None)
+
+    def precedes(self, other: Operation) -> bool:
+        """Whether this operation had ended before the other one started."""
+        return self.completed < other.invoked
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        """A block that ends normally is ``ok``; ``Refused`` means failed; any other exception leaves it unknown."""
+        if self.outcome == "unknown" and error is None:
+            self.ok()
+        elif self.outcome == "unknown" and isinstance(error, Refused):
+            self.fail()
+
+    def __str__(self) -> str:
+        target = "" if self.key is None else f"{self.key}."
+        call = f"{self.process}: {target}{self.action}({'' if self.argument is None else shorten(self.argument)})"
+        if self.outcome == "unknown":
+            return f"{call} has an unknown outcome [from {self.start:.3f} s]"
+        ending = f"-> {shorten(self.result)}" if self.outcome == "ok" else "failed"
+        return f"{call} {ending} [{self.start:.3f} s to {self.end:.3f} s]"
+
+
+class _Header(msgspec.Struct, tag_field="event", tag="open"):
+    format: str
+    version: int
+
+
+class _Invoke(msgspec.Struct, tag_field="event", tag="invoke"):
+    id: tuple[int, int]
+    time: float
+    process: str
+    action: str
+    key: str | None
+    argument: Any
+
+
+class _Complete(msgspec.Struct, tag_field="event", tag="complete"):
+    id: tuple[int, int]
+    time: float
+    outcome: Literal["ok", "failed"]
+    result: Any
+
+
+_DECODER: Final = msgspec.json.Decoder(_Header | _Invoke | _Complete)
+
+
+class History:
+    """The operations of all clients, in the order of their starts.
+
+    With a ``path``, each record is also appended to that JSON Lines file at once, so it survives a kill. Several
+    processes of one host may append to the same file; ``History.load`` reads what all of them recorded.
+    Arguments and results are stored as JSON values: a tuple comes back as a list.
+    """
+
+    def __init__(self, path: str | Path | None = None) -> None:
+        self._operations: list[Operation] = []
+        self._position = self._names = 0
+        is_new = path is not None and _create(Path(path))
+        self._file = None if path is None else open(path, "ab", buffering=0)  # noqa: SIM115
+        self._writer = 0
+        if self._file and not is_new:
+            self._write(_Header(FORMAT, VERSION))
+            self._writer = self._file.tell()  # no other process has its header at this place
+
+    def invoke(self, process: object, action: str, argument: Any = None, *, key: str | None = None) -> Operation:
+        """Record the start of an operation, and return it. Call this before the system learns of the operation.
+
+        ``process`` names the client, and ``key`` the object that it acts on: a register, a lock, a group.
+        Raises ``TypeError`` if the argument cannot be written as JSON.
+        """
+        record = _Invoke((self._writer, self._position), _now(), str(process), action, key, _as_json(argument))
+        self._write(record)
+        return self._begin(record)
+
+    def record(
+        self, process: object, action: str, argument: Any = None, *, key: str | None = None, result: Any = None
+    ) -> Operation:
+        """Record an operation that takes no time and succeeds, such as a delivery, and return it."""
+        operation = self.invoke(process, action, argument, key=key)
+        operation.ok(result)
+        return operation
+
+    def unique(self) -> str:
+        """A short name that no other call returns, in any process that shares the file: for values and messages."""
+        self._names += 1
+        return f"{self._writer}.{self._names}" if self._writer else str(self._names)
+
+    def close(self) -> None:
+        """Close the file, if there is one."""
+        if self._file:
+            self._file.close()
+
+    @classmethod
+    def load(cls, path: str | Path) -> History:
+        """Read a history from a file. A record that a kill cut short is skipped, as if the kill had come before it.
+
+        Raises ``InputError`` if the file is damaged, or has another format or version.
+        """
+        history, pending, has_header = cls(), {}, False
+        for number, line in enumerate(Path(path).read_bytes().splitlines(), 1):
+            try:
+                record = _DECODER.decode(line)
+            except msgspec.DecodeError as error:
+                if not line or (has_header and line.startswith(b"{") and "truncated" in str(error)):
+                    continue
+                raise InputError(f"{path}, line {number} is not a record of a history: {error}") from None
+            if isinstance(record, _Header):
+                if (record.format, record.version) != (FORMAT, VERSION):
+                    found = f"{path} has the format {record.format}, version {record.version}"
+                    raise InputError(f"{found}, but this release reads {FORMAT}, version {VERSION}: upgrade vsync")
+                has_header = True
+            elif not has_header:
+                break
+            elif isinstance(record, _Invoke):
+                pending[record.id] = history._begin(record)
+            elif record.id in pending:
+                history._end(pending.pop(record.id), record)
+            else:
+                raise InputError(f"{path}, line {number} ends an operation that is not running: the file is damaged")
+        if not has_header:
+            raise InputError(f"{path} is not a history: its first record does not name the format {FORMAT}")
+        return history
+
+    def __iter__(self) -> Iterator[Operation]:
+        return iter(self._operations)
+
+    def __len__(self) -> int:
+        return len(self._operations)
+
+    def __bool__(self) -> bool:
+        return True
+
+    def _begin(self, record: _Invoke) -> Operation:
+        operation = Operation(
+            process=record.process,
+            action=record.action,
+            key=record.key,
+            argument=record.argument,
+            invoked=self._position,
+            start=record.time,
+            history=self,
+        )
+        self._operations.append(operation)
+        self._position += 1
+        return operation
+
+    def _complete(self, operation: Operation, outcome: Literal["ok", "failed"], result: Any) -> None:
+        if operation.outcome != "unknown":
+            raise RuntimeError(f"the operation has already ended ({operation}): call ok() or fail() only once")
+        record = _Complete((self._writer, operation.invoked), _now(), outcome, _as_json(result))
+        self._write(record)
+        self._end(operation, record)
+
+    def _end(self, operation: Operation, record: _Complete) -> None:
+        operation.outcome, operation.result = record.outcome, record.result
+        operation.completed, operation.end = self._position, record.time
+        self._position += 1
+
+    def _write(self, record: msgspec.Struct) -> None:
+        # The line break comes first, so that a record which was cut short does not spoil that of the next process.
+        if self._file:
+            line = b"\n" + msgspec.json.encode(record)
+            if self._file.write(line) != len(line):
+                raise OSError(f"could not append a whole record to {self._file.name}: is the disk full?")
+
+
+def hashable(value: Any) -> Hashable:
+    """A JSON value in a form that can be a member of a set."""
+    if isinstance(value, list):
+        return tuple(map(hashable, value))
+    if isinstance(value, dict):
+        return frozenset((key, hashable(item)) for key, item in value.items())
+    same: Hashable = value
+    return same
+
+
+def shorten(value: Any) -> str:
+    """The ``repr`` of a value, without its middle if it is long."""
+    text = repr(value)
+    return text if len(text) <= _TEXT_MAX else f"{text[: _TEXT_MAX // 2]} ... {text[-_TEXT_MAX // 2 :]}"
+
+
+def _create(path: Path) -> bool:
+    """Create the file with its first line, unless it exists. Of several processes, exactly one does."""
+    with tempfile.TemporaryDirectory(dir=path.parent) as scratch:
+        draft = Path(scratch, path.name)
+        draft.write_bytes(msgspec.json.encode(_Header(FORMAT, VERSION)))
+        try:
+            path.hardlink_to(draft)
+        except OSError:  # it exists, or the file system has no links: appending a header serves as well
+            return False
+    return True
+
+
+def _as_json(value: Any) -> Any:
+    return value if value is None or type(value) in (int, str) else msgspec.json.decode(msgspec.json.encode(value))
+
+
+def _now() -> float:
+    try:
+        return asyncio.get_running_loop().time()
+    except RuntimeError:
+        return time.monotonic()

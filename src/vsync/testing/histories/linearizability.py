@@ -1,0 +1,156 @@
+"""Linearizability (Herlihy and Wing 1990): each operation takes effect at one instant between its start and its end.
+
+The search is that of Wing and Gong (1993), with Lowe's (2017) cache of visited configurations. It extends an order by
+one operation at a time; the candidates are those that no remaining operation precedes. Keys are searched separately,
+because linearizability is a local property.
+
+Operations with an unknown outcome stay candidates for ever, and would make the search exponential in their number. So
+they are tried last, in ever longer runs; and a configuration is dropped if another one has reached the same state with
+only some of its unknown operations.
+"""
+
+from __future__ import annotations
+
+import heapq
+import itertools
+from collections.abc import Hashable, Iterable, Iterator
+from typing import Any, Final, NamedTuple
+
+from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.models import Model
+from vsync.testing.histories.verdict import Verdict, by_key, violated
+
+NAME: Final = "linearizability"
+
+
+def check_linearizable(history: Iterable[Operation], model: Model, *, budget: int = 1_000_000) -> Verdict:
+    """Check that the operations of each key have an order that respects real time and that the model accepts.
+
+    Failed operations are left out. One with an unknown outcome may take effect at any time after its start, or never.
+    ``budget`` limits the steps of the search for each key; beyond it, the verdict is undecided.
+    Raises whatever the model raises, such as ``ValueError`` for an action that it does not have.
+    """
+    verdict = Verdict(property=NAME, status="holds")
+    for key, operations in by_key(history).items():
+        search = _Search(operations, model)
+        found = search.run(budget)
+        if found is None:
+            which = "the search" if key is None else f"the search for key {key!r}"
+            reason = f"{which} needs more than {budget:,} steps: raise the budget, or use more keys"
+            verdict = Verdict(property=NAME, status="undecided", reason=reason)
+        elif not found:
+            return search.explain()
+    return verdict
+
+
+class _Prefix(NamedTuple):
+    """The beginning of a linearization."""
+
+    first: int  # the first of the known operations, by their ends, that it lacks
+    later: int  # bit i: it has the known operation first + i
+    unknown: int  # bit i: it has the unknown operation i
+    state: Any
+    last: Operation | None
+    before: _Prefix | None
+
+
+class _Search:
+    def __init__(self, operations: list[Operation], model: Model) -> None:
+        self._model = model
+        self._known = sorted((each for each in operations if each.outcome == "ok"), key=lambda each: each.completed)
+        self._unknown = [each for each in operations if each.outcome == "unknown"]
+        self._running = _running_at_each_end(self._known)
+        self._visited: dict[tuple[int, int, Hashable], list[int]] = {}
+        self._longest = _Prefix(0, 0, 0, model.initial, None, None)
+        self._steps = 0
+
+    def run(self, budget: int) -> bool | None:
+        """Whether there is a linearization; None if the budget does not suffice to tell."""
+        order = itertools.count()
+        # An entry: the unknown operations in a row that it spends, its priority, and which kind of step is next.
+        queue = [(0, 0, next(order), False, self._longest)]
+        self._is_new(self._longest)
+        while queue:
+            run, depth, _, by_unknown, prefix = heapq.heappop(queue)
+            if prefix.first == len(self._known):
+                return True
+            if self._steps > budget:
+                return None
+            if by_unknown:
+                for longer in self._with_unknown(prefix):
+                    heapq.heappush(queue, (run, depth, next(order), False, longer))
+                continue
+            if prefix.first > self._longest.first:
+                self._longest = prefix
+            for longer in self._with_known(prefix):
+                heapq.heappush(queue, (0, depth - 1, next(order), False, longer))
+            if self._unknown:
+                heapq.heappush(queue, (run + 1, depth, next(order), True, prefix))
+        return False
+
+    def explain(self) -> Verdict:
+        """Name the first operation that no order gets past, and the operations that set the state which it met."""
+        stuck, prefix = self._known[self._longest.first], self._longest
+        expected = self._step(prefix.state, stuck)[1]
+        changes = []  # the latest first
+        while prefix.last and prefix.before:
+            if prefix.state != prefix.before.state:
+                changes.append((prefix.last, self._step(prefix.state, stuck)[1] == stuck.result))
+            prefix = prefix.before
+        shown = [operation for operation, _ in changes[:1]]
+        if (fitting := next((index for index, (_, fits) in enumerate(changes) if fits), None)) is not None:
+            shown += [changes[fitting][0], changes[fitting - 1][0]]  # it would fit between these two
+        reason = f"no order explains {stuck}; after the longest order, the model returns {shorten(expected)}"
+        return violated(NAME, reason, [*shown, self._longest.last or stuck, stuck])
+
+    def _with_known(self, prefix: _Prefix) -> Iterator[_Prefix]:
+        for index in self._running[prefix.first]:
+            bit, operation = 1 << index - prefix.first, self._known[index]
+            if prefix.later & bit:
+                continue
+            state, result = self._step(prefix.state, operation)
+            if result == operation.result:
+                later = prefix.later | bit
+                done = (~later & later + 1).bit_length() - 1  # the number of ones at its low end
+                longer = _Prefix(prefix.first + done, later >> done, prefix.unknown, state, operation, prefix)
+                if self._is_new(longer):
+                    yield longer
+
+    def _with_unknown(self, prefix: _Prefix) -> Iterator[_Prefix]:
+        deadline, tried = self._known[prefix.first].completed, set()
+        for index, operation in enumerate(self._unknown):
+            if operation.invoked > deadline:
+                break
+            call = operation.action, hashable(operation.argument)
+            if prefix.unknown >> index & 1 or call in tried:  # equal calls are interchangeable once they have started
+                continue
+            tried.add(call)
+            state = self._step(prefix.state, operation)[0]
+            longer = _Prefix(prefix.first, prefix.later, prefix.unknown | 1 << index, state, operation, prefix)
+            if self._is_new(longer):
+                yield longer
+
+    def _step(self, state: Any, operation: Operation) -> tuple[Any, Any]:
+        self._steps += 1
+        return self._model.step(state, operation.action, operation.argument)
+
+    def _is_new(self, prefix: _Prefix) -> bool:
+        spent = self._visited.setdefault((prefix.first, prefix.later, hashable(prefix.state)), [])
+        self._steps += len(spent) // 16
+        if any(other & prefix.unknown == other for other in spent):
+            return False
+        spent.append(prefix.unknown)
+        return True
+
+
+def _running_at_each_end(known: list[Operation]) -> list[list[int]]:
+    """For each operation, by their ends: itself, and those that start before its end and end after it."""
+    starts = sorted(range(len(known)), key=lambda index: known[index].invoked, reverse=True)
+    running: set[int] = set()
+    lists = []
+    for index, operation in enumerate(known):
+        while starts and known[starts[-1]].invoked < operation.completed:
+            running.add(starts.pop())
+        lists.append(sorted(running))
+        running.remove(index)
+    return lists

@@ -1,0 +1,68 @@
+"""Sequential models: what an object would answer if its operations ran one at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from attrs import frozen
+
+
+@frozen
+class Model:
+    """A deterministic object: its ``initial`` state, and ``step(state, action, argument) -> (new state, result)``.
+
+    ``step`` must not change the state that it is given. States are hashable values, or lists and dicts of them.
+    A result is compared with the recorded one, which is a JSON value. Each key of a history is an object of its own.
+    """
+
+    initial: Any
+    step: Callable[[Any, str, Any], tuple[Any, Any]]
+
+
+def _register(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
+    match action:
+        case "read":
+            return value, value
+        case "write":
+            return argument, None
+        case "swap":
+            return argument, value
+        case "cas":
+            expected, new = argument
+            return (new, True) if value == expected else (value, False)
+    raise ValueError(f"a register has no action {action!r}: use read, write, swap or cas")
+
+
+def _counter(value: int, action: str, argument: Any) -> tuple[int, int]:
+    match action:
+        case "read":
+            return value, value
+        case "add":
+            return value + argument, value + argument
+    raise ValueError(f"a counter has no action {action!r}: use read or add")
+
+
+def _key_value(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
+    match action:
+        case "get":
+            return value, value
+        case "put":
+            return argument, None
+        case "delete":
+            return None, None
+        case "append":
+            return argument if value is None else value + argument, None
+        case "setdefault":
+            return (argument, argument) if value is None else (value, value)
+    raise ValueError(f"a key-value store has no action {action!r}: use get, put, delete, append or setdefault")
+
+
+REGISTER: Final = Model(None, _register)
+"""``read``; ``write(value)``; ``swap(value)``, which returns the old value; ``cas([expected, new])``, a bool."""
+
+COUNTER: Final = Model(0, _counter)
+"""``read``; ``add(amount)``, which returns the new value."""
+
+KEY_VALUE: Final = Model(None, _key_value)
+"""``get``, None for an absent key; ``put(value)``; ``delete``; ``append(text or list)``; ``setdefault(value)``."""

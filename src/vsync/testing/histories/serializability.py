@@ -1,0 +1,204 @@
+"""Serializability of transactions that read and write keys.
+
+Written values are unique, so each read names the transaction that it read from. A transaction that reads a key and then
+writes it comes directly after that writer: such writers form a chain. This gives the write-read, write-write and
+read-write dependencies of Adya (1999), which must have no cycle. Each blind write begins another chain, and the order
+of two chains of a key is a choice (the polygraph of Papadimitriou 1979). Only those choices need a search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable
+from itertools import combinations
+from typing import Final, NamedTuple
+
+from vsync.testing.histories.graph import Precedence
+from vsync.testing.histories.history import Operation, hashable, shorten
+from vsync.testing.histories.verdict import Verdict, violated
+
+NAME: Final = "serializability"
+
+_Version = tuple[Hashable, Hashable]  # a key and a value
+_Graph = Precedence[Operation, str]
+
+
+class _Chain(NamedTuple):
+    """Consecutive versions of a key."""
+
+    key: Hashable
+    head: Operation  # wrote the first version
+    tail: list[Operation]  # wrote or read the last version
+
+
+class _Anomaly(Exception):
+    def __init__(self, reason: str, *operations: Operation) -> None:
+        self.verdict = violated(NAME, reason, operations)
+
+
+def check_serializable(history: Iterable[Operation], *, strict: bool = False, budget: int = 10_000_000) -> Verdict:
+    """Check that the committed transactions have a serial order in which each read returns the latest write.
+
+    A transaction is an operation ``commit`` whose argument lists its steps, each ``["read", key, value]`` or
+    ``["write", key, value]``. Every key begins as None, and no value is written to a key twice. A transaction with an
+    unknown outcome counts as committed if a committed one read from it. Other actions are ignored.
+    With ``strict``, the order must also respect the real-time order of the commits. ``budget`` limits the steps of the
+    search for an order of blind writes; beyond it, the verdict is undecided.
+    Raises ``ValueError`` for a malformed step, or a value that is not unique.
+    """
+    transactions = sorted((each for each in history if each.action == "commit"), key=lambda each: each.invoked)
+    try:
+        dependencies = _Dependencies(transactions)
+    except _Anomaly as anomaly:
+        return anomaly.verdict
+    if strict:
+        _add_real_time(dependencies.graph, dependencies.committed)
+    return _search(dependencies, budget)
+
+
+class _Dependencies:
+    """The committed transactions, the edges that every serial order has, and the chains of blind writes by key."""
+
+    def __init__(self, transactions: list[Operation]) -> None:
+        self.graph: _Graph = Precedence()
+        self.chains: dict[Hashable, list[_Chain]] = {}
+        self._writers: dict[_Version, Operation] = {}
+        self._final: dict[Operation, dict[Hashable, Hashable]] = {}  # the last write of each key
+        self._readers: dict[_Version, list[Operation]] = {}
+        for transaction in transactions:
+            self._note_writes(transaction)
+        self.committed = [each for each in transactions if each.outcome == "ok"]
+        reads = {}
+        for transaction in self.committed:  # the list grows by the unknown ones that were read from
+            reads[transaction] = self._note_reads(transaction)
+        self.committed.sort(key=lambda each: each.invoked)
+        for transaction in self.committed:
+            for key in (key for key in self._final[transaction] if key not in reads[transaction]):
+                self.chains.setdefault(key, []).append(_Chain(key, transaction, self._follow(key, transaction)))
+        for key in dict.fromkeys(key for key, _ in self._readers):
+            for earlier in self._follow(key, None):
+                for chain in self.chains.get(key, ()):
+                    self.graph.add(earlier, chain.head, f"uses an earlier version of {key!r} than")
+
+    def _note_writes(self, transaction: Operation) -> None:
+        self._final[transaction] = {}
+        for kind, key, value in _steps(transaction):
+            if kind == "write":
+                if value is None or (key, value) in self._writers:
+                    raise ValueError(f"{shorten(value)} is not a new value of key {key!r}: write unique values")
+                self._writers[key, value] = transaction
+                self._final[transaction][key] = value
+
+    def _note_reads(self, transaction: Operation) -> dict[Hashable, Hashable]:
+        seen: dict[Hashable, Hashable] = {}
+        external = {}
+        for kind, key, value in _steps(transaction):
+            if kind == "read" and key not in seen:
+                external[key] = value
+            elif kind == "read" and seen[key] != value:
+                reason = f"a transaction reads {shorten(value)} from {key!r} after it saw {shorten(seen[key])} there"
+                raise _Anomaly(reason, transaction)
+            seen[key] = value
+        for key, value in external.items():
+            self._readers.setdefault((key, value), []).append(transaction)
+            if value is None:
+                continue
+            writer, what = self._writers.get((key, value)), f"a transaction reads {shorten(value)} from {key!r}"
+            if writer is None or writer is transaction:
+                raise _Anomaly(f"{what}, which no other transaction committed", transaction)
+            if writer.outcome == "failed":
+                raise _Anomaly(f"{what}, which an aborted transaction wrote", writer, transaction)
+            if self._final[writer][key] != value:
+                raise _Anomaly(f"{what}, which its writer overwrote before it committed", writer, transaction)
+            if writer.outcome == "unknown" and writer not in self.committed:
+                self.committed.append(writer)
+            self.graph.add(writer, transaction, f"writes the {key!r} that is read by")
+        return external
+
+    def _follow(self, key: Hashable, writer: Operation | None) -> list[Operation]:
+        """Add the edges of the chain that begins with this writer, or with the initial value; return its tail."""
+        while True:
+            value = self._final[writer][key] if writer else None
+            readers = self._readers.get((key, value), [])
+            updaters = [reader for reader in readers if key in self._final[reader]]
+            if not updaters:
+                return [writer, *readers] if writer else readers
+            if len(updaters) > 1:
+                reason = f"an update is lost: two transactions read {shorten(value)} from {key!r}, and both write it"
+                raise _Anomaly(reason, *updaters[:2])
+            writer = updaters[0]
+            for reader in readers:
+                self.graph.add(reader, writer, f"reads the {key!r} that is overwritten by")
+
+
+def _steps(transaction: Operation) -> list[tuple[str, Hashable, Hashable]]:
+    steps = []
+    for step in transaction.argument if isinstance(transaction.argument, list) else [transaction.argument]:
+        match step:
+            case ["read" | "write" as kind, key, value]:
+                steps.append((kind, hashable(key), hashable(value)))
+            case _:
+                raise ValueError(f'{shorten(step)} is not a step: use ["read", key, value] or ["write", key, value]')
+    return steps
+
+
+def _add_real_time(graph: _Graph, committed: list[Operation]) -> None:
+    """Add an edge from each transaction to those that start after its end, except where others imply it."""
+    ended = sorted(committed, key=lambda each: each.completed, reverse=True)
+    latest: list[Operation] = []
+    for transaction in committed:
+        while ended and ended[-1].precedes(transaction):
+            done = ended.pop()
+            latest = [*(other for other in latest if not other.precedes(done)), done]
+        for earlier in latest:
+            graph.add(earlier, transaction, "ends before the start of")
+
+
+def _search(dependencies: _Dependencies, budget: int) -> Verdict:
+    """Order each pair of chains: first those that the graph forces, then by trying both ways."""
+    bits = {transaction: 1 << index for index, transaction in enumerate(dependencies.committed)}
+    pairs = (pair for chains in dependencies.chains.values() for pair in combinations(chains, 2))
+    if (steps := sum(len(chains) * (len(chains) - 1) // 2 for chains in dependencies.chains.values())) > budget:
+        return _undecided(budget)
+    stack, cycles = [(dependencies.graph, list(pairs))], []
+    while stack:
+        graph, choices = stack.pop()
+        if cycle := graph.cycle():
+            cycles.append(cycle)
+            continue
+        if not choices:
+            return Verdict(property=NAME, status="holds")
+        if (steps := steps + len(choices) + sum(map(len, graph.edges.values()))) > budget:
+            return _undecided(budget)
+        reach, free = graph.descendants(bits), []
+        for one, other in choices:
+            if any(reach[one.head] & bits[each] for each in other.tail):
+                _put_before(graph, one, other)
+            elif any(reach[other.head] & bits[each] for each in one.tail):
+                _put_before(graph, other, one)
+            else:
+                free.append((one, other))
+        if len(free) < len(choices):
+            stack.append((graph, free))
+            continue
+        one, other = free.pop()
+        stack += [(_put_before(graph.copy(), other, one), free), (_put_before(graph, one, other), free)]
+    return _explain(min(cycles, key=len), is_one_of_several=len(cycles) > 1)
+
+
+def _put_before(graph: _Graph, earlier: _Chain, later: _Chain) -> _Graph:
+    for transaction in earlier.tail:
+        graph.add(transaction, later.head, f"uses an earlier version of {earlier.key!r} than")
+    return graph
+
+
+def _undecided(budget: int) -> Verdict:
+    reason = f"ordering the blind writes needs more than {budget:,} steps: raise the budget, or read before you write"
+    return Verdict(property=NAME, status="undecided", reason=reason)
+
+
+def _explain(cycle: list[tuple[Operation, Operation, str]], *, is_one_of_several: bool) -> Verdict:
+    listed = sorted((source for source, _, _ in cycle), key=lambda each: each.invoked)
+    names = {transaction: f"T{number}" for number, transaction in enumerate(listed, 1)}
+    edges = "; ".join(f"{names[source]} {label} {names[target]}" for source, target, label in cycle)
+    lead = "every order of the blind writes has a cycle, such as" if is_one_of_several else "there is a cycle"
+    return violated(NAME, f"{lead}: {edges}", listed)

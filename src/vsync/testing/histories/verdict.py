@@ -1,0 +1,61 @@
+"""What a checker concludes from a history."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Literal
+
+from attrs import frozen
+
+from vsync.testing.histories.history import Operation
+
+
+@frozen(kw_only=True)
+class Verdict:
+    """The result of a check. It is true only if the property holds.
+
+    ``status`` is ``undecided`` if the checker ran out of its budget, or the history has no evidence either way.
+    For a violation, ``operations`` are the few that contradict each other, in the order of their starts.
+    """
+
+    property: str
+    status: Literal["holds", "violated", "undecided"]
+    reason: str = ""
+    operations: tuple[Operation, ...] = ()
+
+    def require(self) -> None:
+        """Raise ``HistoryViolation`` if the property is violated, or ``Undecided`` if that is not known."""
+        if self.status != "holds":
+            raise (HistoryViolation if self.status == "violated" else Undecided)(str(self))
+
+    def __bool__(self) -> bool:
+        return self.status == "holds"
+
+    def __str__(self) -> str:
+        headline = f"{self.property} {'holds' if self else f'is {self.status}'}"
+        return "\n  ".join([f"{headline}: {self.reason}" if self.reason else headline, *map(str, self.operations)])
+
+    __repr__ = __str__  # what pytest prints for `assert check_...(history)`
+
+
+class HistoryViolation(AssertionError):
+    """A history violates a property. The message names the operations that contradict each other."""
+
+
+class Undecided(AssertionError):
+    """A checker could not tell whether a history has a property."""
+
+
+def violated(name: str, reason: str, operations: Iterable[Operation]) -> Verdict:
+    """The verdict that these operations violate a property."""
+    ordered = sorted(set(operations), key=lambda operation: operation.invoked)
+    return Verdict(property=name, status="violated", reason=reason, operations=tuple(ordered))
+
+
+def by_key(history: Iterable[Operation], *actions: str) -> dict[str | None, list[Operation]]:
+    """The operations of each key in the order of their starts; only those with these actions, if any are given."""
+    parts: dict[str | None, list[Operation]] = {}
+    for operation in sorted(history, key=lambda operation: operation.invoked):
+        if not actions or operation.action in actions:
+            parts.setdefault(operation.key, []).append(operation)
+    return parts
