@@ -1,0 +1,50 @@
+"""Workloads: applications on the real tools that record what their clients are told, and the checks of those histories.
+
+The same code runs in virtual time and in real processes. A driver uses a workload like this::
+
+    workload = WORKLOADS[name](Random(seed), History())
+
+    async def faults(cluster):
+        await asyncio.sleep(2)
+        with workload.fault("partition", 1):  # the checks need to know of each fault, and when it ends
+            cluster.cut(1)
+            await asyncio.sleep(3)
+            cluster.heal()
+        await workload.recovery(seconds=30)
+        cluster.crash(*cluster.numbers)  # main never returns
+
+    simulate(workload.main, faults=faults, directories=True, **workload.settings)
+    for verdict in workload.check():
+        verdict.require()
+
+``Workload`` describes the interface. Workloads need three nodes or more, with data directories.
+"""
+
+from typing import Final
+
+from vsync.dev.workloads.first_come import FirstCome
+from vsync.dev.workloads.isolation import Isolation
+from vsync.dev.workloads.locks import Locks
+from vsync.dev.workloads.order import Order
+from vsync.dev.workloads.recovery import Durability
+from vsync.dev.workloads.register import Register
+from vsync.dev.workloads.replicas import Replicas
+from vsync.dev.workloads.standby import Standby
+from vsync.dev.workloads.state import StateTransfer
+from vsync.dev.workloads.transactions import Transactions
+from vsync.dev.workloads.workload import Fault, Workload
+
+WORKLOADS: Final[dict[str, type[Workload]]] = {
+    "register": Register,
+    "first-come": FirstCome,
+    "standby": Standby,
+    "locks": Locks,
+    "transactions": Transactions,
+    "recovery": Durability,
+    "state": StateTransfer,
+    "order": Order,
+    "replicas": Replicas,
+    "isolation": Isolation,
+}
+
+__all__ = ["WORKLOADS", "Fault", "Workload"]
