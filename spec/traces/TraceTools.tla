@@ -36,9 +36,12 @@ C(a) == INSTANCE CoordinatorCohort WITH
     events <- [i \in DOMAIN state.events |->
                 [kind |-> state.events[i][1], by |-> state.events[i][2], to |-> {a.p}]],
     read <- [p \in {a.p} |-> Len(state.events)], crashed <- {}, acting <- {}
+(* The logs are recorded in the order of how far they go.                   *)
 R(a) == INSTANCE Recovery WITH
-    Node <- DOMAIN a.nodes, history <- state.history, logged <- state.logged,
-    joined <- <<>>, acknowledged <- {}
+    Node <- DOMAIN a.nodes, logged <- state.logged,
+    history <- [i \in DOMAIN state.history |->
+                [starts |-> 1, view |-> i, members |-> state.history[i].members, updates |-> {}]],
+    joined <- <<>>, watermark <- <<0, 0>>, started <- 0, acknowledged <- {}, damaged <- {}
 
 Allowed(action, a) ==
     CASE action = "Semaphores!P"        -> S(a)!P(a.o, a.s, a.frees)

@@ -1,7 +1,7 @@
 --------------------------- MODULE MCRecovery_Bugs ---------------------------
 (****************************************************************************)
 (* Planted bugs of Recovery. Each is put in place of a definition by a      *)
-(* configuration, MCRecovery_<Bug>.cfg.                                     *)
+(* configuration, <Model>_<Bug>.cfg, with the bounds of a model that holds. *)
 (****************************************************************************)
 EXTENDS MCRecovery
 
@@ -14,4 +14,35 @@ WaitsForNobody(n) == {n}
 
 (* An update is acknowledged before it is logged.                           *)
 AnswersFirst(i) == TRUE
+
+(* An update is acknowledged before the watermark is raised to its view.    *)
+RaisesLate(s) == TRUE
+
+(* The group restarts from a log that does not reach the watermark.         *)
+IgnoresWatermark(n) == TRUE
+
+(* An empty log counts as proof that its node never got farther.            *)
+TrustsEmptyLog(n, Q) == FALSE
+
+(* A joiner overwrites its log without looking at it.                       *)
+NeverAhead(log, state) == FALSE
+
+(* A joiner takes every log of an earlier restart for outdated.             *)
+ComparesStartsOnly(log, state) == log.starts > state.starts
+
+(* A joiner compares only the numbers of updates.                           *)
+ComparesUpdatesOnly(log, state) == Count(log) > Count(state)
+
+(* A restart takes its number from the watermark of the views, which an     *)
+(* earlier restart may not have raised yet.                                 *)
+ReusesStarts(n) == Max(Log(n).starts, watermark[1]) + 1
+
+(* The watermark counts as known only once a view has raised it.            *)
+KnownByViews == watermark # <<0, 0>>
+
+(* A restart makes the watermarks known, but leaves that of the views at 0. *)
+KnownTooSoon(n) == watermark
+
+(* The assumption is dropped: all logs of the last view may be damaged.     *)
+AllLogsDamaged == TRUE
 =============================================================================

@@ -1,19 +1,44 @@
 ----------------------------- MODULE MCRecovery ------------------------------
 (****************************************************************************)
-(* A bound for model checking Recovery: how many views and updates there    *)
-(* are.                                                                     *)
+(* Bounds for model checking Recovery: how many views and updates there     *)
+(* are, and which faults may occur, how often.                              *)
 (****************************************************************************)
 EXTENDS Recovery, TLC
 
-CONSTANT MaxStates
+CONSTANTS
+    MaxStates,
+    MaxUpdates,
+    Faults,        \* of "lose", "put back", "force" and "watermarks"
+    MaxFaults
 
-Next ==
-    \/ Acknowledge \/ \E n \in Node : Write(n)
-    \/ /\ Len(history) <= MaxStates
-       /\ Update \/ (\E n \in Node : Restart(n) \/ Join(n)) \/ \E Q \in SUBSET Node : Fail(Q)
+VARIABLE faults
 
-Spec == RecoveryInit /\ [][Next]_vars
+Grows == Len(history) <= MaxStates
+
+Works ==
+    \/ Acknowledge \/ \E n \in Node : Write(n) \/ Raise(n)
+    \/ /\ Grows
+       /\ \/ Cardinality(UNION {history[i].updates : i \in DOMAIN history}) < MaxUpdates /\ Update
+          \/ \E n \in Node : Restart(n) \/ Join(n)
+          \/ \E Q \in SUBSET Node : Fail(Q)
+
+(* A fault matters only to a later restart or join.                         *)
+Fault ==
+    /\ Grows /\ faults < MaxFaults
+    /\ \/ "watermarks" \in Faults /\ LoseWatermarks
+       \/ \E n \in Node :
+            \/ "lose" \in Faults /\ Lose(n)
+            \/ "put back" \in Faults /\ PutBack(n)
+            \/ "force" \in Faults /\ Force(n)
+
+Next == (Works /\ UNCHANGED faults) \/ (Fault /\ faults' = faults + 1)
+
+Spec == RecoveryInit /\ faults = 0 /\ [][Next]_<<vars, faults>>
 
 SometimesJoinerRestartsInv ==
     ~ (acknowledged # {} /\ Now.members = <<2>> /\ history[Len(history) - 1].members = <<>>)
+SometimesNeedsOperatorInv == Now.members = <<>> => \E n \in Node : MayRestart(n)
+SometimesRefusedInv       == NoRefusalInv
+SometimesSurvivesDamageStep == ~ (damaged # {} /\ acknowledged # {} /\ started' > started)
+SometimesGivesUpStep        == acknowledged \subseteq acknowledged'
 =============================================================================
