@@ -45,4 +45,7 @@ KnownTooSoon(n) == watermark
 
 (* The assumption is dropped: all logs of the last view may be damaged.     *)
 AllLogsDamaged == TRUE
+
+(* The assumption is dropped: the watermarks and all logs may be lost.      *)
+NothingLeft == TRUE
 =============================================================================

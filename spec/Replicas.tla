@@ -1,0 +1,155 @@
+------------------------------ MODULE Replicas -------------------------------
+(****************************************************************************)
+(* Replicas do not differ in silence: a member at which an update raises,   *)
+(* while it succeeds at another, leaves the group.                          *)
+(*                                                                          *)
+(* A member at which an update raises is in doubt, and asks the other       *)
+(* members that get the update. If one answers that it has succeeded, the   *)
+(* asker leaves. If all answer that it has raised, or are gone, the doubt   *)
+(* is settled. Meanwhile the member goes on applying updates, but gives its *)
+(* state to no joiner.                                                      *)
+(*                                                                          *)
+(* Two members must not each leave on the word of the other. So doubts have *)
+(* priorities: the place of the update in the member's own order, then its  *)
+(* rank. A member defers its answer while it has a doubt of smaller         *)
+(* priority than the question's. With CBCAST the members' orders differ,    *)
+(* and a joiner counts from 0; so the place is a logical clock, which an    *)
+(* answer advances to that of the question. Whoever has answered has only   *)
+(* greater doubts from then on. So the member with the greatest of the      *)
+(* doubts that end in leaving was answered by one that stays. And answers   *)
+(* wait only for smaller doubts, so there is no deadlock.                   *)
+(*                                                                          *)
+(* An update either succeeds or raises; two different results of one that   *)
+(* succeeds everywhere are not detected.                                    *)
+(*                                                                          *)
+(* Source: for the clock, Lamport, Time, Clocks, and the Ordering of Events *)
+(* in a Distributed System, 1978.                                           *)
+(* Needs: virtual synchrony of the group.                                   *)
+(* Python: src/vsync/tools/divergence.py                                    *)
+(****************************************************************************)
+EXTENDS Integers, FiniteSets
+
+CONSTANTS
+    Member,        \* the members that there may ever be: numbers, in the order of rank
+    Update,        \* the updates: numbers
+    Ordered        \* whether all apply them in that order (ABCAST), or in any (CBCAST)
+
+VARIABLES
+    status,        \* "out", before it joins; "in"; "left"; "crashed"
+    applied,       \* the updates that its state has seen
+    raised,        \* those of them that have raised
+    inherited,     \* those of them that came before it joined
+    place,         \* its logical clock
+    doubts         \* its doubts: the update, its place, who has answered, and
+                   \* whether one of these answers, in flight or not, is "succeeded"
+
+replica == <<applied, raised, inherited>>
+vars    == <<status, replica, place, doubts>>
+
+Doubt(u, at) == [update |-> u, place |-> at, answered |-> {}, refuted |-> FALSE]
+
+ReplicasTypeOK ==
+    /\ status \in [Member -> {"out", "in", "left", "crashed"}]
+    /\ \A p \in Member :
+        /\ raised[p] \cup inherited[p] \subseteq applied[p] /\ applied[p] \subseteq Update
+        /\ \A d \in doubts[p] : d.update \in raised[p] /\ d.place <= place[p]
+
+In        == {p \in Member : status[p] = "in"}
+Gets(u)   == {p \in In : u \notin inherited[p]}
+Max(a, b) == IF a < b THEN b ELSE a
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* The doubt e of q has a smaller priority than the doubt d of p.           *)
+Precedes(q, e, p, d) == e.place < d.place \/ (e.place = d.place /\ q < p)
+
+Defers(q, p, d) == \E e \in doubts[q] : Precedes(q, e, p, d)
+
+MayAnswer(q, p, d) ==
+    /\ q \in Gets(d.update) \ ({p} \cup d.answered)
+    /\ d.update \in applied[q] /\ ~ Defers(q, p, d)
+
+PlaceAfterAnswer(q, d) == Max(place[q], d.place)
+
+AllAnswered(p, d) == Gets(d.update) \subseteq d.answered \cup {p}
+
+MayDonate(p) == doubts[p] = {}
+
+(****************************************************************************)
+(* Actions                                                                  *)
+(****************************************************************************)
+ReplicasInit(founders) ==
+    /\ status = [p \in Member |-> IF p \in founders THEN "in" ELSE "out"]
+    /\ applied = [p \in Member |-> {}] /\ raised = applied /\ inherited = applied
+    /\ place = [p \in Member |-> 0] /\ doubts = [p \in Member |-> {}]
+
+Apply(p, u, raises) ==
+    /\ p \in In /\ u \notin applied[p]
+    /\ Ordered => \A w \in Update : w < u => w \in applied[p]
+    /\ applied' = [applied EXCEPT ![p] = @ \cup {u}]
+    /\ place' = [place EXCEPT ![p] = @ + 1]
+    /\ IF raises
+       THEN /\ raised' = [raised EXCEPT ![p] = @ \cup {u}]
+            /\ doubts' = [doubts EXCEPT ![p] = @ \cup {Doubt(u, place'[p])}]
+       ELSE UNCHANGED <<raised, doubts>>
+    /\ UNCHANGED <<status, inherited>>
+
+Answer(q, p, d) ==
+    /\ MayAnswer(q, p, d)
+    /\ place' = [place EXCEPT ![q] = PlaceAfterAnswer(q, d)]
+    /\ doubts' = [doubts EXCEPT ![p] = (@ \ {d}) \cup
+            {[d EXCEPT !.answered = @ \cup {q}, !.refuted = @ \/ d.update \notin raised[q]]}]
+    /\ UNCHANGED <<status, replica>>
+
+Settle(p, d) ==
+    /\ AllAnswered(p, d) /\ ~ d.refuted
+    /\ doubts' = [doubts EXCEPT ![p] = @ \ {d}]
+    /\ UNCHANGED <<status, replica, place>>
+
+End(p, how) ==
+    /\ p \in In /\ status' = [status EXCEPT ![p] = how]
+    /\ applied' = [applied EXCEPT ![p] = {}] /\ raised' = [raised EXCEPT ![p] = {}]
+    /\ inherited' = [inherited EXCEPT ![p] = {}]
+    /\ place' = [place EXCEPT ![p] = 0] /\ doubts' = [doubts EXCEPT ![p] = {}]
+
+Leave(p, d) == d.refuted /\ End(p, "left")
+Crash(p)    == End(p, "crashed")
+
+(* p joins with the state of q, which has come to the view that admits p.   *)
+(* Other members may be behind.                                             *)
+Join(p, q) ==
+    /\ status[p] = "out" /\ q \in In /\ MayDonate(q)
+    /\ \A r \in In : applied[r] \subseteq applied[q]
+    /\ status' = [status EXCEPT ![p] = "in"]
+    /\ applied' = [applied EXCEPT ![p] = applied[q]]
+    /\ inherited' = [inherited EXCEPT ![p] = applied[q]]
+    /\ raised' = [raised EXCEPT ![p] = raised[q]]
+    /\ UNCHANGED <<place, doubts>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* The exception. All members at which the update has succeeded have        *)
+(* crashed or left, and only a joiner has its effect. A joiner is not       *)
+(* asked, since it may be waiting for the asker's state.                    *)
+Orphaned(u) == \A p \in Gets(u) : u \in applied[p] => u \in raised[p]
+
+(* Agreement. Members without doubts that have seen the same updates agree  *)
+(* on which have raised.                                                    *)
+AgreementInv ==
+    \A p, q \in In : doubts[p] = {} /\ doubts[q] = {} /\ applied[p] = applied[q] =>
+        \A u \in raised[p] \ raised[q] : u \in inherited[q] /\ Orphaned(u)
+
+(* One Stays. The members do not all leave.                                 *)
+OneStaysInv == \E p \in Member : status[p] \in {"in", "crashed"}
+
+(* No Deadlock. When all updates are applied, some doubt can make a step,   *)
+(* if there is one. Each doubt takes finitely many, so all come to an end.  *)
+NoDeadlockInv ==
+    (\A p \in In : applied[p] = Update) /\ (\E p \in In : doubts[p] # {}) =>
+        \E p \in In : \E d \in doubts[p] :
+            d.refuted \/ AllAnswered(p, d) \/ \E q \in Member : MayAnswer(q, p, d)
+=============================================================================

@@ -1,0 +1,194 @@
+----------------------------- MODULE Watermarks ------------------------------
+(****************************************************************************)
+(* A watermark is a counter that all nodes share, that only grows, and that *)
+(* outlasts every group. Fencing tokens are built on it.                    *)
+(*                                                                          *)
+(* Every node announces its value together with its site view, and adopts   *)
+(* the greatest value that it hears, after storing it. A raise is complete  *)
+(* when all sites of the raiser's view have announced the value in that     *)
+(* view. So each of them had the value before it went on to a later view. A *)
+(* site announces its value before it shows a view to another, on the same  *)
+(* connection. So whoever installs a later view has the value, too.         *)
+(*                                                                          *)
+(* A semaphore service that begins with no state counts on from the         *)
+(* watermark of its node. It raises the watermark in blocks, and hands out  *)
+(* a token only below a complete raise, and only under a lease. A service   *)
+(* on the minority side of a partition may have tokens left, but its lease  *)
+(* ends before the others can begin a new one.                              *)
+(*                                                                          *)
+(* One member stands for the whole service. The implementation also begins  *)
+(* no lower than the wall clock; that is left out, so the guarantee here    *)
+(* does not depend on it.                                                   *)
+(*                                                                          *)
+(* Needs: SiteViews, Lease; Groups, for at most one group of a name in a    *)
+(* view.                                                                    *)
+(* Python: src/vsync/node/watermarks.py, src/vsync/tools/semaphores.py      *)
+(****************************************************************************)
+EXTENDS Integers, Sequences, FiniteSets
+
+CONSTANTS
+    Node,          \* the nodes of the cluster
+    Durable,       \* those with a data directory
+    Block          \* how many tokens one raise covers
+
+VARIABLES
+    views,         \* the committed site views, each a set of nodes: seen by no node
+    admitted,      \* the view that has admitted the node's present site; 0 if none
+    installed,     \* the latest view that the node has installed; 0 if none
+    value,         \* the value that it announces
+    stored,        \* the value in its data directory
+    service,       \* the semaphore service at the node, if there is one
+    issued         \* the latest token that was handed out: seen by no node
+
+membership == <<views, admitted, installed>>
+vars       == <<membership, value, stored, service, issued>>
+
+(* A service has its next token; the value of its latest raise, and the     *)
+(* sites that have announced it; and the value of its latest complete       *)
+(* raise.                                                                   *)
+Service(next) == [next |-> next, wanted |-> 0, confirmed |-> {}, limit |-> 0]
+NoService     == Service(0)
+
+WatermarksTypeOK ==
+    /\ \A k \in DOMAIN views : views[k] \subseteq Node
+    /\ admitted \in [Node -> 0..Len(views)] /\ installed \in [Node -> 0..Len(views)]
+    /\ \A n \in Node : stored[n] \in 0..value[n] /\ service[n].limit <= service[n].wanted
+
+Max(S)    == CHOOSE x \in S : \A y \in S : y <= x
+Latest    == views[Len(views)]
+View(n)   == views[installed[n]]
+Works(n)  == admitted[n] > 0 /\ installed[n] >= admitted[n]
+Serves(n) == service[n] # NoService
+
+(****************************************************************************)
+(* Decisions                                                                *)
+(****************************************************************************)
+
+(* The most that Lease allows: a lease lasts until the site is excluded.    *)
+Holds(n) == Works(n) /\ n \in Latest
+
+(* An announcement of m counts for a raise of n.                            *)
+Counts(n, m) == Works(m) /\ installed[m] = installed[n]
+
+IsComplete(n) == View(n) \subseteq service[n].confirmed
+
+MayIssue(n) == Serves(n) /\ Holds(n) /\ service[n].next <= service[n].limit
+
+FirstToken(n) == value[n] + 1
+
+(* What n stores before it announces v; what m has announced before a view. *)
+ToStore(n, v)  == IF n \in Durable THEN v ELSE 0
+ShownWith(m)   == value[m]
+
+(* Assumption. Among the nodes that restart a cluster, one has installed    *)
+(* its last view and has a data directory.                                  *)
+Remembered(Q) == \E n \in Q \cap Durable : installed[n] = Len(views)
+
+(****************************************************************************)
+(* Actions of the watermark                                                 *)
+(****************************************************************************)
+WatermarksInit(founders) ==
+    /\ views = <<founders>>
+    /\ admitted = [n \in Node |-> IF n \in founders THEN 1 ELSE 0] /\ installed = admitted
+    /\ value = [n \in Node |-> 0] /\ stored = value
+    /\ service = [n \in Node |-> NoService] /\ issued = 0
+
+Adopt(Q, v) ==
+    LET Gains(n) == n \in Q /\ v > value[n]
+    IN  /\ value' = [n \in Node |-> IF Gains(n) THEN v ELSE value[n]]
+        /\ stored' = [n \in Node |-> IF Gains(n) THEN ToStore(n, v) ELSE stored[n]]
+
+Hear(n, m) == value[m] > value[n] /\ Adopt({n}, value[m]) /\ UNCHANGED <<membership, service, issued>>
+
+Raise(n) ==
+    /\ Serves(n) /\ service[n].next > service[n].wanted
+    /\ \E v \in {service[n].next + Block - 1} :
+        /\ service' = [service EXCEPT ![n].wanted = v, ![n].confirmed = {n}]
+        /\ Adopt({n}, v)
+    /\ UNCHANGED <<membership, issued>>
+
+Raises(n) == service[n].limit < service[n].wanted
+
+(* m announces enough. The announcement may arrive at any later time.       *)
+Confirm(n, m) ==
+    /\ Raises(n) /\ m \in View(n) /\ Counts(n, m) /\ value[m] >= service[n].wanted
+    /\ service' = [service EXCEPT ![n].confirmed = @ \cup {m}]
+    /\ UNCHANGED <<membership, value, stored, issued>>
+
+Complete(n) ==
+    /\ Raises(n) /\ IsComplete(n)
+    /\ service' = [service EXCEPT ![n].limit = service[n].wanted, ![n].confirmed = {n}]
+    /\ UNCHANGED <<membership, value, stored, issued>>
+
+(****************************************************************************)
+(* Actions of the service                                                   *)
+(****************************************************************************)
+
+(* The name is free in the view of n. An excluded service may still run.    *)
+Begin(n) ==
+    /\ Holds(n)
+    /\ \A m \in Node : Serves(m) => m \notin View(n) /\ installed[m] < installed[n]
+    /\ service' = [service EXCEPT ![n] = Service(FirstToken(n))]
+    /\ UNCHANGED <<membership, value, stored, issued>>
+
+Issue(n) ==
+    /\ MayIssue(n)
+    /\ issued' = service[n].next /\ service' = [service EXCEPT ![n].next = @ + 1]
+    /\ UNCHANGED <<membership, value, stored>>
+
+End(n) ==
+    /\ Serves(n) /\ service' = [service EXCEPT ![n] = NoService]
+    /\ UNCHANGED <<membership, value, stored, issued>>
+
+(****************************************************************************)
+(* Site views and failures                                                  *)
+(****************************************************************************)
+Enter(n, k) ==
+    /\ installed' = [installed EXCEPT ![n] = k]
+    /\ service' = [service EXCEPT ![n].confirmed = @ \cap {n}]
+
+(* The coordinator c commits a view and installs it. A node whose site was  *)
+(* excluded has to restart before it joins again.                           *)
+Commit(c, next) ==
+    /\ Works(c) /\ installed[c] = Len(views) /\ c \in next
+    /\ \A n \in next \ Latest : admitted[n] = 0
+    /\ views' = Append(views, next) /\ Enter(c, Len(views'))
+    /\ admitted' = [n \in Node |->
+            IF n \in next /\ admitted[n] = 0 THEN Len(views') ELSE admitted[n]]
+    /\ UNCHANGED <<value, stored, issued>>
+
+(* m shows its view to n.                                                   *)
+Install(n, m) ==
+    /\ Works(m) /\ n \in View(m) /\ installed[m] > installed[n]
+    /\ admitted[n] \in 1..installed[m]
+    /\ Enter(n, installed[m]) /\ Adopt({n}, ShownWith(m))
+    /\ UNCHANGED <<views, admitted, issued>>
+
+(* These nodes crash, and start again with what they have stored.           *)
+Restart(Q) ==
+    /\ admitted' = [n \in Node |-> IF n \in Q THEN 0 ELSE admitted[n]]
+    /\ value' = [n \in Node |-> IF n \in Q THEN stored[n] ELSE value[n]]
+    /\ service' = [n \in Node |-> IF n \in Q THEN NoService ELSE service[n]]
+    /\ UNCHANGED <<views, installed, stored, issued>>
+
+(* No site is left. These nodes have heard each other, and begin a new      *)
+(* cluster.                                                                 *)
+Bootstrap(Q) ==
+    /\ (\A n \in Node : admitted[n] = 0) /\ Remembered(Q)
+    /\ views' = Append(views, Q)
+    /\ admitted' = [n \in Node |-> IF n \in Q THEN Len(views') ELSE 0]
+    /\ installed' = [n \in Node |-> IF n \in Q THEN Len(views') ELSE installed[n]]
+    /\ Adopt(Q, Max({value[n] : n \in Q}))
+    /\ UNCHANGED <<service, issued>>
+
+(****************************************************************************)
+(* Guarantees                                                               *)
+(****************************************************************************)
+
+(* Fencing. Each token is greater than all that were handed out before, by  *)
+(* this service or an earlier one.                                          *)
+FencingInv == \A n \in Node : MayIssue(n) => service[n].next > issued
+
+(* Why it holds: a site with a lease announces at least every token so far. *)
+CoveredInv == \A n \in Node : Holds(n) => value[n] >= issued
+=============================================================================

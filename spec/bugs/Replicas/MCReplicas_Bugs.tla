@@ -1,0 +1,30 @@
+--------------------------- MODULE MCReplicas_Bugs ---------------------------
+(****************************************************************************)
+(* Planted bugs of Replicas. Each is put in place of a definition by a      *)
+(* configuration, <Model>_<Bug>.cfg, with the bounds of a model that holds. *)
+(****************************************************************************)
+EXTENDS MCReplicas
+
+(* A member in doubt answers at once.                                       *)
+NeverDefers(q, p, d) == FALSE
+
+(* A member in doubt answers nobody.                                        *)
+AlwaysDefers(q, p, d) == doubts[q] # {}
+
+(* Doubts at the same place are not ordered by rank.                        *)
+IgnoresRank(q, e, p, d) == e.place < d.place
+
+(* The place only counts the member's own updates, so a member that has     *)
+(* answered can come to a smaller doubt.                                    *)
+NoLogicalClock(q, d) == place[q]
+
+(* The first answer settles a doubt.                                        *)
+FirstAnswerSettles(p, d) == d.answered # {} \/ Gets(d.update) = {p}
+
+(* A member in doubt gives its state to a joiner.                           *)
+DonatesInDoubt(p) == TRUE
+
+(* The exception is dropped: a joiner may have the effect of an update from *)
+(* a member that is gone before it is asked.                                *)
+NoException(u) == FALSE
+=============================================================================

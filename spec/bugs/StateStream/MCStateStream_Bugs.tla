@@ -1,0 +1,36 @@
+------------------------- MODULE MCStateStream_Bugs --------------------------
+(****************************************************************************)
+(* Planted bugs of StateStream. Each is put in place of a definition by a   *)
+(* configuration, <Model>_<Bug>.cfg, with the bounds of a model that holds. *)
+(****************************************************************************)
+EXTENDS MCStateStream
+
+(* The donor saves as soon as it hears of the view, before earlier updates. *)
+SavesEarly(events, p) == <<Event("save", p)>> \o events
+
+(* The donor saves before it has loaded its own state.                      *)
+SavesUnloaded(p) == p \in Members
+
+(* A joiner whose stream fails begins empty if it is the oldest member.     *)
+OldestBeginsEmpty(p) == phase[p] \in {"marker", "stream"} /\ Elders(p) = {}
+
+(* A joiner takes the stream of its first donor, whoever gave it the        *)
+(* marker.                                                                  *)
+IgnoresMarker(p) == saved[p] # NotSaved
+
+(* A slow member is excluded like any other.                                *)
+ExcludesLastHolder(Q) == TRUE
+
+(* Each slow holder is excluded because another is left, all in one view.   *)
+ExcludesEachAlone(Q) == Waiting = {} \/ \A p \in Q : Holders \ {p} # {}
+
+(* A joiner with a marker counts as a holder.                               *)
+MarkerCounts(Q) == Waiting = {} \/ In({"stream", "loaded"}) \ Q # {}
+
+(* A joiner that has left to join again does not count as waiting.          *)
+ForgetsRejoiner == In({"marker", "stream"})
+
+(* A joiner joins again at once: two of them are each other's donor for     *)
+(* ever.                                                                    *)
+RejoinsAtOnce == TRUE
+=============================================================================

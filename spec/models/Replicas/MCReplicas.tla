@@ -1,0 +1,23 @@
+----------------------------- MODULE MCReplicas ------------------------------
+(****************************************************************************)
+(* Bounds for model checking Replicas: the first members, and who may       *)
+(* crash. Each update may raise at any of the members.                      *)
+(****************************************************************************)
+EXTENDS Replicas, TLC
+
+CONSTANTS Founders, Fragile
+
+Next ==
+    \E p \in Member :
+        \/ \E u \in Update, raises \in BOOLEAN : Apply(p, u, raises)
+        \/ \E d \in doubts[p] : Settle(p, d) \/ Leave(p, d) \/ \E q \in Member : Answer(q, p, d)
+        \/ \E q \in Member : Join(p, q)
+        \/ p \in Fragile /\ Crash(p)
+
+Spec == ReplicasInit(Founders) /\ [][Next]_vars
+
+SometimesLeavesInv  == \A p \in Member : status[p] # "left"
+SometimesSettlesInv == ~ (Cardinality(In) > 1 /\ \A p \in In : raised[p] # {} /\ doubts[p] = {})
+SometimesDefersInv  == \A p, q \in In : \A d \in doubts[p] : p = q \/ ~ Defers(q, p, d)
+SometimesInheritsInv == \A p \in In : inherited[p] = {}
+=============================================================================

@@ -1,0 +1,27 @@
+---------------------------- MODULE MCWatermarks -----------------------------
+(****************************************************************************)
+(* Bounds for model checking Watermarks: the first view, how many views     *)
+(* there are, the greatest value, where services run, and which nodes       *)
+(* restart together.                                                        *)
+(****************************************************************************)
+EXTENDS Watermarks, TLC
+
+CONSTANTS Founders, MaxViews, MaxValue, Hosts, Restarts
+
+Next ==
+    \/ \E n \in Hosts :
+        \/ Begin(n) \/ Complete(n) \/ Issue(n) \/ End(n)
+        \/ service[n].next + Block - 1 <= MaxValue /\ Raise(n)
+    \/ \E n, m \in Node : Hear(n, m) \/ Confirm(n, m) \/ Install(n, m)
+    \/ /\ Len(views) < MaxViews
+       /\ \/ \E Q \in SUBSET Node : Bootstrap(Q) \/ \E c \in Q : Q # Latest /\ Commit(c, Q)
+          \/ \E Q \in Restarts : Restart(Q)
+
+Spec == WatermarksInit(Founders) /\ [][Next]_vars
+
+SometimesNewServiceInv ==
+    ~ \E n \in Node : issued > 0 /\ MayIssue(n) /\ n \notin Founders
+SometimesMinorityInv ==
+    ~ \E n, m \in Node : n # m /\ MayIssue(m) /\ Serves(n) /\ service[n].next <= service[n].limit
+SometimesBootstrapsStep == ~ (issued > 0 /\ \E Q \in SUBSET Node : Bootstrap(Q))
+=============================================================================
