@@ -3,9 +3,11 @@
 import asyncio
 import itertools
 import json
+import re
 import subprocess
 import sys
 from functools import partial
+from pathlib import Path
 
 import pytest
 from hypothesis import given, settings
@@ -457,3 +459,13 @@ def test_a_file_of_another_kind_is_refused(tmp_path, text, message):
     (tmp_path / "file").write_text(text)
     with pytest.raises(InputError, match=message):
         History.load(tmp_path / "file")
+
+
+def test_the_examples_of_the_manual(tmp_path, monkeypatch):
+    """The Python blocks of docs/histories.md run, and their assertions hold."""
+    page = (Path(__file__).parents[2] / "docs" / "histories.md").read_text(encoding="utf-8")
+    blocks, names = re.findall(r"^```python\n(.*?)^```$", page, re.DOTALL | re.MULTILINE), {}
+    monkeypatch.chdir(tmp_path)
+    for number, block in enumerate(blocks, 1):
+        exec(compile(block, f"histories.md, block {number}", "exec"), names)
+    assert len(blocks) > 5

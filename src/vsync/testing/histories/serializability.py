@@ -199,6 +199,8 @@ def _undecided(budget: int) -> Verdict:
 def _explain(cycle: list[tuple[Operation, Operation, str]], *, is_one_of_several: bool) -> Verdict:
     listed = sorted((source for source, _, _ in cycle), key=lambda each: each.invoked)
     names = {transaction: f"T{number}" for number, transaction in enumerate(listed, 1)}
+    first = [source for source, _, _ in cycle].index(listed[0])
+    cycle = cycle[first:] + cycle[:first]
     edges = "; ".join(f"{names[source]} {label} {names[target]}" for source, target, label in cycle)
     lead = "every order of the blind writes has a cycle, such as" if is_one_of_several else "there is a cycle"
     return violated(NAME, f"{lead}: {edges}", listed)

@@ -1,0 +1,156 @@
+"""The linearizability checker gives the verdicts of Porcupine, on generated histories and on those of the workloads.
+
+`VSYNC_PORCUPINE_HISTORIES` sets how many are generated; `pytest -n0 -s` prints the counts.
+"""
+
+import asyncio
+import logging
+import os
+import shutil
+import subprocess
+from collections import Counter
+from pathlib import Path
+from random import Random
+
+import attrs
+import pytest
+
+from vsync.dev.workloads import WORKLOADS
+from vsync.dev.workloads.register import of_item
+from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, check_linearizable, simulate
+
+HISTORIES = int(os.environ.get("VSYNC_PORCUPINE_HISTORIES", "900"))
+MODELS = {"register": REGISTER, "counter": COUNTER, "key-value": KEY_VALUE}
+
+
+@pytest.fixture(scope="module")
+def porcupine(tmp_path_factory):
+    """The driver, built from its source. In CI, a module that cannot be fetched is a failure."""
+    if not shutil.which("go"):
+        pytest.skip("Porcupine is a Go module, and Go is not installed")
+    source, program = Path(__file__).with_name("porcupine"), tmp_path_factory.mktemp("porcupine") / "driver"
+    fetched = subprocess.run(["go", "mod", "download"], cwd=source, capture_output=True, text=True)
+    if fetched.returncode and not os.environ.get("VSYNC_IN_CI"):
+        pytest.skip(f"Go cannot fetch Porcupine: {fetched.stderr.strip()}")
+    subprocess.run(["go", "build", "-buildvcs=false", "-o", program, "."], cwd=source, check=True)
+    return program
+
+
+def compare(porcupine, cases, folder):
+    """Let both check each case (model, operations) from a file; count the pairs of verdicts (ours, Porcupine's)."""
+    paths = [folder / f"{number}.jsonl" for number in range(len(cases))]
+    for path, (_, operations) in zip(paths, cases, strict=True):
+        write(operations, path)
+    lines = "".join(f"{name} {path}\n" for path, (name, _) in zip(paths, cases, strict=True))
+    theirs = subprocess.run([porcupine], input=lines, capture_output=True, text=True, check=True).stdout.split()
+    counts = Counter()
+    for path, (name, _), verdict in zip(paths, cases, theirs, strict=True):
+        ours = check_linearizable(History.load(path), MODELS[name]).status
+        assert {ours, verdict} != {"holds", "violated"}, f"{name} {path}: {ours}, but Porcupine says {verdict}"
+        counts[ours, verdict] += 1
+    print(f"\n{sum(len(operations) for _, operations in cases):,} operations: {dict(counts)}")
+    return counts
+
+
+def write(operations, path):
+    history, copies = History(path), {}
+    ends = [(each.completed, each) for each in operations if each.outcome != "unknown"]
+    for _, each in sorted([*((each.invoked, each) for each in operations), *ends], key=lambda event: event[0]):
+        if each not in copies:
+            copies[each] = history.invoke(each.process, each.action, each.argument, key=each.key)
+        elif each.outcome == "ok":
+            copies[each].ok(each.result)
+        else:
+            copies[each].fail()
+    history.close()
+
+
+def generate(name, chance):
+    """Clients of a correct object. Each call starts, takes effect and ends at random; some fail or never end."""
+    history, states, running = History(), {}, {}
+    clients, keys, values = chance.randint(2, 6), chance.choice(["x", "x", "xy"]), chance.choice([3, 1000])
+    length, unknown = chance.randint(10, 120), chance.choice([0, 2, 5])
+    while len(history) < length:
+        client, key, value = chance.randrange(clients), chance.choice(keys), str(chance.randrange(values))
+        if client not in running:
+            calls = {
+                "register": [("read", None), ("write", value), ("swap", value), ("cas", [states.get(key), value])],
+                "counter": [("read", None), ("add", chance.randint(-2, 3))],
+                "key-value": [("get", None), ("get", None), ("put", value), ("append", value), ("delete", None)],
+            }[name] + [("setdefault", value)] * (name == "key-value")
+            running[client] = [history.invoke(client, *chance.choice(calls), key=key)]
+            continue
+        operation, *results = running[client]
+        if unknown and chance.random() < 0.05:  # the client gives up; the call may take effect later, or never
+            unknown -= 1
+            left = running.pop(client)
+            if not results and chance.random() < 0.5:
+                running[clients] = [*left]
+                clients += 1
+                operation.process = "abandoned"
+        elif results:
+            del running[client]
+            if operation.process != "abandoned":
+                operation.ok(*results)
+        elif chance.random() < 0.03 and operation.process != "abandoned":
+            running.pop(client)[0].fail()
+        else:
+            state = states.get(operation.key, MODELS[name].initial)
+            states[operation.key], result = MODELS[name].step(state, operation.action, operation.argument)
+            running[client].append(result)
+    return list(history)
+
+
+def corrupt(operations, chance):
+    """Give an operation the result of a similar one nearby, or say that it failed. The history may still be legal."""
+    done = [index for index, each in enumerate(operations) if each.outcome == "ok"]
+    if not done:
+        return operations
+    victim = operations[index := chance.choice(done)]
+    nearby = [operations[other] for other in done if abs(other - index) < 12]
+    results = [each.result for each in nearby if each.action == victim.action and each.result != victim.result]
+    change = {"result": chance.choice(results)} if results else {"outcome": "failed"}
+    return [*operations[:index], attrs.evolve(victim, **change), *operations[index + 1 :]]
+
+
+def test_generated_histories(porcupine, tmp_path):
+    """Each good history holds for both checkers; on the corrupted ones they agree, and most of those are violations."""
+    chance, names = Random(0), list(MODELS)
+    good = [(names[number % 3], generate(names[number % 3], chance)) for number in range(HISTORIES // 2)]
+    bad = [(name, corrupt(operations, chance)) for name, operations in good]
+    for cases, expected, share in ((good, "holds", 0.98), (bad, "violated", 0.5)):
+        (tmp_path / expected).mkdir()
+        counts = compare(porcupine, cases, tmp_path / expected)
+        assert counts[expected, expected] > share * len(cases)
+        assert expected == "violated" or not any("violated" in verdicts for verdicts in counts)
+
+
+def run(name, seed):
+    workload = WORKLOADS[name](Random(seed), History())
+
+    async def faults(cluster):
+        await asyncio.sleep(3.003)  # calls are in flight
+        cluster.cut(1 + seed % 3)
+        await asyncio.sleep(3)
+        cluster.heal()
+        await asyncio.sleep(3.002)
+        cluster.crash(2)
+        await asyncio.sleep(2)
+        cluster.crash(*cluster.numbers)
+
+    simulate(workload.main, seed=seed, faults=faults, directories=True)
+    return workload.operations(*workload.PROGRESS)
+
+
+def test_histories_of_the_workloads(porcupine, tmp_path, caplog):
+    """Both agree on what clients of simulated nodes record under faults, and on corrupted copies of that."""
+    caplog.set_level(logging.CRITICAL, "vsync")
+    cases, chance = [], Random(0)
+    for seed in range(max(2, HISTORIES // 400)):
+        operations = run("register", seed)
+        cases += [(name, of_item(operations, name)) for name in ("register", "counter")]
+        cases += [("key-value", run("first-come", seed))]
+    cases += [(name, corrupt(operations, chance)) for name, operations in cases for _ in range(5)]
+    counts = compare(porcupine, cases, tmp_path)
+    assert counts["holds", "holds"] > 0
+    assert counts["violated", "violated"] > len(cases) // 3
