@@ -20,7 +20,7 @@ from test_pages import blocks, text_of
 import vsync
 from models.live import EMBEDDED, Live, Member, story, until
 from vsync.cli import main
-from vsync.dev.live import faults, member, peers, speed
+from vsync.dev.live import peers, speed
 from vsync.dev.live.hosts import Hosts
 from vsync.errors import EngineError, InputError, RemoteProtocolError
 from vsync.locate import examples_directory
@@ -261,37 +261,6 @@ def test_the_application_of_the_readme_is_that_of_the_demonstration(capsys: pyte
     simulate(names["main"], seed=1, faults=crashes(2), seconds=20)
     *_, one, two, three = (line for line in capsys.readouterr().out.splitlines() if line.startswith("sold"))
     assert one == two == three
-
-
-def test_real_processes_are_killed_and_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """All come back, and nothing is violated. How soon depends on the machine, and is not tested."""
-    monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
-    report = faults.struck(6, 5, tmp_path)
-    assert not report.wrong
-    assert report.events > 100
-    assert len(report.gaps) >= 3
-    assert len(report.slow) == 6
-
-
-def test_it_shows_if_a_process_comes_back_with_a_wrong_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The planted bug loads the count, and not the checksum."""
-    broken = tmp_path / "broken.py"
-    broken.write_text(Path(member.__file__).read_text().replace("self.count, self.checksum =", "self.count, _ ="))
-    monkeypatch.setattr(member, "__file__", str(broken))
-    assert "another state" in faults.struck(6, 5, tmp_path).wrong[0]
-
-
-def test_real_processes_are_cut_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The others go on while the cut lasts, and the node comes back as a new site."""
-    monkeypatch.setattr(faults, "KINDS", ())
-    monkeypatch.setattr(faults, "NETWORK_KINDS", ("cut off",))
-    with contextlib.ExitStack() as opened:
-        try:
-            hosts = opened.enter_context(Hosts(3))
-        except EngineError as error:
-            pytest.skip(str(error))
-        assert not faults.struck(1, 0, tmp_path, hosts=hosts).wrong
-    assert list(tmp_path.glob("node?.2.jsonl"))
 
 
 def test_what_a_measurement_lacks_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -47,3 +47,116 @@ def test_a_workload_recovers_from_faults(name):
 def test_a_seed_gives_one_history():
     """A workload draws from its own seed only."""
     assert [*map(str, run("register", 1).history)] == [*map(str, run("register", 1).history)]
+
+
+def verdicts(name, *rows):
+    """The properties that a workload reports for rows (start, end, process, action, argument, result[, key]).
+
+    An end of None leaves the outcome unknown.
+    """
+    workload, running = WORKLOADS[name](Random(0), History()), {}
+    rows = [(0, 0, f"n{number}/0", "start", 3, None) for number in (1, 2, 3)] + list(rows)
+    events = [(row[side], index, side) for index, row in enumerate(rows) for side in (0, 1) if row[side] is not None]
+    for time, index, is_end in sorted(events):
+        _, _, process, action, argument, result, *key = rows[index]
+        if is_end:
+            running[index].ok(result)
+            running[index].end = time
+        else:
+            running[index] = workload.history.invoke(process, action, argument, key=key[0] if key else None)
+            running[index].start = time
+    return {verdict.property for verdict in workload.check() if not verdict}
+
+
+ADD = (1, 2, "n1/0", "add", 2, 2, "counter g")
+CREATED, SAVE, LOST = (
+    (0, 1, "n1/0", "join", None, "created"),
+    (11, 11, "n1/0", "save", None, None, "g"),
+    (10, 12, "n2/1", "join", None, "created"),
+)
+RESTART = (9, 10, "driver", "crash", [2, 3], None)
+LOGGED = [(1, 1, "n1/0", "view", [1, 2], None), (1, 2, "n1/0", "add", "x", None), (3, 4, "n1/0", "read", None, ["x"])]
+EMPTY = (9, 10, "n1/1", "read", None, [])
+HANG = (10, 20, "driver", "hang", [3], None)
+READS = [(5, 6, f"n{number}/0", "read", None, 0, "counter g") for number in (1, 2, 3)]
+
+# the workload; the property; a good history; a bad one
+CASES = {
+    "stale plain read": (
+        "register",
+        "freshness of plain reads",
+        [ADD, (1.5, 4, "n2/0", "plain read", None, 0, "counter g")],
+        [ADD, (3, 4, "n2/0", "plain read", None, 0, "counter g")],
+    ),
+    "plain reads go back": (
+        "register",
+        "freshness of plain reads",
+        [
+            (1, None, *ADD[2:]),
+            *((t, t, p, "plain read", None, v, "counter g") for t, p, v in [(2, "n2/0", 2), (3, "n3/0", 0)]),
+        ],
+        [(1, None, *ADD[2:]), *((t, t, "n2/0", "plain read", None, v, "counter g") for t, v in [(2, 2), (3, 0)])],
+    ),
+    "plain read of the future": (
+        "register",
+        "freshness of plain reads",
+        [ADD, (0, 1.5, "n2/0", "plain read", None, 2, "counter g")],
+        [ADD, (0, 0.5, "n2/0", "plain read", None, 2, "counter g")],
+    ),
+    "call after the exclusion": (
+        "register",
+        "membership",
+        [(0, 0, "n1/0", "excluded", None, None), (1, None, *ADD[2:])],
+        [(0, 0, "n1/0", "excluded", None, None), ADD],
+    ),
+    "a node never recovers": (
+        "register",
+        "progress",
+        [(1, 2, "driver", "crash", [1], None), *READS],
+        [(1, 2, "driver", "crash", [1], None), *READS[1:]],
+    ),
+    "request id repeats": (
+        "locks",
+        "uniqueness of request ids",
+        [(1, 2, "n1/0", "ticket", "a", "id 1"), (3, 4, "n1/1", "ticket", "b", "id 2")],
+        [(1, 2, "n1/0", "ticket", "a", "id 1"), (3, 4, "n1/1", "ticket", "b", "id 1")],
+    ),
+    "donor is excluded": (
+        "state",
+        "survival of the state",
+        [CREATED, RESTART, SAVE, LOST, (11.5, 13, "driver", "crash", [1], None)],
+        [CREATED, RESTART, SAVE, LOST],
+    ),
+    "loss of a log that has a copy": (
+        "recovery",
+        "durability",
+        [*LOGGED, (5, 6, "driver", "lost files", [1], None), (7, 8, "driver", "outdated files", [2], None), EMPTY],
+        [*LOGGED, (5, 6, "driver", "lost files", [1], None), (7, 8, "driver", "outdated files", [3], None), EMPTY],
+    ),
+    "replicas differ": (
+        "replicas",
+        "agreement of replicas",
+        [(1, 2, "n1/0", "read", None, ["g", "u", 7]), (1, 2, "n2/0", "read", None, ["g", "t", 8])],
+        [(1, 2, "n1/0", "read", None, ["g", "u", 7]), (1, 2, "n2/0", "read", None, ["g", "u", 8])],
+    ),
+    "healthy group stands still": (
+        "isolation",
+        "isolation of groups",
+        [(10, 12, "driver", "partition", [1], None), (11, 15, "n1/0", "sell", None, None), (16, 16, *READS[0][2:])],
+        [HANG, (11, 15, "n1/0", "sell", None, None), (16, 16, *READS[0][2:])],
+    ),
+    "call waits for a stopped process": (
+        "isolation",
+        "eviction of hung processes",
+        [HANG, (10.5, 15, "n1/0", "ask", None, None)],
+        [HANG, (10.5, 20, "n1/0", "ask", None, None)],
+    ),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_a_workload_tells_a_bad_history_from_a_good_one(case):
+    """The workloads' own checks report what is wrong, and excuse what a fault explains."""
+    name, checked, good, bad = CASES[case]
+    assert checked not in verdicts(name, *good)
+    assert checked in verdicts(name, *bad)

@@ -1,8 +1,9 @@
-"""`vsync dev faults`: kills and stops real nodes on this machine, and judges what they have recorded.
+"""`vsync dev faults`: kills, stops and partitions real nodes on this host, and checks what they record.
 
-JSON: `gaps`, `events`, `wrong` and `slow`, see `vsync.dev.live.faults.Report`.
+JSON: `gaps`, `events`, `wrong`, `slow` and `operations`, see `vsync.dev.live.faults.Report`; `network` is `namespaces`,
+`proxies` or null.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 import argparse
@@ -20,13 +21,16 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.live.faults import struck
+from vsync.dev.live.faults import Report, struck
 from vsync.dev.live.hosts import Hosts
+from vsync.dev.live.proxies import Proxies
+from vsync.dev.workloads import WORKLOADS
 from vsync.errors import EngineError
 
 DESCRIPTION = (
-    "Run three nodes as processes of this machine, and strike one at a time with SIGKILL, SIGTERM or SIGSTOP. The "
-    "others must go on within 3 s, all must have the same state, and their traces must keep every guarantee."
+    "Run three nodes as processes of this host, with workloads on the tools, and kill or stop one, two or all of them. "
+    "The others must continue within 3 s, all must have the same state, their traces must keep every guarantee, and "
+    "the client histories must pass their checks."
 )
 
 
@@ -35,24 +39,54 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("--faults", type=positive, default=20, metavar="N", help="how many faults (20)")
     command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed from which they are drawn (0)")
     command.add_argument(
-        "--network", action="store_true", help="add cuts and loss between network namespaces; needs root and nftables"
+        "--network",
+        action="store_true",
+        help="add partitions and loss: between network namespaces if root and nftables are there, else through proxies",
+    )
+    command.add_argument("--proxies", action="store_true", help="like --network, but always through loopback proxies")
+    command.add_argument(
+        "--workload",
+        action="append",
+        choices=list(WORKLOADS),
+        metavar="NAME",
+        help=f"run only this workload; may be repeated ({', '.join(WORKLOADS)})",
     )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     if not hasattr(signal, "SIGSTOP"):
-        raise EngineError("expected a system that can stop processes, but this one has no SIGSTOP")
-    network = Hosts(3) if arguments.network else contextlib.nullcontext()
-    with network as hosts, tempfile.TemporaryDirectory(prefix="vsync-faults-") as scratch:
+        raise EngineError("this system has no SIGSTOP: run the command on Linux or macOS")
+    workloads = list(dict.fromkeys(arguments.workload or WORKLOADS))
+    with contextlib.ExitStack() as opened:
+        hosts = _open_network(arguments, terminal, opened)
+        scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="vsync-faults-"))
         with terminal.progress("faults", arguments.faults) as meter:
-            report = struck(arguments.faults, arguments.seed, Path(scratch), meter.advance, hosts)
+            report = struck(arguments.faults, arguments.seed, Path(scratch), meter.advance, hosts, workloads)
         if report.wrong:
-            terminal.say(f"The traces are kept in {shutil.copytree(scratch, f'{scratch}-kept')}.")
+            terminal.say(f"The traces, histories and logs are kept in {shutil.copytree(scratch, f'{scratch}-kept')}.")
+    _show(report, terminal)
+    network = hosts and ("namespaces" if isinstance(hosts, Hosts) else "proxies")
+    fields = attrs.asdict(report) | {"network": network}
+    return Outcome(exit=Exit.VIOLATED if report.wrong or report.slow else Exit.HOLDS, fields=fields)
+
+
+def _open_network(
+    arguments: argparse.Namespace, terminal: Terminal, opened: contextlib.ExitStack
+) -> Hosts | Proxies | None:
+    if arguments.network and not arguments.proxies:
+        try:
+            return opened.enter_context(Hosts(3))
+        except EngineError as error:
+            terminal.say(f"Partitions go through loopback proxies, because of this: {error}.")
+    return opened.enter_context(Proxies(3)) if arguments.network or arguments.proxies else None
+
+
+def _show(report: Report, terminal: Terminal) -> None:
     table = Table("fault", "times", "median", "longest", title="For how long the others read nothing")
     for kind, gaps in sorted(report.gaps.items()):
         table.add_row(kind, str(len(gaps)), f"{1000 * statistics.median(gaps):,.0f} ms", f"{1000 * max(gaps):,.0f} ms")
-    holds = f"{report.events:,} events: no guarantee is violated, and all states agree."
+    operations = sum(count for counts in report.operations.values() for count in counts.values())
+    holds = f"{report.events:,} events and {operations:,} operations: no guarantee is violated, and all states agree."
     terminal.show(table, Text("\n".join(report.wrong), style="red") if report.wrong else Text(holds, style="green"))
     terminal.show(*(Text(f"Too slow: {each}.", style="red") for each in report.slow))
-    return Outcome(exit=Exit.VIOLATED if report.wrong or report.slow else Exit.HOLDS, fields=attrs.asdict(report))

@@ -1,9 +1,10 @@
-"""Faults of real processes, drawn from a seed: one node at a time is killed and started again, stopped, or cut off.
+"""Faults of real processes, drawn from a seed: nodes are killed and started again, stopped, or partitioned.
 
-Two are also killed at once. They are started again at once, and the gap of the third includes their start.
+All members of one group keep a checksum of the uniform ABCASTs so far. Whoever has read so many must have the same,
+also just before it is killed: so nothing that anybody has read is lost. The next fault comes when that group is whole
+again. The workloads run beside it, and may still be recovering then; their histories are checked at the end.
 
-All members keep a checksum of the uniform ABCASTs so far. Whoever has read so many must have the same, also just before
-it is killed: so nothing that anybody has read is lost.
+A long run consists of rounds, each with a new cluster and other variants of the workloads.
 
 Spec: VSProperties. Paper: Birman and Joseph 1987, section 2.1.
 """
@@ -11,10 +12,12 @@ Spec: VSProperties. Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
 import signal
 import time
-from collections.abc import Callable
+from bisect import bisect
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -22,15 +25,30 @@ from typing import Final
 from attrs import Factory, define
 
 from vsync.check.judge import judge_file
-from vsync.dev.live import member
+from vsync.dev.live import under_faults
 from vsync.dev.live.hosts import Hosts
+from vsync.dev.live.proxies import Proxies
+from vsync.dev.workloads import WORKLOADS, Fault, Workload
+from vsync.errors import EngineError
 from vsync.node.keys import write_key
 from vsync.node.local import LocalCluster
-from vsync.traces.joined import join
+from vsync.testing import History
+from vsync.testing.cluster import joined_by_run
 
+ROUND_FAULTS: Final = 25
 RECOVERY_SECONDS: Final = 30
 GAP_SECONDS_MAX: Final = 3.0
-KINDS: Final = ("SIGKILL", "SIGKILL", "SIGKILL twice", "SIGTERM", "SIGSTOP briefly", "SIGSTOP", "two killed")
+TOTAL_FAILURE: Final = "all killed"
+KINDS: Final = (
+    "SIGKILL",
+    "SIGKILL",
+    "SIGKILL twice",
+    "SIGTERM",
+    "SIGSTOP briefly",
+    "SIGSTOP",
+    "two killed",
+    TOTAL_FAILURE,
+)
 LASTING: Final = ("cut off", "deaf", "one link cut")
 NETWORK_KINDS: Final = (*LASTING, "cut off briefly", "loss")
 LOSS_PERCENT: Final = 20
@@ -38,88 +56,146 @@ LOSS_PERCENT: Final = 20
 
 @define
 class Report:
-    """By kind of fault, the longest time for which the others read nothing, in seconds; and what is wrong."""
+    """What a run has shown.
+
+    ``gaps`` has, by kind of fault, the longest time for which the other nodes read nothing, in seconds. ``events``
+    counts the events of the traces, and ``operations`` those of the client histories, by workload and action.
+    """
 
     gaps: dict[str, list[float]] = Factory(dict)
     events: int = 0
     wrong: list[str] = Factory(list)
     slow: list[str] = Factory(list)  # the gaps that are too long; they end no run
+    operations: dict[str, dict[str, int]] = Factory(dict)
 
 
 def struck(
-    faults: int, seed: int, folder: Path, on_fault: Callable[[], None] = lambda: None, hosts: Hosts | None = None
+    faults: int,
+    seed: int,
+    folder: Path,
+    on_fault: Callable[[], None] = lambda: None,
+    hosts: Hosts | Proxies | None = None,
+    workloads: Sequence[str] = tuple(WORKLOADS),
 ) -> Report:
-    """Let so many faults strike three nodes, with traces in this empty folder. On hosts, the network fails, too."""
-    write_key(folder / "key")
-    settings = {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
-    settings["directory"] = str(folder / "memory{number}")
-    trial = _Trial(LocalCluster([member.__file__, "chain"], 3, **settings), Random(seed), hosts)
-    if hosts:
-        hosts.place(trial.cluster)
-    asyncio.run(trial.run(faults, on_fault))
-    if logs := [(log.name, log) for log in sorted(folder.glob("node*.jsonl")) if log.stat().st_size]:
-        join(logs, folder / "all.jsonl")
-        judgement = judge_file(folder / "all.jsonl")
-        trial.report.events = judgement.counts.events
-        trial.report.wrong += [f"{each.guarantee} is violated: {each.sentence}" for each in judgement.violations]
-    return trial.report
+    """Inject so many faults into three nodes that run these workloads. With ``hosts``, the network fails, too.
+
+    Each round has its traces, histories and logs in a folder of its own in this empty one. The first violation ends
+    the run.
+    """
+    report, chance = Report(), Random(seed)
+    kinds = KINDS + NETWORK_KINDS if hosts else KINDS
+    # Each kind comes once before any comes again, so that a short run has them all.
+    plan = [kind for _ in range(0, faults, len(kinds)) for kind in chance.sample(kinds, len(kinds))][:faults]
+    for first in range(0, faults, ROUND_FAULTS):
+        one_round = _Round(folder / f"round{first // ROUND_FAULTS + 1}", chance, hosts, workloads, report)
+        asyncio.run(one_round.run(plan[first : first + ROUND_FAULTS], on_fault))
+        one_round.check()
+        if report.wrong:
+            break
+    return report
 
 
-class _Trial:
-    def __init__(self, cluster: LocalCluster, chance: Random, hosts: Hosts | None) -> None:
-        self.cluster = cluster
+class _Round:
+    def __init__(
+        self, folder: Path, chance: Random, hosts: Hosts | Proxies | None, names: Sequence[str], report: Report
+    ) -> None:
+        folder.mkdir()
+        write_key(folder / "key")
+        self.folder = folder
         self.chance = chance
         self.hosts = hosts
-        self.kinds = KINDS + NETWORK_KINDS if hosts else KINDS
-        self.report = Report()
-        self.checksums: dict[int, int] = {}
+        self.report = report
+        self.seed = chance.getrandbits(32)
+        self.workloads = under_faults.make_workloads(names, self.seed, folder)  # these only record the faults
+        settings = {key: str(value) for each in self.workloads.values() for key, value in each.settings.items()}
+        settings |= {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
+        settings["directory"] = str(folder / "data{number}")
+        self.cluster = LocalCluster([under_faults.__file__, str(folder), str(self.seed), *names], 3, **settings)
+        if hosts:
+            hosts.place(self.cluster)
+        self.total_failures: list[float] = []  # their times; the chain begins again after each
+        self.checksums: dict[tuple[int, int], int] = {}  # by the number of total failures, and of messages
         self.last: dict[int, tuple[float, int, int]] = {}  # by node: its last event, with its members and its count
         self.gaps: dict[int, float] = {}
 
-    async def run(self, faults: int, on_fault: Callable[[], None]) -> None:
-        async with self.cluster:
-            await self.cluster.start()
-            await self._recover()
-            for _ in range(faults):
-                if self.report.wrong:
-                    break
-                kind, victim = self.chance.choice(self.kinds), self.chance.choice(list(self.cluster.addresses))
-                self.gaps = {number: 0 for number in self.cluster.addresses if number != victim}
-                await self._strike(kind, victim)
+    async def run(self, kinds: Sequence[str], on_fault: Callable[[], None]) -> None:
+        try:
+            async with self.cluster:
+                await self.cluster.start()
                 await self._recover()
-                self.report.gaps.setdefault(kind, []).append(gap := max(self.gaps.values()))
-                if gap > GAP_SECONDS_MAX:
-                    self.report.slow.append(f"{kind}, node {victim}: the others read nothing for {gap:.1f} s")
-                on_fault()
+                for kind in kinds:
+                    if self.report.wrong:
+                        return
+                    await self._inject(kind, self.chance.choice(list(self.cluster.addresses)))
+                    on_fault()
+                await self._let_workloads_recover()
+        except EngineError as error:
+            if not self.last:  # the nodes do not even start
+                raise
+            self.report.wrong.append(str(error))
+        finally:
+            self._keep_logs(*self.cluster.errors)
+            for workload in self.workloads.values():
+                workload.history.close()
 
-    async def _strike(self, kind: str, victim: int) -> None:
-        cluster, process = self.cluster, self.cluster.processes[victim]
-        await asyncio.sleep(self.chance.uniform(0, member.CHAIN_SECONDS))
+    def check(self) -> None:
+        """Check the traces of the nodes and the histories of the workloads."""
+        report = self.report
+        for trace in joined_by_run([log for log in sorted(self.folder.glob("node*.jsonl")) if log.stat().st_size]):
+            judgement = judge_file(trace)
+            report.events += judgement.counts.events
+            report.wrong += [f"{each.guarantee} is violated: {each.sentence}" for each in judgement.violations]
+        was_cut_short = bool(report.wrong)
+        for name, workload in self._recorded().items():
+            counts = report.operations.setdefault(name, {})
+            counts |= {action: counts.get(action, 0) + count for action, count in workload.counts().items()}
+            for verdict in workload.check():
+                if not verdict and not (was_cut_short and verdict.property == "progress"):
+                    (report.slow if verdict.property in workload.TIMED else report.wrong).append(f"{name}: {verdict}")
+
+    # -- Faults ---------------------------------------------------------------------------------
+
+    async def _inject(self, kind: str, victim: int) -> None:
+        await asyncio.sleep(self.chance.uniform(0, 1))
+        self.gaps = {number: 0 for number in self.cluster.addresses if number != victim}
         if self.hosts and kind in NETWORK_KINDS:
-            await self._disturb(self.hosts, kind, victim)
-            return
-        if kind.startswith("SIGSTOP"):
-            process.send_signal(signal.SIGSTOP)
-            await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
-            process.send_signal(signal.SIGCONT)
-            return
+            with self._fault("partition", victim):
+                await self._disturb(self.hosts, kind, victim)
+        elif kind.startswith("SIGSTOP"):
+            with self._fault("pause", victim):
+                self._signal(victim, signal.SIGSTOP)
+                await asyncio.sleep(self.chance.uniform(*((1.2, 1.6) if kind == "SIGSTOP" else (0.05, 0.5))))
+                self._signal(victim, signal.SIGCONT)
+        else:
+            await self._kill(kind, victim)
+        await self._recover()
+        self.report.gaps.setdefault(kind, []).append(gap := max(self.gaps.values()))
+        if gap > GAP_SECONDS_MAX and kind != TOTAL_FAILURE:
+            self.report.slow.append(f"{kind}, node {victim}: the others read nothing for {gap:.1f} s")
+
+    async def _kill(self, kind: str, victim: int) -> None:
+        victims = [victim, *self.gaps] if kind == TOTAL_FAILURE else [victim]
         if kind == "two killed":
             del self.gaps[other := self.chance.choice(list(self.gaps))]
-            await cluster.kill(victim, other)
-            await cluster.start(victim, other)
-            return
-        if kind == "SIGTERM":
-            process.terminate()
-            await asyncio.wait_for(process.wait(), RECOVERY_SECONDS)
-        elif kind == "SIGKILL twice":  # the second time, it may be joining
-            await cluster.kill(victim)
-            await cluster.start(victim)
-            await asyncio.sleep(self.chance.uniform(0.3, 0.8))
-        await cluster.kill(victim)
-        await cluster.start(victim)
+            victims.append(other)
+        with self._fault("crash", *victims):
+            if kind == "SIGTERM":
+                self._signal(victim, signal.SIGTERM)
+                try:
+                    await asyncio.wait_for(self.cluster.processes[victim].wait(), RECOVERY_SECONDS)
+                except TimeoutError:
+                    self.report.wrong.append(f"node {victim} still runs {RECOVERY_SECONDS} s after SIGTERM")
+            await self.cluster.kill(*victims)
+            if kind == TOTAL_FAILURE:
+                self.total_failures.append(time.monotonic())
+            if kind == "SIGKILL twice":  # the second time, it may be joining
+                await self._restart(victim)
+                await asyncio.sleep(self.chance.uniform(0.3, 1.2))
+                await self.cluster.kill(victim)
+            await self._restart(*victims)
 
-    async def _disturb(self, hosts: Hosts, kind: str, victim: int) -> None:
-        """A lasting cut ends only after the others have gone on: so it shows if they would wait for its end."""
+    async def _disturb(self, hosts: Hosts | Proxies, kind: str, victim: int) -> None:
+        """A lasting partition ends only after the others have continued: so it shows if they wait for its end."""
         others = list(self.gaps)
         if kind == "one link cut":  # either of its ends may be excluded
             others = [self.chance.choice(others)]
@@ -133,24 +209,59 @@ class _Trial:
                 while kind in LASTING and any(self.last[each][1] == len(hosts.numbers) for each in self.gaps):
                     self._note(*await self.cluster.line())
         except TimeoutError:
-            self.report.wrong.append(f"{kind}, node {victim}: the others have not gone on in {RECOVERY_SECONDS} s")
+            self.report.wrong.append(f"{kind}, node {victim}: the others make no progress for {RECOVERY_SECONDS} s")
         await asyncio.sleep(self.chance.uniform(0.05, 0.5 if kind == "cut off briefly" else 4))
         hosts.heal()
+
+    @contextlib.contextmanager
+    def _fault(self, kind: Fault, *nodes: int) -> Iterator[None]:
+        with contextlib.ExitStack() as recording:
+            for workload in self.workloads.values():
+                recording.enter_context(workload.fault(kind, *nodes))
+            yield
+
+    def _signal(self, number: int, which: signal.Signals) -> None:
+        with contextlib.suppress(ProcessLookupError):  # it has ended by itself, which its next line reports
+            self.cluster.processes[number].send_signal(which)
+
+    async def _restart(self, *numbers: int) -> None:
+        self._keep_logs(*numbers)
+        await self.cluster.start(*numbers)
+
+    def _keep_logs(self, *numbers: int) -> None:
+        for number in numbers:
+            with (self.folder / f"node{number}.log").open("ab") as log:
+                log.write(self.cluster.errors[number] + f"-- ended by {time.monotonic():.3f} s\n".encode())
+
+    # -- Recovery -------------------------------------------------------------------------------
 
     async def _recover(self) -> None:
         """Read what the nodes print, until all are members and have read messages that came after this call."""
         now, nodes, count = time.monotonic(), len(self.cluster.addresses), 0
+        began = max(self.total_failures, default=0)
         try:
             async with asyncio.timeout(RECOVERY_SECONDS):
                 while sum(at > now and n == nodes and c > count + 6 for at, n, c in self.last.values()) < nodes:
                     at, read = self._note(*await self.cluster.line())
-                    count = max(count, read) if at <= now else count
+                    count = max(count, read) if began < at <= now else count
         except TimeoutError:
             self.report.wrong.append(f"{RECOVERY_SECONDS} s after a fault, not all nodes are members again")
 
+    async def _let_workloads_recover(self) -> None:
+        deadline = time.monotonic() + RECOVERY_SECONDS
+        while time.monotonic() < deadline and not self.report.wrong:
+            await asyncio.sleep(1)
+            await self._recover()
+            if not any(workload.stalled() for workload in self._recorded().values()):
+                return
+
+    def _recorded(self) -> dict[str, Workload]:
+        return under_faults.make_workloads(self.workloads, self.seed, self.folder, History.load)
+
     def _note(self, number: int, line: str) -> tuple[float, int]:
         at, members, count, checksum = json.loads(line)
-        if self.checksums.setdefault(count, checksum) != checksum and not self.report.wrong:
+        expected = self.checksums.setdefault((bisect(self.total_failures, at), count), checksum)
+        if checksum != expected and not self.report.wrong:
             self.report.wrong.append(f"after {count} messages, node {number} has another state than others had")
         if number in self.gaps:
             self.gaps[number] = max(self.gaps[number], at - self.last[number][0])

@@ -36,7 +36,7 @@ class Hosts:
                 self._keepers = [_keeper(opened) for _ in (SWITCH, *self.numbers)]
                 self._connect()
             except OSError as error:
-                raise EngineError(f"expected to run {error.filename}, but: {error.strerror}: {NEEDS}") from None
+                raise EngineError(f"cannot run {error.filename} ({error.strerror}): {NEEDS}") from None
             self._open = opened.pop_all()
         return self
 
@@ -78,7 +78,7 @@ class Hosts:
     def _run(self, number: int, *command: str) -> None:
         done = subprocess.run([*self._at(number), *command], capture_output=True, text=True)
         if done.returncode:
-            raise EngineError(f"expected {command[0]} to work, but: {done.stderr.strip()}: {NEEDS}")
+            raise EngineError(f"{command[0]} failed ({done.stderr.strip()}): {NEEDS}")
 
 
 def _keeper(opened: contextlib.ExitStack) -> int:
@@ -87,5 +87,5 @@ def _keeper(opened: contextlib.ExitStack) -> int:
     keeper = opened.enter_context(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.STDOUT))
     assert keeper.stdout is not None
     if (said := keeper.stdout.readline().decode(errors="replace").strip()) != "there":
-        raise EngineError(f"expected a new network namespace, but: {said}: {NEEDS}")
+        raise EngineError(f"cannot create a network namespace ({said}): {NEEDS}")
     return keeper.pid

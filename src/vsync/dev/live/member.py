@@ -1,4 +1,4 @@
-"""The programs of the nodes that are measured and killed: `python member.py PROGRAM ARGUMENT...`.
+"""The programs of the nodes that are measured: `python member.py PROGRAM ARGUMENT...`.
 
 Each prints JSON, one value a line, and runs until it is killed, or its standard input ends.
 
@@ -8,12 +8,10 @@ Spec: none. Paper: none.
 from __future__ import annotations
 
 import asyncio
-import json
 import os
 import sys
 import threading
 import time
-import zlib
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final
@@ -24,8 +22,6 @@ WARM_UP_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 0.002
 """Between two messages that go alone."""
 STEADY_SECONDS: Final = 0.01
-CHAIN_SECONDS: Final = 0.03
-"""Between two messages of a member, under faults."""
 
 
 async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) -> None:
@@ -82,35 +78,6 @@ async def steady(node: Node) -> None:
             print(int(node.number == 1) if isinstance(event, Message) else "view")
 
 
-class Chain:
-    """A state: how many messages there were, and a checksum of all of them in their order."""
-
-    count = checksum = 0
-
-    def save(self) -> bytes:
-        return json.dumps([self.count, self.checksum]).encode()
-
-    def load(self, data: bytes) -> None:
-        self.count, self.checksum = json.loads(data)
-
-
-async def chain(node: Node) -> None:
-    """Multicast uniform ABCASTs, and print for each event the time, the number of members, and the state."""
-
-    async def send() -> None:
-        while True:
-            await group.abcast(os.urandom(8), uniform=True)
-            await asyncio.sleep(CHAIN_SECONDS)
-
-    state = Chain()
-    async with node.join("g", state=state, messages=bytes) as group, asyncio.TaskGroup() as tasks:
-        tasks.create_task(send())
-        async for event in group:
-            if isinstance(event, Message):
-                state.count, state.checksum = state.count + 1, zlib.crc32(event.body, state.checksum)
-            sys.stdout.write(f"{[time.monotonic(), len(group.view.members), state.count, state.checksum]}\n")
-
-
 async def _complete(group: Group, node: Node) -> None:
     async for event in group:
         if isinstance(event, View) and len(event.members) == len(node.cluster):
@@ -137,6 +104,5 @@ if __name__ == "__main__":
         "flood": flood,
         "lone": lone,
         "steady": steady,
-        "chain": chain,
     }
     run(partial(programs[sys.argv[1]], *sys.argv[2:]))

@@ -20,6 +20,7 @@ from vsync.testing.histories import Operation, Verdict
 from vsync.testing.histories.verdict import violated
 from vsync.tools.beside import beside
 
+ISOLATION, EVICTION = "isolation of groups", "eviction of hung processes"
 UNREAD_SECONDS: Final = 4
 BURST: Final = 130
 SALE_SECONDS_MAX: Final = 2.0
@@ -32,6 +33,7 @@ class Isolation(Workload):
 
     settings: ClassVar[dict[str, Any]] = {"unread_bytes_max": 1 << 15, "unread_seconds_max": UNREAD_SECONDS}
     PROGRESS = ("ask",)
+    TIMED = (ISOLATION, EVICTION)
 
     async def run(self, session: Session) -> None:
         roles = [_sink] if session.is_among_last(1) else [_sell, _source] if session.number == 1 else [_sell]
@@ -48,7 +50,7 @@ class Isolation(Workload):
         return [self._check_sales(), self._check_hangs()]
 
     def _check_sales(self) -> Verdict:
-        name, end = "isolation of groups", max((each.start for each in self.history), default=0)
+        name, end = ISOLATION, max((each.start for each in self.history), default=0)
         for sale in self.operations("sell"):
             deadline = sale.start + SALE_SECONDS_MAX
             if min(sale.end, end) <= deadline:
@@ -62,7 +64,7 @@ class Isolation(Workload):
         return Verdict(property=name, status="holds")
 
     def _check_hangs(self) -> Verdict:
-        name = "exclusion of hung processes"
+        name = EVICTION
         for hang in self.faults("hang"):
             deadline = hang.start + UNREAD_SECONDS + AFTERMATH_SECONDS
             if hang.end <= deadline or self.faults(since=hang.start - AFTERMATH_SECONDS, until=deadline) != [hang]:

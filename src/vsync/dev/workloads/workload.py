@@ -40,6 +40,8 @@ class Workload(ABC):
     """Settings that the nodes need for this workload."""
     PROGRESS: ClassVar[tuple[str, ...]]
     """Each node has to complete one of these actions after the last fault."""
+    TIMED: ClassVar[tuple[str, ...]] = ()
+    """The properties that bound a duration. In real time, a busy host can violate them, too."""
 
     def __init__(self, chance: Random, history: History) -> None:
         self.history = history

@@ -1,0 +1,100 @@
+"""The program of the nodes that `vsync dev faults` strikes: `python under_faults.py FOLDER SEED [WORKLOAD...]`.
+
+It runs the chain of checksums and each workload as a process of its own at one node. The workloads append their
+histories to files in the folder. It runs until it is killed, or its standard input ends.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import contextlib
+import json
+import os
+import signal
+import sys
+import time
+import zlib
+from collections.abc import Callable, Iterable
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from vsync.dev.live.member import end_with_the_parent
+from vsync.dev.live.proxies import ProxiedLoop
+from vsync.dev.workloads import WORKLOADS, Workload
+from vsync.node import Message, Node
+from vsync.node.running import served
+from vsync.testing import History
+
+CHAIN_SECONDS: Final = 0.03
+"""Between two messages of a member."""
+
+
+class Chain:
+    """A state: how many messages there were, and a checksum of all of them in their order."""
+
+    count = checksum = 0
+
+    def save(self) -> bytes:
+        return json.dumps([self.count, self.checksum]).encode()
+
+    def load(self, data: bytes) -> None:
+        self.count, self.checksum = json.loads(data)
+
+
+async def chain(node: Node) -> None:
+    """Multicast uniform ABCASTs, and print for each event the time, the number of members, and the state."""
+
+    async def send() -> None:
+        while True:
+            await group.abcast(os.urandom(8), uniform=True)
+            await asyncio.sleep(CHAIN_SECONDS)
+
+    state = Chain()
+    async with node.join("g", state=state, messages=bytes) as group, asyncio.TaskGroup() as tasks:
+        tasks.create_task(send())
+        async for event in group:
+            if isinstance(event, Message):
+                state.count, state.checksum = state.count + 1, zlib.crc32(event.body, state.checksum)
+            sys.stdout.write(f"{[time.monotonic(), len(group.view.members), state.count, state.checksum]}\n")
+
+
+def make_workloads(
+    names: Iterable[str], seed: int, folder: Path, open_history: Callable[[Path], History] = History
+) -> dict[str, Workload]:
+    """The workloads of a run. All of its processes get the same variants, and the same files."""
+    workloads = {}
+    for name in names:
+        workload = WORKLOADS[name](Random(f"{name} {seed}"), open_history(folder / f"history-{name}.jsonl"))
+        if workload.variant.get("save") == "blocking":  # it would stop the node, and so all other workloads
+            workload.variant["save"] = "streamed"
+        workloads[name] = workload
+    return workloads
+
+
+async def _serve(workloads: Iterable[Workload]) -> None:
+    task = asyncio.current_task()
+    assert task is not None
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+    async with Node() as node, asyncio.TaskGroup() as tasks:
+        for main in (chain, *(workload.main for workload in workloads)):
+            tasks.create_task(served(main, node.spawn()))
+
+
+def _main() -> None:
+    parser = argparse.ArgumentParser()
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("seed", type=int)
+    parser.add_argument("workloads", nargs="*")
+    parser.add_argument("--proxy", metavar="PORT,NUMBER")
+    given = parser.parse_args()
+    end_with_the_parent()
+    loop = partial(ProxiedLoop, *map(int, given.proxy.split(","))) if given.proxy else None
+    with contextlib.suppress(asyncio.CancelledError), asyncio.Runner(loop_factory=loop) as runner:
+        runner.run(_serve(make_workloads(given.workloads, given.seed, given.folder).values()))
+
+
+if __name__ == "__main__":
+    _main()

@@ -1,0 +1,114 @@
+"""`vsync dev faults`: real processes under kills, stops, total failures and partitions, with client histories."""
+
+import asyncio
+import contextlib
+import json
+import socket
+from pathlib import Path
+
+import pytest
+
+from vsync.cli import main
+from vsync.dev.live import faults, under_faults
+from vsync.dev.live.hosts import Hosts
+from vsync.dev.live.proxies import ProxiedLoop, Proxies
+from vsync.dev.workloads import WORKLOADS
+from vsync.errors import EngineError
+from vsync.node.local import LocalCluster
+
+WORKS = ["recovery"]
+
+
+def test_every_kind_of_fault_strikes_all_workloads(monkeypatch, capsys):
+    """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
+
+    The partitions go through proxies, so this needs neither root nor nftables, and is never skipped.
+    """
+    monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
+    kinds = faults.KINDS + faults.NETWORK_KINDS
+    code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), "--json", "--workload", *WORKS])
+    report = json.loads(capsys.readouterr().out)
+    assert report["wrong"] == []
+    assert report["gaps"].keys() == set(kinds)
+    assert report["events"] > 1000
+    assert all(any(map(report["operations"][name].get, WORKLOADS[name].PROGRESS)) for name in WORKS)
+    assert (code, report["network"]) == (1, "proxies")  # every gap is too long for this test
+    assert sum("read nothing" in each for each in report["slow"]) == len(kinds) - 1  # all but the total failure
+
+
+def test_partitions_between_namespaces(tmp_path, monkeypatch):
+    """The others continue while the partition lasts, and the node comes back as a new site."""
+    monkeypatch.setattr(faults, "KINDS", ())
+    monkeypatch.setattr(faults, "NETWORK_KINDS", ("cut off",))
+    with contextlib.ExitStack() as opened:
+        try:
+            hosts = opened.enter_context(Hosts(3))
+        except EngineError as error:
+            pytest.skip(f"partitions are tested through proxies only: {error}")
+        assert not faults.struck(1, 0, tmp_path, hosts=hosts, workloads=()).wrong
+    assert list(tmp_path.glob("round1/node?.2.jsonl"))
+
+
+def test_proxies_replace_namespaces_that_cannot_be_made(tmp_path, monkeypatch, capsys):
+    """Without the tools for namespaces, `--network` still partitions the nodes."""
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(faults, "KINDS", ())
+    monkeypatch.setattr(faults, "NETWORK_KINDS", ("cut off briefly",))
+    main(["dev", "faults", "--network", "--faults", "1", "--workload", "first-come", "--json"])
+    report = json.loads(capsys.readouterr().out)
+    assert (report["network"], report["wrong"], list(report["gaps"])) == ("proxies", [], ["cut off briefly"])
+
+
+def plant(bug, tmp_path, monkeypatch):
+    """Let the nodes run their program with this code before its start."""
+    source = Path(under_faults.__file__).read_text()
+    (tmp_path / "broken.py").write_text(source.replace('if __name__ == "__main__":', f"{bug}\nif True:"))
+    monkeypatch.setattr(under_faults, "__file__", str(tmp_path / "broken.py"))
+    monkeypatch.setattr(faults, "KINDS", ("SIGKILL",))
+
+
+def test_a_wrong_state_is_reported(tmp_path, monkeypatch):
+    """The planted bug loads the count, and not the checksum."""
+    plant("Chain.load = lambda self, data: setattr(self, 'count', json.loads(data)[0])", tmp_path, monkeypatch)
+    assert "another state" in faults.struck(1, 0, tmp_path, workloads=()).wrong[0]
+
+
+def test_a_wrong_history_is_reported(tmp_path, monkeypatch):
+    """With the planted bug, each caller is told that it came first. The traces of the sites cannot show that."""
+    bug = (
+        "from vsync import tools\nasync def call(self, entry, body): return body[0], body[2]\ntools.Client.call = call"
+    )
+    plant(bug, tmp_path, monkeypatch)
+    (wrong,) = faults.struck(3, 0, tmp_path, workloads=["first-come"]).wrong
+    assert wrong.startswith("first-come: linearizability is violated")
+
+
+def test_a_proxy_behaves_like_a_network():
+    """A closed port refuses. A partition is silent, also about a closed port, and bytes arrive when it has ended."""
+    cluster = LocalCluster([], 2)
+    address = "127.0.0.1", int(cluster.addresses[2].rpartition(":")[2])
+
+    async def connect():
+        proxies.lose(2, [1])
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(asyncio.open_connection(*address), 0.2)
+        proxies.heal()
+        with pytest.raises(ConnectionRefusedError):
+            await asyncio.open_connection(*address)
+        with socket.create_server(address) as listener:
+            _, writer = await asyncio.open_connection(*address)
+            with listener.accept()[0] as far, contextlib.closing(writer):
+                proxies.lose(2, [1])
+                writer.write(b"late")
+                far.settimeout(0.2)
+                with pytest.raises(TimeoutError):
+                    far.recv(4)
+                proxies.heal()
+                far.settimeout(30)
+                assert far.recv(4) == b"late"
+
+    with Proxies(2) as proxies:
+        proxies.place(cluster)
+        port, number = map(int, cluster.commands[1][-1].removeprefix("--proxy=").split(","))
+        with asyncio.Runner(loop_factory=lambda: ProxiedLoop(port, number)) as runner:
+            runner.run(connect())
