@@ -215,6 +215,10 @@ class Site(Layers):
         """Go on without a majority, with the votes of these witnesses, or without these sites."""
         return self._run(self.views.count_on(witnesses, written_off))
 
+    def restrict(self, excludable: Iterable[Address], spared: Iterable[Address] = ()) -> list[SiteEffect]:
+        """Say which sites this one may vote out of its view, and which it is not to propose for that."""
+        return self._run(self.views.restrict(excludable, spared))
+
     def testified(self, witness: Address, answer: ViewsMessage) -> list[SiteEffect]:
         """Take the answer to ``views.summon``. Unlike a packet, it does not show that its sender runs."""
         return self._run(self.views.message_received(witness, answer))

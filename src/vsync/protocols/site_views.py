@@ -183,6 +183,9 @@ class SiteViewsMachine:
         self.dismissed: dict[int, Address] = {}  # for each machine, the site that was dismissed in this view
         self.witnesses: frozenset[Address] = frozenset()  # of this view, as far as this site knows of them
         self.written_off: frozenset[Address] = frozenset()
+        self.excludable: frozenset[Address] | None = None  # whom it may vote out of this view; None: anybody
+        self.spared: frozenset[Address] = frozenset()  # whom it does not propose to exclude
+        self.postponed: list[tuple[Address, ViewsMessage]] = []  # proposals that must wait, and what came after them
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -240,6 +243,18 @@ class SiteViewsMachine:
         self.witnesses, self.written_off = frozenset(witnesses), frozenset(written_off)
         return self._settle()
 
+    def restrict(self, excludable: Iterable[Address], spared: Iterable[Address] = ()) -> list[SiteViewsEffect]:
+        """From now on, vote only for views that exclude none but these sites, and propose none without the spared.
+
+        Each new view begins with nobody excludable. This only delays actions, as a slow site or network would.
+        """
+        self.excludable, self.spared = frozenset(excludable), frozenset(spared)
+        postponed, self.postponed = self.postponed, []
+        effects: list[SiteViewsEffect] = []
+        for q, message in postponed:
+            effects += [] if self.ceased else self.message_received(q, message)
+        return effects + self._settle()
+
     def summon(self) -> list[SiteViewsEffect]:
         """As the coordinator, ask the witnesses that have not replied. They have no links: ask again until they do."""
         asked = self.witnesses.intersection(self.current.sites) - self.replies if self.replies else ()
@@ -268,9 +283,14 @@ class SiteViewsMachine:
         self.check(q, message)
         if isinstance(message, Dismissal) and self.of_another_system(message.views[-1]):
             return []
+        if any(q == sender for sender, _ in self.postponed):
+            self.postponed.append((q, message))
+            return []
         self.shown_by[q] = max(self.shown_by.get(q, 0), message.views[-1].id)
         effects = self._catch_up(q, message)
-        if self.known and not (effects and isinstance(message, Commitment)):
+        if self.known and not self.may_exclude(self.proposed_out(message)):
+            self.postponed.append((q, message))
+        elif self.known and not (effects and isinstance(message, Commitment)):
             effects += self._handle(q, message)
         elif not effects and isinstance(message, Dismissal):
             effects += self._discard(q)
@@ -378,6 +398,32 @@ class SiteViewsMachine:
             return found.view
         view = successor(self.current, self.wanted)
         return view if majority((*view.sites, *self.witnesses, *self.written_off), self.current.sites) else None
+
+    def left_out(self, view: SiteView) -> set[Address]:
+        """The sites that this successor of the current view excludes."""
+        return set(self.current.sites).difference(view.sites)
+
+    def proposed_out(self, message: ViewsMessage) -> set[Address]:
+        """The sites that this site would vote out by accepting a message."""
+        if not isinstance(message, Propounded) or message.views[-1].id != self.current.id:
+            return set()
+        return self.left_out(message.proposal.view) if self.may_accept(message.proposal.ballot) else set()
+
+    def may_exclude(self, sites: set[Address]) -> bool:
+        """Whether no lease keeps this site from voting these sites out.  Spec: Lease!MayExclude."""
+        return self.excludable is None or sites <= self.excludable
+
+    def may_propose(self, view: SiteView) -> bool:
+        """Whether nothing delays this proposal. One that has to be completed spares nobody."""
+        left_out = self.left_out(view)
+        return self.may_exclude(left_out) and (self.bound() is not None or self.spared.isdisjoint(left_out))
+
+    def unwanted(self) -> set[Address]:
+        """The sites that this site suspects, or waits to vote out."""
+        waiting = [self.proposed_out(message) for _, message in self.postponed]
+        if found := self.bound():
+            waiting.append(self.left_out(found.view))
+        return set(self.suspects).union(*waiting)
 
     def may_overrule(self) -> bool:
         """Whether only replies are missing of suspects that are written off.  Spec: SiteViews!AllLeftReplied."""
@@ -571,6 +617,7 @@ class SiteViewsMachine:
         self.replies = set()
         self.dismissed = {}
         self.witnesses = self.written_off = frozenset()
+        self.excludable = None if self.excludable is None else frozenset()
         return [InstallSiteView(view=view, previous=previous), *self._pass_on(q, previous), *self._report()]
 
     @action("SiteViews!Inform")
@@ -733,7 +780,7 @@ class SiteViewsMachine:
                 effects += self._catch_up(self.who, own)
             elif self.may_reconsider():
                 effects += self._reconsider()
-            elif (view_to := self.to_propose()) is not None:
+            elif (view_to := self.to_propose()) is not None and self.may_propose(view_to):
                 effects += self._propose(view_to)
             elif self.may_take_over():
                 effects += self._take_over()

@@ -81,6 +81,7 @@ class MemberMachine:
         self.snapshots: dict[int, Snapshot | None] = {}  # by view; None: asked for
         self.pending: dict[Address, int] = {}  # unfinished joiners, each with its view
         self.asked: dict[Address, Request] = {}
+        self.oldest_since = 0  # the first view in which no older member shares the state, if there was one
         self.left_at = 0  # the first view without it, if it has left
         self.stopped = False  # whether the process has crashed
         if not complete:
@@ -143,6 +144,11 @@ class MemberMachine:
         """Whether a joiner may need the state at this view.  Spec: StateTransfer!Needed."""
         return view in self.pending.values()
 
+    def first_asked_by(self, view: int) -> tuple[Address, ...]:
+        """The joiners of this view, if this member is the one that they ask first.  Spec: StateStream!Donor."""
+        is_oldest = 0 < self.oldest_since <= view
+        return tuple(joiner for joiner, its_view in self.pending.items() if is_oldest and its_view == view)
+
     def audience(self) -> tuple[Address, ...]:
         """The elders to be told that this one has its state.  Spec: StateTransfer!Audience."""
         return self.sources
@@ -179,6 +185,8 @@ class MemberMachine:
     def hear_view(self, view: View, newcomers: frozenset[Address]) -> list[TransferEffect]:
         """Note a view of the group; ``newcomers`` are the members that join in it, without this one."""
         self._stay_with(view)
+        if view.members[0] == self.who:
+            self.oldest_since = self.oldest_since or view.id
         younger = view.members[view.rank(self.who) + 1 :]
         self.pending |= dict.fromkeys((j for j in younger if j in newcomers), view.id)
         self._forget()

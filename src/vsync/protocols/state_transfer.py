@@ -161,6 +161,11 @@ class StateTransferMachine:
                 return frozenset([process for process, each in self.inboxes.items() if each.waiting])
         return _NOBODY
 
+    def first_asked_by(self, process: Address, group: Address, view: int) -> tuple[Address, ...]:
+        """The joiners of a view that ask this local process for the state first; none unless it is the oldest."""
+        member = self._member_in(group, process, view)
+        return member.first_asked_by(view) if member else ()
+
     def anyone_waits(self) -> bool:
         """Whether some local process does."""
         for inbox in self.inboxes.values():
