@@ -121,11 +121,16 @@ async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
 
 @story(worlds=REAL, trace="", unread_seconds_max=1)
 async def test_a_client_that_floods_and_never_reads_is_slowed_and_excluded(live: Live) -> None:
-    """So is one that gives no state."""
-    _, two, _ = await live.start()
-    async with ByHand.at(live, state=True):
+    """So is one that gives no state, if another member has it."""
+    _, two, three = await live.start()
+    async with ByHand.at(live, state=True) as client:
         a = Member(two)
-        await until(lambda: a.size == 1)
+        client.call(type="state", group="g", view=(await client.next("save"))["view"], data=b"[7]")
+        await until(lambda: a.size == 2)
+        b = Member(three)
+        await until(lambda: b.size == 2)
+        assert b.log == [7]
+        b.task.cancel()
     async with ByHand.at(live) as client:
         sent = 0
         with contextlib.suppress(ConnectionError):

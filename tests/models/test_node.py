@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
+import contextlib
 
 import msgspec
 import pytest
@@ -107,24 +107,17 @@ async def test_a_monitor_tells_who_joins_leaves_and_fails(live: Live) -> None:
 
 @story()
 async def test_a_large_state_comes_although_its_connection_breaks(live: Live) -> None:
-    """The joiner asks for the rest."""
+    """The joiner joins again, and gets it from the start."""
     one, two, _ = await live.start()
-    a = Member(one, log=Log(["x" * 5_000_000]))
+    a = Member(one, log=Log(["x" * 10_000_000]))
     await until(lambda: a.size)
-    await two.ready()
-    site, blocks = live.lives(2).driver.site, itertools.count()
-    received = site.bulk_received
-
-    def breaking(block):
-        if next(blocks) == 2:
-            live.lives(2).peers.close()
-        return received(block)
-
-    site.bulk_received = breaking
-    b = Member(two)
+    b, duties = Member(two), live.lives(1).duties
+    while not any(upload._sent for upload in duties.uploads.values()):
+        await asyncio.sleep(0)
+    live.lives(1).peers.close()
     await until(lambda: b.size)
     assert b.log == a.log
-    assert next(blocks) > 3
+    assert [len(view.members) for view in a.events] == [1, 2, 1, 2]
 
 
 @story(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
@@ -233,16 +226,27 @@ async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None
 
 @story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
-    """The joiner is excluded when too much has come meanwhile."""
+    """Those who send to the group have to wait. The other groups of the joiner go on."""
     a, b = await live.members(2)
-    async with live.nodes[3].join("h", state=Log()):
+    async with live.nodes[3].join("h", state=Log()) as founder:
         joiner = Member(live.nodes[2], "h")
         await asyncio.sleep(1)
-        for _ in range(50):
-            await a.group.abcast("x" * 10_000)
-        await until(lambda: joiner.task.done() and b.task.done(), seconds=3)
-    assert "while it waited for a state" in str(b.task.exception())
-    assert live.lives(2).counts["exclusions"] == 1
+
+        async def flood() -> None:
+            for _ in range(1000):
+                sent.append(await live.nodes[1].cbcast("h", "x" * 10_000))
+
+        sent = []
+        flooding = asyncio.create_task(flood())
+        await asyncio.sleep(3)
+        assert 10 < len(sent) < 400
+        await a.group.abcast(1)
+        await until(lambda: b.log == [1], seconds=1)
+        while len(sent) < 1000 or len(joiner.log) < 1000:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(anext(founder), 0.1)
+        await flooding
+    assert live.lives(2).counts["exclusions"] == 0
 
 
 @story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)

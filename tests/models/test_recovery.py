@@ -20,7 +20,7 @@ from models.test_rpc import serving
 from vsync import tools
 from vsync.node import database
 from vsync.testing import simulate
-from vsync.tools.log import Batch, LogFile, Mark
+from vsync.tools.log import LogFile
 
 
 class Numbers(list):
@@ -214,12 +214,15 @@ def test_a_disk_that_is_full_from_any_write_on(tmp_path) -> None:
 
 
 @pytest.mark.parametrize(
-    "damage", ["UPDATE records SET data = x'00' WHERE number = 2", "DELETE FROM records WHERE number = 3"]
+    "damage",
+    [
+        "UPDATE records SET data = x'00' WHERE number = 2",
+        "DELETE FROM records WHERE number = (SELECT max(number) FROM records)",
+    ],
 )
 def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
     """A chunk is changed, or the last update is missing."""
-    with contextlib.closing(LogFile(tmp_path / "s.log.sqlite")) as file:
-        file.write(Batch(Mark(1, 1, 2), {"numbers": [b"0"]}, [("numbers", b"\x01")]))
+    update_alone(tmp_path, 1, [])
     with contextlib.closing(sqlite3.connect(tmp_path / "s.log.sqlite", isolation_level=None)) as sql:
         sql.execute(damage)
     with pytest.raises(tools.StorageError, match="move the file away"):

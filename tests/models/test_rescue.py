@@ -67,7 +67,7 @@ async def test_of_two_that_ask_one_witness_one_goes_on(live: Live) -> None:
     live.wires.cut |= {tuple(live.addresses[:2]), tuple(live.addresses[1::-1])}
     await asyncio.sleep(3)
     await live.start(3)
-    await until(lambda: {a.size, b.size} == {1, 3}, seconds=3)
+    await until(lambda: {a.size, b.size} == {1, 3}, seconds=4)  # the witness first waits out its promises
 
 
 @story(remember=True, worlds=VIRTUAL)

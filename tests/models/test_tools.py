@@ -75,16 +75,17 @@ async def test_five_ask_for_one_lock_and_holders_are_killed(live: Live) -> None:
     inside, tokens = [], []
 
     async def work(member: Service) -> bool:
-        for _ in range(10):
-            async with member.tool.hold("lock") as token:
-                inside.append(member), tokens.append(token)
-                await asyncio.sleep(0.005)
-                assert inside == [member]
-                inside.clear()
-                if len(tokens) in (7, 20):
-                    live.crash(member.me.site)
-                    return False
-        return True
+        with contextlib.suppress(vsync.Excluded):
+            for _ in range(10):
+                async with member.tool.hold("lock") as token:
+                    inside.append(member), tokens.append(token)
+                    await asyncio.sleep(0.005)
+                    assert inside == [member]
+                    inside.clear()
+                    if len(tokens) in (7, 20):
+                        live.crash(member.me.site)
+            return True
+        return False
 
     assert sum(await asyncio.gather(*map(work, members))) == 3
     assert tokens == sorted(set(tokens))

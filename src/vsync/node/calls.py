@@ -8,6 +8,7 @@ Paper: Birman and Joseph 1987, section 4.
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from typing import Any, Final, Literal, Protocol
 
 import msgspec
@@ -15,7 +16,8 @@ import msgspec
 from vsync.messages import Primitive
 from vsync.types import Address
 
-VERSION: Final = 1
+VERSION: Final = 2
+"""The newest version of these calls and notices. Version 1 is served, too."""
 
 Cause = Literal["", "no group", "credentials", "lost", "again"]
 
@@ -24,10 +26,22 @@ class _Said(msgspec.Struct, frozen=True, tag=str.lower):
     pass
 
 
-class _Call(_Said, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A call with an ``id`` is answered."""
+class _Call(_Said, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+    """A call with an ``id`` is answered. Defaults are left out, so an older daemon sees no key that it lacks."""
 
     id: int = 0
+
+
+class Piece(msgspec.Struct, frozen=True):
+    """A part of a state: some chunks, of which the last one ``continues`` in the next piece, or not.
+
+    A state that is ``whole`` is a single chunk: the bytes of a ``save`` that does not stream.
+    """
+
+    chunks: list[bytes]
+    continues: bool = False
+    last: bool = False
+    whole: bool = False
 
 
 class Open(_Call, frozen=True):
@@ -37,12 +51,13 @@ class Open(_Call, frozen=True):
 
 
 class Join(_Call, frozen=True):
-    """Join a group, perhaps with its ``state``."""
+    """Join a group, perhaps with its ``state``; in ``chunks``, if the process can load those."""
 
     group: str
     credentials: str = ""
     create: bool = True
     state: bool = False
+    chunks: bool = False
 
 
 class Leave(_Call, frozen=True):
@@ -105,18 +120,56 @@ class Unmonitor(_Call, frozen=True):
 
 
 class State(_Call, frozen=True):
-    """The answer to ``Save``."""
+    """The answer to a ``Save`` that names no joiners."""
 
     group: str
     view: int
     data: bytes
 
 
+class Give(_Call, frozen=True):
+    """The next piece of the state that a joiner demands."""
+
+    group: str
+    view: int
+    joiner: Address
+    piece: Piece
+
+
+class Loaded(_Call, frozen=True):
+    """The process has loaded so many ``pieces`` of a group's state; if it is ``complete``, all of it."""
+
+    group: str
+    pieces: int
+    complete: bool = False
+
+
+class Advance(_Call, frozen=True):
+    """Raise a watermark to at least this value. The answer is ``Watermark``, when all sites have it."""
+
+    name: str
+    value: int
+
+
+class Renew(_Call, frozen=True):
+    """Ask for ``Lease``."""
+
+
+class Stalled(_Call, frozen=True):
+    """Others have waited too long for this process: exclude it, unless a joiner needs its state."""
+
+    reason: str
+
+
 class Reading(_Call, frozen=True):
-    """The process works, has so many ``unread`` events, and is so far ``behind`` that senders have to wait, or not."""
+    """The process works, has so many ``unread`` events, and is so far ``behind`` that senders have to wait, or not.
+
+    If it names the ``congested`` destinations, only those who send to these have to wait.
+    """
 
     unread: int
     behind: bool
+    congested: tuple[Address, ...] | None = None
 
 
 class Status(_Call, frozen=True):
@@ -125,7 +178,7 @@ class Status(_Call, frozen=True):
 
 Call = (
     Open | Join | Leave | Multicast | Flush | Configure | Add | Kill | Lookup | Monitor | Unmonitor | State | Reading
-    | Status
+    | Status | Give | Loaded | Advance | Renew | Stalled
 )  # fmt: skip
 
 
@@ -136,12 +189,14 @@ class About(_Said, frozen=True):
     nodes: tuple[str, ...]
     machines: tuple[str, ...]
     status: dict[str, Any]
+    version: int = 1
 
 
 class Ready(_Said, frozen=True):
-    """The process has started."""
+    """The process has started. ``system`` names this run of the cluster, within which addresses are unique."""
 
     process: Address
+    system: str = ""
 
 
 class Done(_Said, frozen=True):
@@ -158,16 +213,22 @@ class Refusal(_Said, frozen=True):
     id: int
     reason: str
     cause: Cause = ""
+    lineage: str = ""
 
 
 class Joined(_Said, frozen=True):
-    """The process is a member, in the view that follows. ``id`` is 0 if another process has added it."""
+    """The process is a member, in the view that follows. ``id`` is 0 if another process has added it.
+
+    If there is a ``donor``, the state follows as ``Received``. ``lineage`` changes whenever a group's state is lost.
+    """
 
     id: int
     group: str
     address: Address
     configuration: dict[str, str]
     state: bytes | None
+    donor: Address | None = None
+    lineage: str = ""
 
 
 class View(_Said, frozen=True):
@@ -196,10 +257,28 @@ class Configured(_Said, frozen=True):
 
 
 class Save(_Said, frozen=True):
-    """A joiner needs the state as it is at this point of the group's events."""
+    """A joiner needs the state as it is at this point of the group's events. Each of the ``joiners`` demands it."""
 
     group: str
     view: int
+    joiners: tuple[Address, ...] = ()
+
+
+class Demand(_Said, frozen=True):
+    """A joiner has room for so many ``pieces``, counted from the first. 0 ends the transfer, complete or not."""
+
+    group: str
+    view: int
+    joiner: Address
+    pieces: int
+    chunks: bool = False
+
+
+class Received(_Said, frozen=True):
+    """The next piece of a group's state. Without one, the transfer has failed, and the process leaves the group."""
+
+    group: str
+    piece: Piece | None
 
 
 class Left(_Said, frozen=True):
@@ -219,9 +298,30 @@ class Happened(_Said, frozen=True):
 
 
 class Majority(_Said, frozen=True):
-    """The site has lost the majority of its view, or hears it again."""
+    """The site has lost its lease from the majority, or has one again."""
 
     heard: bool
+
+
+class Lease(_Said, frozen=True):
+    """For how many more ``seconds`` the site is certain not to be excluded."""
+
+    id: int
+    seconds: float
+
+
+class Watermark(_Said, frozen=True):
+    """The ``value`` of a watermark at this node, and the node's wall ``clock`` in microseconds."""
+
+    id: int
+    value: int
+    clock: int
+
+
+class Backpressure(_Said, frozen=True):
+    """The destinations that have a slow reader from now on: multicasts to them have to wait."""
+
+    congested: tuple[Address, ...]
 
 
 class Excluded(_Said, frozen=True):
@@ -232,7 +332,7 @@ class Excluded(_Said, frozen=True):
 
 Notice = (
     About | Ready | Done | Refusal | Joined | View | Messages | Configured | Save | Left | Happened | Majority
-    | Excluded
+    | Excluded | Demand | Received | Lease | Watermark | Backpressure
 )  # fmt: skip
 
 
@@ -243,13 +343,24 @@ class Line(Protocol):
 
     def fail(self, reason: str) -> None: ...
 
+    @property
+    def version(self) -> int:
+        """The version of calls and notices that both ends speak."""
+
+    async def has_lease(self) -> bool:
+        """Whether the site holds a lease now. If not, the process has been told ``Majority``."""
+
+    def watch_lease(self, is_watched: bool) -> None:
+        """Have ``Majority`` told when the lease ends even if the site cannot say so; or stop that."""
+
 
 class Hearer(Protocol):
     """Where the notices for a process go."""
 
     def told(self, notice: Notice) -> None: ...
 
-    def is_behind(self) -> bool: ...
+    def congested(self) -> Collection[Address]:
+        """The destinations of this process whose senders have to wait."""
 
     def unread(self) -> int: ...
 

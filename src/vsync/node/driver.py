@@ -8,8 +8,7 @@ What the site has promised is stored before anything is sent.
 A site acknowledges deliveries as late as it may while it holds little and nobody flushes: these packets would get in
 the way of lone messages.
 
-While a process is far behind with reading, the site does not acknowledge deliveries. So nothing becomes stable,
-and the senders have to wait; heartbeats go on, and nobody takes the site for failed.
+The site is *active* while it holds a lease (``vsync.node.leases``). Only then does it serve its processes.
 
 Spec: none; it is the environment of ``LinkedSite``.
 Paper: Birman and Joseph 1987, sections 3.7 and 4.
@@ -20,7 +19,7 @@ from __future__ import annotations
 import asyncio
 import traceback
 from collections import Counter, deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from itertools import count
 from typing import Final, Protocol
 
@@ -41,7 +40,7 @@ from vsync.effects import (
 )
 from vsync.errors import RemoteProtocolError
 from vsync.linked_site import LinkedEffect, LinkedSite
-from vsync.node.calls import Call, Hearer, Majority
+from vsync.node.calls import Call, Hearer
 from vsync.node.log import Log
 from vsync.node.recorder import Recorder
 from vsync.node.waiters import Waiters
@@ -74,6 +73,16 @@ class Client(Protocol):
 
     def groups_changed(self) -> None: ...
 
+    def activity_changed(self) -> None: ...
+
+    def congested(self) -> Collection[Address]: ...
+
+    def congestion_changed(self) -> None: ...
+
+    def awaited(self) -> Collection[str]: ...
+
+    def fail(self, reason: str) -> None: ...
+
     def second_over(self) -> None: ...
 
     def end(self, reason: str) -> None: ...
@@ -91,6 +100,10 @@ class Host(Protocol):
 
     def reconsider(self) -> None: ...
 
+    def review(self) -> None: ...
+
+    def withholds_acknowledgements(self) -> bool: ...
+
     def has_stored(self, site: Site) -> bool: ...
 
 
@@ -104,7 +117,9 @@ class Driver:
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
         self.numbers, self.tickets = count(1), count(1)  # for processes, and for monitors
-        self.had_majority = True  # as the clients were told
+        self.lease_ends_ms: float = 0
+        self.is_active = self.was_active = False  # now, as the clients were told; and at any time so far
+        self.needs_review = False  # whether the host has something to look at after this step
         self.waiters = Waiters()
         self.ended = ""
         self._loop = asyncio.get_running_loop()
@@ -138,7 +153,9 @@ class Driver:
 
     def do(self, effects: Iterable[SiteEffect]) -> None:
         """Carry out what the site has returned; its packets go out at the end of this turn of the loop."""
-        self._carry_out(self.linked.outgoing(effects, self.now_ms(), more=True))
+        if (now_ms := self.now_ms()) >= self.lease_ends_ms:
+            self.check_activity()
+        self._carry_out(self.linked.outgoing(effects, now_ms, more=True))
         if not self._is_stepping:
             self._step_soon()
 
@@ -146,7 +163,7 @@ class Driver:
         """Hand the site what has come from another one."""
 
         def take() -> None:
-            now_ms = self.now_ms()
+            now_ms = self._now_ms
             for data in datagrams:
                 self._came_bytes += len(data)
                 self._carry_out(self.linked.datagram_received(data, now_ms, more=True))
@@ -161,12 +178,17 @@ class Driver:
         else:
             self._step_soon()
 
-    def is_behind(self) -> bool:
-        """Whether a process is so far behind with reading that senders have to wait."""
-        for client in self.clients.values():
-            if client.hearer.is_behind():
-                return True
-        return False
+    def check_activity(self) -> bool:
+        """Whether the site may serve its processes now; tell them if that has changed."""
+        is_active = self.now_ms() < self.lease_ends_ms and self.has_majority and not self.ended
+        if is_active != self.is_active:
+            self.is_active = is_active
+            for client in list(self.clients.values()):
+                client.activity_changed()
+            if not self.was_active:
+                self.was_active = True
+                self._loop.call_soon(self.host.reconsider)
+        return is_active
 
     def step(self, take: Callable[[], object] | None = None) -> None:
         """Take an input, and send what follows. A site that cannot do that stops: the others can cope with a crash."""
@@ -174,6 +196,8 @@ class Driver:
             return
         self._is_stepping = True
         try:
+            if self.now_ms() >= self.lease_ends_ms:
+                self.check_activity()
             if take:
                 take()
             if self._busy:
@@ -193,10 +217,11 @@ class Driver:
             self.end(f"{cause}: {error!r}")
         self._is_stepping = False
         self._send()
-        if (self.site.views.wanted or not self.had_majority) and self.had_majority != self.has_majority:
-            self.had_majority = not self.had_majority
-            for client in self.clients.values():
-                client.hearer.told(Majority(self.had_majority))
+        views = self.site.views
+        is_changing = views.wanted or views.postponed or views.excludable or views.spared
+        if (self.needs_review or is_changing or not self.is_active) and not self.ended:
+            self.needs_review = False
+            self.host.review()
         self.waiters.wake()
 
     def end(self, reason: str) -> None:
@@ -226,7 +251,7 @@ class Driver:
         unsent, self._unsent = self._unsent, {}
         views = self.site.views
         if (votes := (views.view, views.promised, views.accepted, views.ceased)) != self._stored:
-            self._stored = votes
+            self._stored, self.needs_review = votes, True
             if not self.host.has_stored(self.site):
                 return
         for number, datagrams in unsent.items():
@@ -281,10 +306,10 @@ class Driver:
             self._loop.call_at(due_ms / 1000, self.step, lambda: self._fire(timer, due_ms))
 
     def _fire(self, timer: str, due_ms: int) -> None:
-        self._now_ms = max(self.now_ms(), due_ms)  # the loop may be a little early, and an early timer is ignored
+        self._now_ms = max(self._now_ms, due_ms)  # the loop may be a little early, and an early timer is ignored
         if timer == ACKNOWLEDGE:
             self._waited_ms += ACKNOWLEDGE_MS[0]
-            if self._may_wait() or self.is_behind():
+            if self._may_wait() or self.host.withholds_acknowledgements():
                 self._set_timer(timer, ACKNOWLEDGE_MS[0])
                 return
             self._waited_ms = self._came_bytes = 0

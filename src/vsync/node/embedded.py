@@ -41,7 +41,8 @@ class Embedded:
     def about(self) -> calls.About:
         """What an application may know of the node."""
         nodes = tuple(self.settings.nodes.values())
-        return calls.About(self.settings.number, nodes, tuple(map(self.settings.machine_of, nodes)), self.status())
+        machines = tuple(map(self.settings.machine_of, nodes))
+        return calls.About(self.settings.number, nodes, machines, self.status(), calls.VERSION)
 
     async def open(self) -> None:
         """Listen, and look for the others.  Errors: ``InputError`` for a port, a folder or the memory."""
@@ -60,9 +61,9 @@ class Embedded:
         lives.open(on_failure=self.abort)
         lives.start(self._count_seconds())
 
-    async def start(self, hearer: calls.Hearer) -> Attendant:
-        """Start a process, when the site is ready."""
-        return Attendant(await self.lives.ready(), hearer, self.settings.unread_bytes_max)
+    async def start(self, hearer: calls.Hearer, version: int = calls.VERSION) -> Attendant:
+        """Start a process that speaks this version of the calls, when the site is ready."""
+        return Attendant(await self.lives.ready(), hearer, version)
 
     def another(self) -> calls.Access:
         """The access for a further process."""
@@ -79,6 +80,8 @@ class Embedded:
                 async with asyncio.timeout(LINGER_SECONDS):
                     if driver := self.lives.driver:
                         await driver.waiters.until(lambda: not driver.has_to_send())
+            if self.lives.is_open and (duties := self.lives.duties):
+                duties.resign("the node is closed")
         finally:
             self.abort()
             await self.lives.closed()

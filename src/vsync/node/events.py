@@ -6,6 +6,7 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator, Awaitable, Iterator
 from typing import Any, Protocol
 
 from msgspec import Struct
@@ -43,15 +44,25 @@ class Configured(Struct, frozen=True):
     value: str
 
 
+class Majority(Struct, frozen=True):
+    """The node has lost its lease from the majority of the cluster, or the majority is ``present`` again."""
+
+    present: bool
+
+
 Event = View | Message | Unreadable | Configured
 
 
 class State(Protocol):
-    """What each member of a group keeps, and a new member gets."""
+    """What each member of a group keeps, and a new member gets. Both methods may be ``async``.
 
-    def save(self) -> bytes: ...
+    ``save`` returns bytes, and ``load`` gets them. Or ``save`` is a generator of chunks of bytes: then an ``async``
+    ``load`` gets an async iterator of the same chunks, and a plain one a list. ``load`` replaces all that was there.
+    """
 
-    def load(self, data: bytes, /) -> object: ...
+    def save(self) -> bytes | Awaitable[bytes] | Iterator[bytes] | AsyncIterator[bytes]: ...
+
+    def load(self, data: Any, /) -> object: ...
 
 
 class Refused(VsyncError):
@@ -74,7 +85,21 @@ class Excluded(VsyncError):
     """The process has failed for the others, and is in none of its groups any more. It may join them anew."""
 
 
+class StateIncomplete(StateLost, Excluded):
+    """The state was lost while the joiner was loading it, and its object holds a part. Join again with a fresh one."""
+
+
+OWN = "vsync."
+"""The beginning of the tags, and of the names of entries and groups that the tools have for themselves."""
+LOBBY = OWN + "lobby "
+"""The beginning of the name of a group in which members wait to restart another group from their logs."""
+
 NOT_OPEN = "expected a node that is open: make this call inside `async with Node(...) as node`"
+
+
+def state_lost(name: str) -> str:
+    """Why a join is refused that may not create its group."""
+    return f"the state of {name!r} is lost, since all members that had it are gone: create=True accepts a new one"
 
 
 def no_group(name: str) -> str:

@@ -17,10 +17,13 @@ import msgspec
 
 from vsync.errors import RemoteProtocolError
 from vsync.node.bodies import decoder_of, encoded
+from vsync.node.calls import Piece
 from vsync.types import SITE_MAX, Address, SiteView
 
-VERSIONS = (4, 4)
+VERSIONS = (4, 5)
 """The oldest and the newest version that this release speaks with other nodes."""
+LEASES_VERSION: Final = 5
+"""The version that adds leases, watermarks, flow control by destination and streamed states."""
 
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
@@ -50,6 +53,10 @@ class Hello(_Frame, frozen=True, kw_only=True):
     ``system`` is empty while it seeks one; ``incarnation`` is 0 until it is a site. ``grants`` has a life and an
     incarnation for some nodes; ``sites`` are those of its view, if it grants them. It is ``done`` if its
     application has ended. While it seeks, ``unreached`` are the nodes with which a connection is missing or silent.
+
+    From version 5 on: ``lease_ms`` is the length of its leases; ``watermarks`` are those that it has stored, as of
+    this ``view`` of the sites; ``congested`` are the destinations that have a slow reader there; ``awaiting`` are its
+    processes that wait for a state, each with the name of the group.
     """
 
     versions: tuple[int, int]
@@ -64,6 +71,11 @@ class Hello(_Frame, frozen=True, kw_only=True):
     done: bool = False
     remembered: Remembered | None = None
     unreached: tuple[Number, ...] = ()
+    lease_ms: int = 0
+    view: int = 0
+    watermarks: dict[str, int] = {}
+    congested: tuple[Address, ...] = ()
+    awaiting: tuple[tuple[str, Address], ...] = ()
 
 
 class Datagrams(_Frame, frozen=True):
@@ -113,13 +125,78 @@ class Block(_Frame, frozen=True):
     data: bytes
 
 
+class LeaseRequest(_Frame, frozen=True):
+    """A site of this view asks for a lease of this length; ``asked_ms`` is the time on its own clock."""
+
+    system: str
+    site: Address
+    view: int
+    asked_ms: int
+    lease_ms: int
+
+
+class LeaseGrant(_Frame, frozen=True):
+    """A site grants a request."""
+
+    granter: Address
+    request: LeaseRequest
+
+
+class LeaseReturn(_Frame, frozen=True):
+    """A site has ended, and needs its lease no more."""
+
+    system: str
+    site: Address
+
+
+class Fetch(_Frame, frozen=True):
+    """The first frame of a connection on which a joiner gets a state; in ``chunks``, if it can load those."""
+
+    system: str
+    group: str
+    view: int
+    donor: Address
+    joiner: Address
+    chunks: bool
+
+
+class StatePiece(_Frame, frozen=True):
+    """The next piece of that state."""
+
+    piece: Piece
+
+
+class Credit(_Frame, frozen=True):
+    """The joiner has room for so many pieces, counted from the first."""
+
+    pieces: int
+
+
+class Evict(_Frame, frozen=True):
+    """An operator excludes a process. The same frame is the answer, with a ``refusal`` if it is no."""
+
+    process: Address
+    refusal: str = ""
+
+
+class RaiseWatermark(_Frame, frozen=True):
+    """An operator raises a watermark. The same frame is the answer."""
+
+    name: str
+    value: int
+
+
 class Status(_Frame, frozen=True):
     """Without fields, the question how a node is; with them, its answer."""
 
     fields: dict[str, Any] | None = None
 
 
-Frame = Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | WriteOff
+LeaseFrame = LeaseRequest | LeaseGrant | LeaseReturn
+Frame = (
+    Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | WriteOff | LeaseFrame | Fetch | StatePiece
+    | Credit | Evict | RaiseWatermark
+)  # fmt: skip
 
 decoded: Final = decoder_of(Frame)
 

@@ -19,13 +19,28 @@ from msgspec.structs import replace
 from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import RemoteProtocolError
-from vsync.messages import JoinRequest
+from vsync.messages import JoinRequest, Propounded
 from vsync.node import bulk
 from vsync.node.database import StorageError
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Client, Driver
+from vsync.node.duties import Duties
 from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.frames import Bulk, Datagrams, Frame, Hello, Status, Summons, Testimony, WriteOff
+from vsync.node.frames import (
+    Bulk,
+    Datagrams,
+    Evict,
+    Fetch,
+    Frame,
+    Hello,
+    LeaseFrame,
+    RaiseWatermark,
+    Status,
+    Summons,
+    Testimony,
+    WriteOff,
+)
+from vsync.node.leases import has_ended, lease_ms_of
 from vsync.node.log import Log
 from vsync.node.memory import Memory
 from vsync.node.network import Clock, Connection, Network
@@ -33,9 +48,12 @@ from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.recorder import Recorder
 from vsync.node.rescue import Rescue, remembered, testify
 from vsync.node.settings import Settings
+from vsync.node.watermarks import Watermarks
+from vsync.protocols.lease import promise_ms
 from vsync.protocols.witness import votes_of
 from vsync.site import Site
 from vsync.types import SITE_MAX
+from vsync.wire.codec import decode
 
 PATIENCE_SECONDS: Final = 5
 """How long a life waits for the other founders, or for its first view, before a new one tries."""
@@ -54,7 +72,9 @@ class Lives:
         self.discovery = self._new_life(new=settings.new)
         self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
         self.memory = Memory(settings)
+        self.watermarks = Watermarks(self.memory, self.peers)
         self.driver: Driver | None = None
+        self.duties: Duties | None = None
         self.rescue: Rescue | None = None
         self.failure = ""  # why the node has closed by itself
         self._on_failure: Callable[[], None] = self.close
@@ -65,10 +85,12 @@ class Lives:
         self._waited_seconds = 0
         self._waits_for = self._stays_for = ""
         self._is_done = False
+        self._idle_since = 0.0  # since when no site has run here that could have granted a lease
 
     def recall(self) -> None:
         """Read the memory. A node that has been a site is not new, whatever it is told.  Errors: ``StorageError``."""
         self.memory.open()
+        self.watermarks.adopt(self.memory.kept.watermarks)
         self.discovery.life = self.memory.kept.life or self.discovery.life
         self.discovery.new &= not self.memory.kept.system
         self.memory.keep_life(self.discovery.life)
@@ -77,6 +99,7 @@ class Lives:
     def open(self, on_failure: Callable[[], None]) -> None:
         """Begin to look for the other nodes. ``on_failure`` closes the node, if it cannot store what it must."""
         self.is_open, self._on_failure = True, on_failure
+        self._idle_since = asyncio.get_running_loop().time()
         for number in self.peers.others:
             self.start(self.peers.keep_dialling(number))
         self.reconsider()
@@ -109,11 +132,15 @@ class Lives:
         task.add_done_callback(self._tasks.pop)
         return task
 
-    async def ready(self) -> Driver:
-        """Wait until there is a site that knows the groups.  Errors: ``Refused`` unless open; ``StorageError``."""
+    async def ready(self) -> Duties:
+        """Wait for a site that knows the groups and has had a lease.
+
+        Errors: ``Refused`` unless the node is open; ``StorageError``.
+        """
         while self.is_open:
-            if self.driver and not self.driver.ended and self.driver.site.groups.informed:
-                return self.driver
+            driver = self.driver
+            if self.duties and driver and not driver.ended and driver.site.groups.informed and driver.was_active:
+                return self.duties
             self._changed.clear()
             await self._changed.wait()
         raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
@@ -129,7 +156,8 @@ class Lives:
         """Why the node cannot work, in words; empty if it can."""
         if self.driver and self.driver.site.groups.informed:
             lost = "more than half of its view; if they are lost, or have no directories, see `vsync go-on`"
-            return "" if self.driver.has_majority else lost
+            late = "a lease from more than half of its view; if round trips are that slow, raise lease_seconds"
+            return "" if self.driver.check_activity() else late if self.driver.has_majority else lost
         if self.discovery.system:
             return "its first view"
         if running := [self.peers.others[number] for number, hello in self.peers.heard.items() if hello.system]:
@@ -141,6 +169,8 @@ class Lives:
     def second_over(self) -> None:
         """Give up a life that has waited for too long, and say what the node waits for."""
         self.peers.second_over()
+        if self.duties:
+            self.duties.second_over()
         is_on_its_way = self.discovery.system and not (self.driver and self.driver.site.views.known)
         self._waited_seconds = self._waited_seconds + 1 if is_on_its_way else 0
         if self._waited_seconds > PATIENCE_SECONDS:
@@ -163,17 +193,42 @@ class Lives:
             self.counts["exclusions"] += 1
             self.peers.doubt()
             self._begin_anew(self.driver.ended)
-        if self.driver is None:
+        with self._storing():
+            for hello in self.peers.heard.values():
+                self.watermarks.adopt(hello.watermarks)
+        if self.driver is None and self.is_open:
             self.discovery.seek(self.peers.heard)
             self._begin_site()
         if self.driver:
             self._admit(self.driver)
         with self._storing():
             self.memory.keep_life("" if self.discovery.system else self.discovery.life)
-            self.peers.tell(self._hello())
+        self.review()
         if self.rescue:
             self.rescue.go_on()
         self._changed.set()
+
+    def review(self) -> None:
+        """Tell the other nodes how this one is now, and let the site act on what they have said."""
+        if self.is_open:
+            self.peers.tell(self._hello())
+            if self.duties:
+                self.duties.review()
+
+    def raise_watermark(self, name: str, value: int) -> None:
+        """Store a watermark, if it is greater than the present one, and announce it."""
+        with self._storing():
+            self.watermarks.adopt({name: value})
+            self.review()
+
+    def lease_frame_received(self, frame: LeaseFrame) -> None:
+        """Hand the site what another node says about leases."""
+        if self.duties:
+            self.duties.leases.received(frame)
+
+    def withholds_acknowledgements(self) -> bool:
+        """Whether the site has to slow down nodes of an older release."""
+        return self.duties is not None and self.duties.flow.withholds_acknowledgements()
 
     def nobody_listens(self, number: int) -> None:
         """Suspect the site of this node, if there is one in the view."""
@@ -201,6 +256,13 @@ class Lives:
             self._testify(frame)
         elif isinstance(frame, Bulk) and self.driver and frame.system == self.discovery.system:
             bulk.take(connection, frame, self.driver)
+        elif isinstance(frame, Fetch) and self.duties:
+            self.duties.fetched(connection, frame)
+        elif isinstance(frame, Evict):
+            connection.send(replace(frame, refusal=self._evict(frame)))
+        elif isinstance(frame, RaiseWatermark):
+            self.raise_watermark(frame.name, frame.value)
+            connection.send(frame)
         else:
             raise RemoteProtocolError(f"expected no {type(frame).__name__} here")
 
@@ -239,7 +301,35 @@ class Lives:
     def _hello(self) -> Hello:
         ended = remembered(self.memory, self.discovery.site)
         unreached = () if self.discovery.system else self.peers.unreached()
-        return replace(self.discovery.hello(), unreached=unreached, done=self._is_done, remembered=ended)
+        hello = replace(
+            self.discovery.hello(),
+            unreached=unreached,
+            done=self._is_done,
+            remembered=ended,
+            lease_ms=self.settings.lease_ms,
+            watermarks=self.watermarks.values,
+        )
+        return self.duties.described(hello) if self.duties else hello
+
+    def _evict(self, order: Evict) -> str:
+        """Exclude a process of this node; return why not, if there is no such process."""
+        client = self.driver.clients.get(order.process) if self.driver else None
+        if client is None:
+            return f"it has no process {order.process}"
+        client.fail("an operator has evicted it")
+        return ""
+
+    def _may_testify(self, summons: Summons) -> bool:
+        """Whether the leases that an earlier site of this node may have granted allow this vote.  Spec: Lease."""
+        if not isinstance(message := decode(summons.data), Propounded):
+            return True
+        idle_ms = (asyncio.get_running_loop().time() - self._idle_since) * 1000
+        return all(
+            site.site == self.settings.number
+            or idle_ms >= promise_ms(lease_ms_of(site, self.peers, self.settings))
+            or (self.settings.trusts_refusals and has_ended(site, summons.system, self.peers))
+            for site in set(message.views[-1].sites).difference(message.proposal.view.sites)
+        )
 
     def _testify(self, summons: Summons) -> None:
         def record(step: ActionTaken) -> None:
@@ -249,7 +339,7 @@ class Lives:
                 self._testimonies.write()
 
         ended = remembered(self.memory, self.discovery.site)
-        if ended and ended.system == summons.system and summons.witness in ended.sites:
+        if ended and ended.system == summons.system and summons.witness in ended.sites and self._may_testify(summons):
             with self._storing():
                 self.peers.send(summons.site.site, testify(self.memory, summons, record))
 
@@ -272,8 +362,11 @@ class Lives:
         self.log.warning("begins anew", reason=reason)
         if self.driver:
             self.driver.end(reason)
+            self._idle_since = asyncio.get_running_loop().time()
+        if self.duties:
+            self.duties.holders.close()
         self.driver, self.discovery, self._waited_seconds = None, self._new_life(new=False), 0
-        self.rescue = None
+        self.rescue = self.duties = None
 
     def _begin_site(self) -> None:
         found = self.discovery
@@ -283,6 +376,7 @@ class Lives:
             self._testimonies.close()
             self._testimonies = None
         self.driver = driver = Driver(found.site, found.founding, self, self._recorder(found.system))
+        self.duties = Duties(driver, found.system, self)
         self.rescue = Rescue(driver, found.system, self.peers)
         self.has_stored(driver.site)
         self.log.info("founds" if found.founding else "joins", site=found.site, system=found.system)

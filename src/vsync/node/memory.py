@@ -26,13 +26,14 @@ VERSION: Final = 1
 
 
 class Kept(msgspec.Struct, frozen=True):
-    """Whose memory this is; the life that seeks; and the last system, with the votes by incarnation."""
+    """Whose memory this is; the life that seeks; the last system, with the votes by incarnation; the watermarks."""
 
     cluster: str
     number: int
     life: str = ""
     system: str = ""
     votes: dict[int, Votes] = msgspec.field(default_factory=dict)
+    watermarks: dict[str, int] = msgspec.field(default_factory=dict)
 
 
 class Memory:
@@ -80,6 +81,10 @@ class Memory:
     def keep_witness(self, incarnation: int, votes: Votes) -> None:
         """Store the votes of a site that has ended."""
         self._keep(replace(self.kept, votes=self.kept.votes | {incarnation: votes}))
+
+    def keep_watermarks(self, watermarks: dict[str, int]) -> None:
+        """Store the watermarks."""
+        self._keep(replace(self.kept, watermarks=watermarks))
 
     def _keep(self, kept: Kept) -> None:
         if self._database and kept != self.kept:

@@ -24,12 +24,16 @@ from vsync.node.keys import context_of
 from vsync.node.settings import split
 
 DIAL_SECONDS: Final = 3.0
+PROBE_SECONDS: Final = 1.5
 UNSENT_BYTES_MAX: Final = 1 << 20
 SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 20
 
 #: Options of TCP on Linux, if the kernel has them: THIN_LINEAR_TIMEOUTS, RTO_MIN_US, DELACK_MAX_US. Without them,
 #: it waits 200 ms after a loss, and doubles that: three losses in a row look like a failure.
 QUICK_AFTER_LOSS: Final = {16: 1, 45: 20_000, 46: 10_000}
+
+#: Keepalives that end a connection three seconds after its other host has fallen silent. macOS has its own first name.
+KEEPALIVE: Final = {"TCP_KEEPIDLE": 1, "TCP_KEEPALIVE": 1, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 2}
 
 
 class Clock:
@@ -162,6 +166,19 @@ class Network:
         """Connect to a node.  Errors: ``ConnectionRefusedError`` if nobody listens there; else ``OSError``."""
         async with asyncio.timeout(DIAL_SECONDS):
             await asyncio.get_running_loop().create_connection(lambda: connection, *split(address), ssl=self._dialling)
+
+    async def probe(self, address: str, connection: Connection) -> None:
+        """Open a bare TCP connection, which lasts while a process listens there, even one that does not run.
+
+        Errors: ``OSError`` if the host cannot be reached, or nobody listens.
+        """
+        async with asyncio.timeout(PROBE_SECONDS):
+            transport, _ = await asyncio.get_running_loop().create_connection(lambda: connection, *split(address))
+        end = transport.get_extra_info("socket")
+        end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for name, value in KEEPALIVE.items():
+            if hasattr(socket, name):
+                end.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
     def microseconds(self) -> int:
         """The time of this machine."""

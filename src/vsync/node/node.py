@@ -11,7 +11,7 @@ import contextlib
 from collections.abc import AsyncIterator, Iterable
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Final, Self
+from typing import Any, Self
 
 from msgspec.structs import replace
 
@@ -20,21 +20,18 @@ from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.client.attached import Attached
 from vsync.node.client.group import Group
+from vsync.node.client.joining import join, member
 from vsync.node.client.journal import Journal
-from vsync.node.client.membership import Membership
-from vsync.node.client.process import Process, TurnedAway, fitting, fitting_route
+from vsync.node.client.merged import MergedEvents
+from vsync.node.client.process import Process, fitting_route
+from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
 from vsync.node.embedded import Embedded
-from vsync.node.events import Excluded, Message, NoGroup, Refused, State, Unreadable, no_group
+from vsync.node.events import Excluded, Majority, Message, NoGroup, State, Unreadable, no_group
 from vsync.node.log import Log
 from vsync.node.network import Network
 from vsync.node.settings import Settings, settings_of
 from vsync.types import Address
-
-AGAIN_SECONDS: Final = 0.2
-"""How long a joiner waits that was turned away by a member which is about to leave."""
-LEAVE_SECONDS: Final = 5
-"""How long the end of a block waits for the others. The process goes on leaving after that."""
 
 To = str | Address | Iterable[str | Address]
 """Groups, by their names, and processes."""
@@ -104,16 +101,17 @@ class Node:
     ) -> AsyncIterator[Group]:
         """Be a member of a group while the block lasts. If this is cancelled, the process leaves again by itself.
 
-        Arguments: ``state`` is loaded with that of the group before the block begins, and saved for later members;
+        Arguments: ``state`` is loaded with that of the group before the block begins, and saved for later members
+        while this one is the oldest (see ``State``);
         ``messages`` is the type of their bodies; with ``create``, the group is founded if there is none, and then asks
         for these ``credentials``.
         Errors: ``Refused``, ``StateLost``, ``Excluded``; whatever ``state.load`` raises.
         """
-        if state is not None and not all(callable(getattr(state, method, None)) for method in ("save", "load")):
-            raise Refused(f"expected a state with the methods save() and load(data); {type(state).__name__} came")
+        kept = None if state is None else transferable(state, name)
         process = await self._running()
-        membership = await _join(process, calls.Join(name, credentials, create, state is not None))
-        async with _member(process, membership, state, messages) as group:
+        call = calls.Join(name, credentials, create, kept is not None)
+        membership = await join(process, call, kept, messages, Log(self.address))
+        async with member(process, membership) as group:
             yield group
 
     @contextlib.asynccontextmanager
@@ -121,8 +119,19 @@ class Node:
         """Wait until a member has added this process to a group (``Group.add``), and stay while the block lasts."""
         process = await self._running()
         await process.until(lambda: process.added)
-        async with _member(process, process.added.popleft(), None, messages) as group:
+        (membership := process.added.popleft()).expect(messages)
+        async with member(process, membership) as group:
             yield group
+
+    def events(self, messages: Any = Any) -> MergedEvents:
+        """Read all groups of this process as one stream: ``async for group, event in node.events()``.
+
+        Events come in the order of the site, which keeps causal and total order across groups. A message to the process
+        itself comes with None for its group, and has the type ``messages``. The groups of services and of news are left
+        to their own readers. While a group that is being joined loads its state, the stream waits.
+        Errors: reading raises ``Excluded`` if the process fails.
+        """
+        return MergedEvents(self._running, messages)
 
     async def kill(self, name: str, *, credentials: str = "") -> None:
         """Let all members of a group fail. Who is none of them needs its credentials."""
@@ -145,6 +154,34 @@ class Node:
             process.monitors.pop(id).end()
             if not process.ended:
                 process.send(calls.Unmonitor(id))
+
+    @property
+    def has_majority(self) -> bool:
+        """Whether the node holds a lease from the majority, as far as its process has been told."""
+        return self._process is not None and not self._process.ended and self._process.has_majority
+
+    @contextlib.asynccontextmanager
+    async def monitor_majority(self) -> AsyncIterator[AsyncIterator[Majority]]:
+        """Be told when the majority is lost and when it is back, while the block lasts.
+
+        A loss is told before the other nodes can exclude this one; if it is lost already, that is the first event.
+        Errors: reading raises ``Excluded`` if the process fails.
+        """
+        process, events = await self._running(), Stream[Majority]()
+
+        def changed() -> None:
+            if process.ended:
+                events.end(process.ended)
+            else:
+                events.put(Majority(process.has_majority), place=0)
+
+        with process.watching_majority(changed):
+            if not process.has_majority:
+                changed()
+            try:
+                yield events
+            finally:
+                events.end()
 
     # -- Multicasts of clients, and to single processes -----------------------------------------
 
@@ -245,41 +282,6 @@ class Node:
         self._clock = asyncio.get_running_loop().call_later(1, self._second_over)
         if self._process:
             self._process.second_over()
-
-
-async def _join(process: Process, call: calls.Join) -> Membership:
-    """Wait until the process is a member. If this is cancelled, it leaves again."""
-    fitting(call)
-    if call.group in process.memberships or call.group in process.joining:
-        raise Refused(f"cannot join {call.group!r}: this node is a member already")
-    process.joining.add(call.group)
-    try:
-        while True:
-            with contextlib.suppress(TurnedAway):
-                membership: Membership = await process.answer(process.send(call))
-                return membership
-            await asyncio.sleep(AGAIN_SECONDS)
-    except asyncio.CancelledError:
-        with contextlib.suppress(Excluded):
-            process.give_up(call.group)
-        raise
-    finally:
-        process.joining.remove(call.group)
-
-
-@contextlib.asynccontextmanager
-async def _member(process: Process, membership: Membership, state: State | None, messages: Any) -> AsyncIterator[Group]:
-    """Be a member while the block lasts. Its end waits for the leave, if a majority is there to agree."""
-    try:
-        membership.expect(messages)
-        await process.until(lambda: membership.view)
-        membership.load(state)
-        yield Group(process, membership)
-    finally:
-        with contextlib.suppress(TimeoutError, Excluded):
-            async with asyncio.timeout(LEAVE_SECONDS):
-                if process.memberships.get(membership.name) is membership:
-                    await process.answer(process.give_up(membership.name), patient=False)
 
 
 async def _named(process: Process, name: str) -> Address:

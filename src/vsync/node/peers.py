@@ -4,6 +4,8 @@ A node dials each other one, again and again, and sends only on the connections 
 on a connection: datagrams are dropped while there is none, or while it is full. A connection on which nothing comes is
 replaced, for TCP would take minutes to notice that, or to resume after a cut.
 
+Only the frames of leases go the other way, on accepted connections, so that they never wait behind datagrams.
+
 Spec: Network, with the guarantee "lossy".
 Paper: none.
 """
@@ -11,13 +13,15 @@ Paper: none.
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from typing import Final, Protocol
 
 from vsync.errors import RemoteProtocolError
-from vsync.node.frames import Datagrams, Frame, Hello, Ping
+from vsync.node.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping
 from vsync.node.log import Log
 from vsync.node.network import Connection, Network, in_words
 from vsync.node.settings import Settings
+from vsync.types import Address
 
 REDIAL_SECONDS: Final = 0.2
 FIRST_REDIAL_SECONDS: Final = 0.002
@@ -37,9 +41,14 @@ class Listener(Protocol):
 
     def asked(self, connection: Connection, frame: Frame) -> None: ...
 
+    def lease_frame_received(self, frame: LeaseFrame) -> None: ...
+
 
 class Peers:
-    """``heard`` has what each connected node has said of itself; ``troubles``, why others are not connected."""
+    """``heard`` has what each connected node has said of itself; ``troubles``, why others are not connected.
+
+    ``last`` has what each node has said last, connected or not; ``refused``, the nodes at whose port nobody listens.
+    """
 
     def __init__(self, settings: Settings, network: Network, listener: Listener, hello: Hello, log: Log) -> None:
         self.others = {number: address for number, address in settings.nodes.items() if number != settings.number}
@@ -48,6 +57,8 @@ class Peers:
         self.hello = hello
         self.log = log
         self.heard: dict[int, Hello] = {}
+        self.last: dict[int, Hello] = {}
+        self.refused: set[int] = set()
         self.troubles: dict[int, str] = {}
         self._dialled: dict[int, Connection] = {}
         self._accepted: dict[Connection, Hello | None] = {}
@@ -57,6 +68,15 @@ class Peers:
         return {
             hello.number: hello for connection, hello in self._accepted.items() if hello and connection.silent < OVERDUE
         }
+
+    def said_by(self, site: Address, system: str) -> Hello | None:
+        """What a site of this system has said last, unless its node has since become another."""
+        hello = self.last.get(site.site)
+        return hello if hello and (hello.system, hello.incarnation) == (system, site.incarnation) else None
+
+    def any_is_old(self, sites: Iterable[Address]) -> bool:
+        """Whether the node of one of these sites runs a release without leases."""
+        return any(site.site in self.last and self.last[site.site].versions[1] < LEASES_VERSION for site in sites)
 
     def unreached(self) -> tuple[int, ...]:
         """The nodes with which one of the two connections is missing, or its ping overdue."""
@@ -79,6 +99,12 @@ class Peers:
         """Send a frame to a node, or drop it."""
         if (connection := self._dialled.get(number)) and connection.room.is_set():
             connection.send(frame)
+
+    def send_back(self, number: int, frame: LeaseFrame) -> None:
+        """Send a frame on the connection that a node has dialled, if it knows such frames; or drop it."""
+        for connection, hello in self._accepted.items():
+            if hello and hello.number == number and hello.versions[1] >= LEASES_VERSION and connection.room.is_set():
+                connection.send(frame)
 
     def second_over(self) -> None:
         """Show that the connections work, and end those that do not."""
@@ -116,6 +142,8 @@ class Peers:
                     raise RemoteProtocolError(f"the node there has the address {self.others[frame.number]}")
                 has_worked = True
                 self.troubles.pop(number, None)
+            elif isinstance(frame, LeaseFrame) and has_worked:
+                self.listener.lease_frame_received(frame)
             if self.hello.unreached:
                 self.listener.reconsider()
 
@@ -123,6 +151,7 @@ class Peers:
         try:
             await self.network.dial(self.others[number], connection)
             self._dialled[number] = connection
+            self.refused.discard(number)
             connection.send(self.hello)
             reason = await connection.ended()
             if reason or not (has_worked or may_be_dying):
@@ -131,6 +160,7 @@ class Peers:
             if not (may_be_dying and isinstance(error, ConnectionResetError)):
                 self._trouble(number, in_words(error))
             if isinstance(error, ConnectionRefusedError) and number not in self.heard:
+                self.refused.add(number)
                 self.listener.nobody_listens(number)
         finally:
             connection.close()
@@ -158,7 +188,8 @@ class Peers:
         elif isinstance(frame, Hello):
             if before is None and not self._admits(connection, frame):
                 return
-            self._accepted[connection] = self.heard[frame.number] = frame
+            self._accepted[connection] = self.heard[frame.number] = self.last[frame.number] = frame
+            self.refused.discard(frame.number)
             self.listener.reconsider()
         elif not isinstance(frame, Ping):
             self.listener.asked(connection, frame)

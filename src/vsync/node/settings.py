@@ -40,6 +40,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     metrics: str = ""
     unread_bytes_max: Annotated[int, msgspec.Meta(ge=1)] = 1 << 25
     unread_seconds_max: Annotated[float, msgspec.Meta(gt=0)] = 30
+    lease_seconds: Annotated[float, msgspec.Meta(ge=0.1, le=60)] = 0.8
+    trust_refusals: bool | None = None
 
     def __post_init__(self) -> None:
         if self.address or not self.socket:
@@ -85,6 +87,16 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         """What stands for the list of nodes when two compare theirs."""
         listed = [(*split(address), self.machine_of(address)) for address in self.nodes.values()]
         return hashlib.blake2b(repr(listed).encode(), digest_size=8).hexdigest()
+
+    @property
+    def lease_ms(self) -> int:
+        """The length of this node's leases."""
+        return round(self.lease_seconds * 1000)
+
+    @property
+    def trusts_refusals(self) -> bool:
+        """Whether a refused connection proves that a node has ended. Unless set, only on loopback."""
+        return all(map(is_loopback, self.cluster)) if self.trust_refusals is None else self.trust_refusals
 
     def machine_of(self, address: str) -> str:
         """The name of the machine of a node in the list: its host, unless ``machines`` has another."""

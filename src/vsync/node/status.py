@@ -48,13 +48,17 @@ class Meter:
         view = site.views.view if site else None
         groups = site.groups.directory.values() if site else ()
         clients = lives.clients()
+        lacking = sorted({name for client in clients for name in client.awaited()})
+        waits_for = lives.waits_for() or (f"the state of {', '.join(map(repr, lacking))}" if lacking else "")
         return {
             "address": lives.settings.address,
             "cluster": list(nodes.values()),
             "machine": lives.settings.machine_of(nodes[lives.settings.number]),
             "processes": [str(client.address) for client in clients],
-            "ready": not lives.waits_for(),
-            "waits_for": lives.waits_for(),
+            "ready": not waits_for,
+            "waits_for": waits_for,
+            "has_majority": bool(lives.driver and lives.driver.is_active),
+            "lacks_states": lacking,
             "site": str(site.who) if site else None,
             "view": view.id if view else 0,
             "sites": {str(each): nodes[each.site] for each in view.sites} if view else {},
@@ -66,7 +70,8 @@ class Meter:
                 "unstable": len(site.multicasts.received) if site else 0,
                 "unread": sum(client.hearer.unread() for client in clients),
             },
-            "slows_senders": any(client.hearer.is_behind() for client in clients),
+            "slows_senders": any(client.congested() for client in clients),
+            "watermarks": dict(lives.watermarks.values),
             "counts": {name: counts[name] for name in COUNTED},
             "rates": dict(self._rates),
         }
@@ -101,8 +106,9 @@ async def answer_of(address: str, network: Network, question: F) -> F:
 
 def open_metrics(status: Mapping[str, Any]) -> str:
     """The figures of a status, in the text format of OpenMetrics."""
-    gauges = {name: int(status[name]) for name in ("ready", "view", "slows_senders")} | status["queues"]
-    gauges |= {name: len(status[name]) for name in ("sites", "suspected", "unconnected", "groups", "processes")}
+    gauges = {name: int(status[name]) for name in ("ready", "has_majority", "view", "slows_senders")} | status["queues"]
+    listed = ("sites", "suspected", "unconnected", "groups", "processes", "lacks_states")
+    gauges |= {name: len(status[name]) for name in listed}
     lines = [f"# TYPE vsync_{name} gauge\nvsync_{name} {value}\n" for name, value in gauges.items()]
     lines += [f"# TYPE vsync_{name} counter\nvsync_{name}_total {value}\n" for name, value in status["counts"].items()]
     return "".join(lines) + "# EOF\n"
@@ -114,8 +120,9 @@ def scraped(status: Callable[[], dict[str, Any]], request: bytes) -> tuple[str, 
         return "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(status())
     if not request.startswith(b"GET /ready "):
         return "404 Not Found", "text/plain", "expected GET /metrics or GET /ready\n"
-    code, text = ("200 OK", "ready\n") if status()["ready"] else ("503 Service Unavailable", "not ready\n")
-    return code, "text/plain", text
+    if waits_for := status()["waits_for"]:
+        return "503 Service Unavailable", "text/plain", f"not ready: it waits for {waits_for}\n"
+    return "200 OK", "text/plain", "ready\n"
 
 
 class Answering(asyncio.Protocol):

@@ -9,6 +9,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import socket
+import struct
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
@@ -36,6 +38,22 @@ class UnixConnection(Connection):
     def allow_states(self) -> None:
         """Take frames of any length from now on."""
         self.bytes_max = 1 << 33
+
+    def allow_unsent(self, size: int) -> None:
+        """Have ``room`` until so many bytes wait to be sent."""
+        if self._transport:
+            self._transport.set_write_buffer_limits(size)
+
+    def is_peer_stopped(self) -> bool:
+        """Whether a signal or a debugger has stopped the process at the other end. Only Linux tells."""
+        end = self._transport.get_extra_info("socket") if self._transport else None
+        if sys.platform != "linux" or end is None:
+            return False
+        try:
+            pid, _, _ = struct.unpack("3i", end.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+            return Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()[0] in (b"T", b"t")
+        except (OSError, IndexError):
+            return False
 
     def send_soon(self, frame: object) -> None:
         """Send a frame at the end of this turn of the loop, together with others."""

@@ -33,7 +33,8 @@ class Loss:
             if answer.refusal:
                 raise InputError(f"expected {address} to take the order, but {answer.refusal}: see `vsync status`")
         for _ in range(round(ORDER_SECONDS / AGAIN_SECONDS)):
-            if all([(await status_of(address, network))["ready"] for address in self.left]):
+            statuses = [await status_of(address, network) for address in self.left]
+            if all(status.get("has_majority", status["ready"]) for status in statuses):
                 return True
             await asyncio.sleep(AGAIN_SECONDS)
         return False

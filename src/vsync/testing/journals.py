@@ -35,6 +35,9 @@ PATIENCE_SECONDS: Final = 60
 MOMENT_SECONDS: Final = 0.1
 """The same for what a mended application may do without: multicasts, lookups and flushes."""
 
+UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled
+"""The calls on which no notice of the journal depends."""
+
 T = TypeVar("T")
 
 
@@ -101,6 +104,16 @@ class _Player:
     def fail(self, reason: str) -> None:
         pass  # the journal says when a process fails
 
+    @property
+    def version(self) -> int:
+        return self._about.version
+
+    async def has_lease(self) -> bool:
+        return True  # if not, the journal has told the process so
+
+    def watch_lease(self, is_watched: bool) -> None:
+        pass
+
     async def start(self, hearer: calls.Hearer) -> calls.Line:
         self._starting = hearer
         self._waiters.wake()
@@ -112,7 +125,7 @@ class _Player:
             self._owed -= count_of(call.bodies)
             ahead_seconds = 0 if self._owed >= 0 else 0.1  # so time passes while an application floods
             self._loop.call_later(ahead_seconds, self._hearer.told, calls.Done(PARCEL))
-        elif not isinstance(call, calls.State | calls.Unmonitor):
+        elif not isinstance(call, UNANSWERED):
             self._made.append(as_noted(call))
             if isinstance(call, calls.Lookup | calls.Flush):
                 self._loop.call_later(MOMENT_SECONDS, self._answer_extra, call)
@@ -131,7 +144,7 @@ class _Player:
                     self._owed = 0
             elif isinstance(said, calls.Notice):
                 await self._tell(said)
-            elif not isinstance(said, calls.State | calls.Unmonitor):
+            elif not isinstance(said, UNANSWERED):
                 await self._await(said, seconds)
         await asyncio.sleep(PATIENCE_SECONDS)
 

@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
 from vsync.node.client.group import Group
+from vsync.node.client.state import at_once, transferable
 from vsync.node.events import Event, Message, State, View
 from vsync.node.node import Node
 from vsync.node.running import Main
@@ -203,7 +204,7 @@ class _Watched(Group):
 
     def __init__(self, group: Group, state: State, watch: _Watch) -> None:
         vars(self).update(vars(group))
-        self._state, self._watch = state, watch
+        self._state, self._watch = transferable(state, group.name), watch
         self.trail = Trail(str(self.me), [])
         self.busy_with = "joins"
         self.has_read = False
@@ -216,7 +217,7 @@ class _Watched(Group):
     def note(self) -> None:
         """Note the state after the last event."""
         if self.busy_with:
-            self.trail.add(self.busy_with, self._membership.saved(self._state))
+            self.trail.add(self.busy_with, at_once(self._state.save_whole()))
             self.busy_with = ""
 
     async def __anext__(self) -> Event:

@@ -119,6 +119,7 @@ class _Task(asyncio.Task[Any]):
 class VirtualLoop(asyncio.BaseEventLoop):
     """A loop for tasks, timers and futures; it has no sockets, threads or subprocesses."""
 
+    is_virtual = True
     _ready: deque[asyncio.Handle]
     _stopping: bool
 

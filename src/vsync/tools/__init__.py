@@ -12,11 +12,11 @@ from vsync.tools.migration import Migration
 from vsync.tools.monitors import watching
 from vsync.tools.news import News
 from vsync.tools.protection import check_joins, check_senders
-from vsync.tools.recovery import Recovery
+from vsync.tools.recovery import Recovery, force_recovery
 from vsync.tools.replicated import Item, Replicated
 from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered
 from vsync.tools.request import Request
-from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
+from vsync.tools.semaphores import Abandoned, Deadlock, LockLost, Semaphores
 from vsync.tools.service import Service
 from vsync.tools.transactions import Store, Transaction
 
@@ -34,6 +34,7 @@ __all__ = [
     "EntryFailed",
     "Item",
     "Launcher",
+    "LockLost",
     "Migration",
     "News",
     "Reading",
@@ -53,6 +54,7 @@ __all__ = [
     "check_senders",
     "coordinated",
     "external",
+    "force_recovery",
     "launch",
     "watching",
 ]

@@ -3,6 +3,9 @@
 It monitors each group that it calls, and sends a request to itself, too. Its own copy comes in one order with the
 changes of the group. So it knows exactly who has got the request, and needs no time-out.
 
+Each ABCAST of the tools is uniform. Otherwise a member could act and reply in an order that the survivors of its
+failure do not share.
+
 Spec: CoordinatorCohort (the caller).
 Paper: Birman and Joseph 1987, sections 3.2 and 4.
 """
@@ -10,6 +13,8 @@ Paper: Birman and Joseph 1987, sections 3.2 and 4.
 from __future__ import annotations
 
 import asyncio
+import hashlib
+from collections.abc import Collection
 from typing import Any
 
 from attrs import Factory, define
@@ -17,6 +22,7 @@ from attrs import Factory, define
 from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.events import Excluded, no_group
 from vsync.tools.envelopes import Ask, Envelope, is_envelope, raw
@@ -44,7 +50,9 @@ class Caller:
         self._watches: dict[str, Watch] = {}
         self._monitors: dict[int, Watch] = {}
         self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
-        self._number = 0
+        # Addresses repeat when the cluster restarts. The ids of requests do not, for their numbers begin elsewhere.
+        run = hashlib.blake2b(process.system.encode(), digest_size=7).digest() if process.system else b""
+        self._number = int.from_bytes(run)
 
     @classmethod
     def of(cls, process: Process) -> Caller:
@@ -69,16 +77,25 @@ class Caller:
         if watch.is_gone or not watch.address:
             raise Unanswered(f"expected the group {watch.name!r}, but all its members have failed or left")
         to = (watch.address, self.process.address) if wants_replies else (watch.address,)
-        self.process.post((to, kind), Ask(self._number + 1, entry, kind, wants_replies, raw(body)))
+        route: Route = to, "uniform" if kind == "abcast" else kind
+        self.process.post(route, Ask(self._number + 1, entry, kind, wants_replies, raw(body)))
         watch.last = self._number = self._number + 1
         return self._number
 
     async def ask(
-        self, watch: Watch, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any = Any
+        self,
+        watch: Watch,
+        entry: str,
+        body: object,
+        kind: Primitive,
+        wants: Wants,
+        returns: Any = Any,
+        *,
+        among: Collection[Address] | None = None,
     ) -> Replies[Any]:
-        """Send a request when there is room, and wait for its replies."""
-        call, over = CallMachine(wants, returns), asyncio.Event()
-        await self.process.room()
+        """Send a request when there is room, and wait for its replies; only of members ``among`` these, if given."""
+        call, over = CallMachine(wants, returns, among), asyncio.Event()
+        await self.process.room((watch.address,))
         number = self.post(watch, entry, body, kind, wants_replies=bool(wants))
         if not wants:
             return call.replies

@@ -65,7 +65,7 @@ class Client:
 
     async def way_to(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
         """For tools: the caller, the present group, and the multicast for this entry."""
-        caller = Caller.of(await self.node.process())
+        caller = await self._caller()
         watch = await caller.watch(self.name)
         if entry not in watch.entries:
             (told,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
@@ -74,6 +74,10 @@ class Client:
         if reason := misfit(watch.entries, entry, kind):
             raise Refused(f"{self.name!r}: {reason}")
         return caller, watch, kind
+
+    async def _caller(self) -> Caller:
+        """That of the node's present process."""
+        return Caller.of(await self.node.process())
 
 
 def misfit(entries: dict[str, Primitive | None], entry: str, kind: str) -> str:

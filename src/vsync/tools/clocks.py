@@ -104,7 +104,7 @@ class Sensors:
     async def record(self, sensor: str, value: object) -> None:
         """Stamp a value with the time, and send it to all."""
         reading = Reading(await self._clock.now(), str(sensor), value)
-        await self._clock.service.caller.process.room()
+        await self._clock.service.caller.process.room((self._clock.service.group.address,))
         self._send_reading(reading)
 
     async def _keep_closing(self) -> None:

@@ -34,12 +34,16 @@ Routine = Callable[[Request[Any]], Any]
 
 @frozen(kw_only=True)
 class Entry:
-    """A routine, the type of its bodies, how long its task may take, and how many of the oldest members reply."""
+    """A routine, the type of its bodies, how long its task may take, and how many of the oldest members reply.
+
+    One that ``updates`` changes the replicated state: it must not raise at some members only.
+    """
 
     routine: Routine
     body: Any
     seconds: float | None = SECONDS
     quorum: int = 0
+    updates: bool = False
 
 
 def type_of_first(routine: Callable[..., Any]) -> Any:
@@ -61,9 +65,13 @@ def body_of(routine: Routine) -> Any:
 
 
 class Entries:
-    """The entries, filters and tasks of one member. The tools' own entries pass no filter."""
+    """The entries, filters and tasks of one member. The tools' own entries pass no filter.
 
-    def __init__(self, log: Log) -> None:
+    ``on_update`` is told of each update whether it has raised, before that is answered.
+    """
+
+    def __init__(self, log: Log, on_update: Callable[[Request[Any], bool], None]) -> None:
+        self._on_update = on_update
         self.required: dict[str, Primitive | None] = {}
         self.filters: list[Routine] = []
         self.tasks: dict[asyncio.Task[None], None] = {}
@@ -85,12 +93,16 @@ class Entries:
             self._failed(request, Refused(reason))
             return
         entry = self._entries[request.entry]
+        request.is_update = entry.updates
         try:
             request.body, request.quorum = decoder_of(entry.body)(request.ask.body), entry.quorum
         except UNREADABLE as error:
             self._failed(request, Refused(f"expected a body of another type: {error}"))
             return
         self.run(self._filtered, request, entry.seconds)
+        if request.is_update:
+            request.is_update = False
+            self._on_update(request, False)
 
     def run(self, routine: Routine, request: Request[Any], seconds: float | None) -> None:
         """Let a routine answer a request."""
@@ -144,6 +156,9 @@ class Entries:
                 self._failed(request, Refused(f"its task has not ended in {seconds} s") if time.expired() else error)
 
     def _failed(self, request: Request[Any], error: BaseException) -> None:
+        if request.is_update:
+            request.is_update = False
+            self._on_update(request, True)
         is_meant = isinstance(error, VsyncError)
         is_told = request.wants_replies and not request.is_answered
         try:

@@ -12,11 +12,10 @@ from msgspec import Raw, Struct
 
 from vsync.messages import Primitive
 from vsync.node.bodies import encoded
+from vsync.node.events import OWN as OWN
 from vsync.node.events import Refused
 from vsync.types import Address
 
-OWN: Final = "vsync."
-"""The beginning of the tags, and of the names of entries and groups that the tools have for themselves."""
 ENTRIES: Final = OWN + "entries"
 NOTHING: Final = Raw(encoded(None))
 

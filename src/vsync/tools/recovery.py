@@ -2,6 +2,10 @@
 
 Whoever finds no group waits in a lobby, where each shows how far its log goes.
 
+Logs get lost, and are put back from backups. So before a member acknowledges anything in a view, it raises a watermark
+to that view, which all nodes keep. A log that falls short of it may lack acknowledged updates, and restarts the group
+only if an operator says so. A second watermark counts the starts, so that no two have the same number.
+
 Spec: Recovery.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
 """
@@ -18,13 +22,13 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from vsync.node import Refused, View
+from vsync.node import Node, Refused, View
+from vsync.node.client.joining import LEAVE_SECONDS
+from vsync.node.client.state import paced
 from vsync.node.database import StorageError
-from vsync.node.events import NoGroup, StateLost
-from vsync.node.node import LEAVE_SECONDS
+from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.tools.beside import beside
-from vsync.tools.envelopes import OWN
-from vsync.tools.log import Batch, LogFile, Mark
+from vsync.tools.log import Batch, LogFile, Mark, off_loop
 from vsync.tools.replicated import LOGGED, Replicated
 from vsync.tools.replies import Unanswered
 from vsync.tools.request import Request
@@ -32,13 +36,64 @@ from vsync.tools.service import Kept, Service
 
 AGAIN_SECONDS: Final = 0.2
 CHANGE_BYTES: Final = 32
+RESTARTS_MAX: Final = 64
+"""How many restarts a ``Mark`` remembers."""
+
+#: The beginnings of the names of a service's watermarks: the last view in which it may have acknowledged an update; its
+#: starts; and the start that an operator has allowed.
+VIEW, STARTS, FORCED = _WATERMARKS = "view of ", "starts of ", "forced start of "
 
 
 def last_to_fail(marks: Mapping[str, Mark], nodes: Sequence[str]) -> tuple[str, list[str]]:
     """Which of the nodes with these logs restarts the group, and for whom it has to wait.  Spec: Recovery!Restarts."""
-    reach = {node: (mark.starts, mark.view, mark.updates) for node, mark in marks.items()}
+    reach = {node: mark.reach for node, mark in marks.items()}
     awaited = marks[max(reach, key=reach.__getitem__)].nodes or nodes
     return max(awaited, key=lambda node: reach.get(node, ())), [node for node in awaited if node not in marks]
+
+
+def position(mark: Mark) -> int:
+    """The start and the view of a log, as the value of a watermark."""
+    return mark.starts << 32 | mark.view
+
+
+def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
+    """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
+
+    Spec: Recovery!MayBeBehind.
+    """
+    farthest = max(marks.values(), key=lambda mark: mark.reach)
+    if position(farthest) < view:
+        return "the group has gone farther than any of these logs"
+    empty = [node for node in farthest.nodes if node in marks and not marks[node].starts]
+    if empty and not (starts and marks.keys() >= set(nodes)):
+        return f"the log of {empty[0]} is empty, and may have been the latest"
+    return ""
+
+
+def is_ahead(log: Mark, group: Mark) -> bool:
+    """Whether a joiner's log may have updates that the group has lost.  Spec: Recovery!IsAhead."""
+    if not log.updates:
+        return False
+    if log.starts == group.starts:
+        is_other_start = bool(log.restarts and group.restarts) and log.restarts[-1] != group.restarts[-1]
+        return log.view >= group.view or is_other_start
+    oldest = group.restarts[0] if group.restarts else group.reach  # an older release remembers no restarts
+    if log.starts < oldest[0]:
+        return log.updates > oldest[2]
+    return not any(source[0] == log.starts and log.reach <= source for source in group.restarts)
+
+
+async def force_recovery(node: Node, name: str) -> None:
+    """Let a service restart once from the farthest log of the members that wait now, although that may be behind.
+
+    Acknowledged updates that only other logs had are lost.
+    Errors: ``Refused`` if the service runs, or no member waits to restart it.
+    """
+    if await node.lookup(name) or not await node.lookup(LOBBY + name):
+        raise Refused(f"no member waits to restart {name!r}: it runs, or its members have to be started first")
+    process = await node.process()
+    starts = await process.raise_watermark(STARTS + name, 0)
+    await process.raise_watermark(FORCED + name, starts.value + 1)
 
 
 class Recovery:
@@ -47,7 +102,7 @@ class Recovery:
     Arguments: the ``directory`` of the log, if not that of the node; the addresses of all ``nodes`` that may ever have
     a member, if not the whole cluster; a checkpoint replaces the log when that has more than ``log_bytes``, and more
     than the last checkpoint. ``has_restarted`` says whether this member has started the group.
-    Errors: ``StorageError`` ends the block of the service.
+    Errors: ``StorageError`` ends the block of the service; also if this log is ahead of a group that runs.
     """
 
     def __init__(
@@ -71,6 +126,7 @@ class Recovery:
         self._batch = Batch()
         self._replies: list[Callable[[], None]] = []
         self._written: Mark | None = None
+        self._raised = 0  # the watermark of the view, as far as this member has raised it
         service.way_in = self._member
         service.states["recovery"] = Kept(self, "mark", Mark)
         service.on_view(self._view_changed)
@@ -84,20 +140,22 @@ class Recovery:
 
     @contextlib.asynccontextmanager
     async def _member(self) -> AsyncIterator[None]:
-        service, fresh = self.service, self.service.save()
+        service, states = self.service, self.service.transferable
+        fresh = await states.save_whole()
         for item in self._items.values():
             item.on_update = self._updated
         with contextlib.closing(LogFile(self.path)) as file:
-            mark = file.read().mark
+            mark = await off_loop(file.mark)
             while True:
-                self.has_restarted = await self._restarts(mark)
-                if self.has_restarted:
-                    service.load(fresh)
-                    self._reload(file.read())
+                if start := await self._wait_in_lobby(mark):
+                    await states.load_whole(fresh)
+                    await self._reload(await off_loop(file.read), start)
                 self._batch, self._replies, self._room, self._written = Batch(), [], -1, None
                 async with contextlib.AsyncExitStack() as block:
                     try:
-                        await block.enter_async_context(service.member(create=self.has_restarted))
+                        await block.enter_async_context(service.member(create=bool(start)))
+                        self.has_restarted = service.group.brought_state
+                        self._must_not_overwrite(mark)
                         await self._may_write()
                     except (NoGroup, StateLost, Unanswered):
                         await block.aclose()
@@ -109,34 +167,59 @@ class Recovery:
                         await self._write_the_rest()
                     return
 
-    async def _restarts(self, mark: Mark) -> bool:
-        """Wait until there is a group to join, or this node has to start it."""
-        node, said = self.service.node, None
-        if await node.lookup(self.service.name):
-            return False
-        lobby = Service(node, f"{OWN}lobby {self.service.name}")
+    async def _wait_in_lobby(self, mark: Mark) -> int:
+        """Wait until there is a group to join, and return 0; or until this node is to make the start of this number."""
+        node, name, said = self.service.node, self.service.name, None
+        if await node.lookup(name):
+            return 0
+        lobby = Service(node, LOBBY + name)
         lobby.entry(lambda request: mark, name="mark")
         async with lobby:
-            while not await node.lookup(self.service.name):
+            process = lobby.caller.process
+            while not await node.lookup(name):
                 marks = {node.address_of(sender): each for each, sender in await lobby.ask("mark", returns=Mark)}
+                view, starts, forced = [(await process.raise_watermark(of + name, 0)).value for of in _WATERMARKS]
                 first, missing = last_to_fail(marks, self.nodes)
-                if first == node.address and not missing:
-                    return True
+                doubt = may_be_behind(marks, self.nodes, view, starts)
+                if forced > starts:
+                    first, missing, doubt = max(sorted(marks), key=lambda each: marks[each].reach), [], ""
+                if first == node.address and not missing and not doubt:
+                    start = max(mark.starts, starts) + 1
+                    await process.raise_watermark(VIEW + name, position(mark))
+                    await process.raise_watermark(STARTS + name, start)
+                    return start
                 await asyncio.sleep(AGAIN_SECONDS)
-                if missing and missing != said and len(lobby.members) <= len(marks):
-                    self.service.log.warning("waits for the logs of others", group=self.service.name, nodes=missing)
-                    said = missing
-        return False
+                if (missing or doubt) and (missing or doubt) != said and len(lobby.members) <= len(marks):
+                    self._report(said := missing or doubt, marks)
+        return 0
 
-    def _reload(self, stored: Batch) -> None:
-        self.mark = replace(stored.mark, starts=stored.mark.starts + 1)
+    def _report(self, cause: list[str] | str, marks: Mapping[str, Mark]) -> None:
+        log, name = self.service.log, self.service.name
+        if isinstance(cause, list):
+            log.warning("waits for the logs of others", group=name, nodes=cause)
+        else:
+            event = "the logs may be behind: start the node that has the latest one, or see `vsync force-recovery`"
+            log.warning(event, group=name, reason=cause, updates={node: mark.updates for node, mark in marks.items()})
+
+    async def _reload(self, stored: Batch, start: int) -> None:
+        restarts = (*stored.mark.restarts, stored.mark.reach)[-RESTARTS_MAX:]
+        self.mark = replace(stored.mark, starts=start, restarts=restarts)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
-                self._items[name].restore(chunks, [change for item, change in stored.changes if item == name])
+                changes = (change for item, change in stored.changes if item == name)
+                await self._items[name].load_chunks(paced(chunks), changes)
             except Exception as error:
                 raise StorageError(
                     f"{self.path}: expected a service that reads its item {name!r}: {error!r}"
                 ) from error
+
+    def _must_not_overwrite(self, own: Mark) -> None:
+        if not self.has_restarted and is_ahead(own, self.mark):
+            raise StorageError(
+                f"{self.path} has updates that {self.service.name!r} lacks, since that was restarted from an older "
+                "log. Move this file away to join without them. To keep them, stop the other members, move their "
+                "logs away, start this one, and run `vsync force-recovery`"
+            )
 
     async def _may_write(self) -> None:
         """Wait until an older member has logged a view with this one.  Spec: Recovery!MayWrite."""
@@ -168,7 +251,7 @@ class Recovery:
         """Wait until the log has the updates for which nobody has waited; but not long, for that needs a majority."""
         try:
             async with asyncio.timeout(LEAVE_SECONDS):
-                await self.service.caught_up()
+                await self.service.drained()
                 updates = self.mark.updates
                 await self.service.until(lambda: self._written and self._written.updates >= updates)
         except TimeoutError:
@@ -176,19 +259,44 @@ class Recovery:
 
     async def _keep_writing(self, file: LogFile) -> None:
         """Write all that has come meanwhile at once, after a flush; then reply.  Spec: Recovery!Write."""
+        service = self.service
         while True:
-            await self.service.until(lambda: self._replies or self.mark != self._written)
-            batch, replies = self._batch, self._replies
-            self._batch, self._replies = Batch(), []
-            if self._room < 0:
-                chunks = {name: item.chunks() for name, item in self._items.items()}
-                self._room = max(self._log_bytes, sum(len(chunk) for each in chunks.values() for chunk in each))
-                batch = Batch(checkpoint=chunks)
-            batch.mark = self.mark
-            if batch.mark != self._written:
-                await self.service.group.flush()
-                file.write(batch)
-                self._written = batch.mark
-                self.service.waiters.wake()
+            await service.until(lambda: self._replies or self.mark != self._written)
+            batch, replies = await self._write_checkpoint(file) if self._room < 0 else await self._write_batch(file)
+            self._written = batch.mark
+            service.waiters.wake()
+            if position(batch.mark) > self._raised:
+                await service.caller.process.raise_watermark(VIEW + service.name, position(batch.mark))
+                self._raised = position(batch.mark)
             for reply in replies:
                 reply()
+
+    async def _write_batch(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
+        batch, replies = self._take_batch()
+        if batch.mark != self._written:
+            await self.service.doubts.settled()
+            await self.service.group.flush()
+            file.append(batch.mark, batch.changes)
+        return batch, replies
+
+    async def _write_checkpoint(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
+        """The service gets no events while the chunks are taken."""
+        service, taken = self.service, []
+
+        async def take_chunks() -> None:
+            taken.append((self._take_batch(), service.doubts.settlement()))
+            size = await write(self.mark, {name: item.save_chunks() for name, item in self._items.items()})
+            self._room = max(self._log_bytes, size)
+
+        async with file.rewriting() as write:
+            await service.caller.process.between_events(service.name, take_chunks)
+            service.waiters.wake()
+            ((batch, settled),) = taken
+            await settled()
+            await service.group.flush()
+        return batch
+
+    def _take_batch(self) -> tuple[Batch, list[Callable[[], None]]]:
+        batch, replies = replace(self._batch, mark=self.mark), self._replies
+        self._batch, self._replies = Batch(), []
+        return batch, replies

@@ -1,5 +1,9 @@
 """Replicated data: each member has a copy of an item, and applies each update to it. Members read their own copies.
 
+An update completes when all members have applied it, and a member reads only under a lease. So no read is older than a
+completed update. But a read can show an update that other members have still to apply, and a later read there can miss
+it. A linearizable read closes that gap afterwards: it waits until all members have what it has read.
+
 Spec: Recovery (Acknowledge), if the service has a log.
 Paper: Birman and Joseph 1987, section 3.6.
 """
@@ -7,17 +11,20 @@ Paper: Birman and Joseph 1987, section 3.6.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable
 from typing import Any, Final, Generic, Protocol, TypeVar
 
 from vsync.messages import Primitive
 from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.state import Chunks, Transferable, at_once, fed, paced, resolved
+from vsync.node.log import Log
+from vsync.tools.caller import Caller, Watch
 from vsync.tools.client import ANY, Client, T
 from vsync.tools.cohorts import coordinated
 from vsync.tools.entries import Entry, type_of_first
-from vsync.tools.envelopes import OWN, raw
-from vsync.tools.replies import ALL, Unanswered
+from vsync.tools.envelopes import ENTRIES, OWN, raw
+from vsync.tools.replies import ALL, Replies, Unanswered
 from vsync.tools.request import Request
 from vsync.tools.service import Service, plain
 
@@ -30,7 +37,10 @@ APPLIED, RAISED = b"+", b"!"
 
 
 class Data(Protocol):
-    """A copy. It may also have ``read(query)``; and ``checkpoint()``, which gives chunks, with ``restore(chunks)``."""
+    """A copy. It may also have ``read(query)``; and ``checkpoint()``, which gives chunks, with ``restore(chunks)``.
+
+    For large data, let ``checkpoint`` be a generator, and ``restore`` be ``async``: it then gets an async iterator.
+    """
 
     def update(self, change: Any, /) -> Any: ...
 
@@ -49,23 +59,56 @@ class Item:
         """Wait until all members have applied a change, and logged it if they log; return the result of the oldest.
 
         If members fail meanwhile, the others have to log that, too: else one of those could restart the group.
+        Errors: ``Refused`` if nothing was sent. After ``CallFailed`` or ``Excluded``, the outcome is unknown.
         """
         caller, watch, kind = await self.client.way_to(entry := f"update {self.name}")
-        first = replies = await caller.ask(watch, entry, change, kind, ALL, returns)
-        while replies.failed and LOGGED in watch.entries:
-            replies = await caller.ask(watch, LOGGED, None, "cbcast", ALL)
+        first = await caller.ask(watch, entry, change, kind, ALL, returns)
+        if first.failed and LOGGED in watch.entries:
+            await _caught_up_everywhere(caller, watch)
         if not first:
             raise Unanswered(f"{entry!r} has no result, for the members have failed; their successors have it", first)
+        if kind != "cbcast" and _differ(first):
+            results = {str(sender): repr(body)[:200] for body, sender in first}
+            Log(self.client.node.address).warning("the replicas give different results", item=self.name, of=results)
         result: T = first[0].body
         return result
 
     async def send(self, change: object) -> None:
-        """Update, and go on at once. No later read misses the change, here or at whoever hears from this process."""
+        """Update, and go on at once. No later read misses the change, here or at whoever hears from this process.
+
+        Nothing confirms it: if this process fails, the change may be lost.
+        """
         await self.client.send(f"update {self.name}", change)
 
-    async def read(self, query: object = None, *, returns: type[T] = ANY) -> T:
-        """Ask one member."""
+    async def read(self, query: object = None, *, returns: type[T] = ANY, linearizable: bool = False) -> T:
+        """Return what the data's ``read`` gives for a query, at one member. It has every update that had completed.
+
+        Arguments: a ``linearizable`` read also waits until all members have applied, and logged, what it has seen.
+        Without that, a later read at another member may miss an update that is still in progress, and the failure of
+        all members may undo it.
+        Errors: ``CallFailed``, ``Excluded``; ``Refused`` if the data has no ``read``.
+        """
+        if not linearizable:
+            return await self._read_one(query, returns)
+        caller, watch, _ = await self.client.way_to(f"read {self.name}")
+        result = await self._read_one(query, returns)
+        await _caught_up_everywhere(caller, watch)
+        return result
+
+    async def _read_one(self, query: object, returns: type[T]) -> T:
         return await self.client.call(f"read {self.name}", query, returns=returns)
+
+
+async def _caught_up_everywhere(caller: Caller, watch: Watch) -> None:
+    """Wait until all members have applied every update that this process knows of, and logged it if they log."""
+    entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
+    while (await caller.ask(watch, entry, body, "cbcast", ALL)).failed:
+        pass
+
+
+def _differ(replies: Replies[Any]) -> bool:
+    first = replies[0].body
+    return any(each.body != first and repr(each.body) != repr(first) for each in replies)  # NaN is not equal to itself
 
 
 class Replicated(Item, Generic[D]):
@@ -93,52 +136,76 @@ class Replicated(Item, Generic[D]):
         self._reads = reads
         self._changes: list[bytes] | None = None if hasattr(self.data, "checkpoint") else []
         self._change = type_of_first(plain(self.data.update))
-        service.add_entry(f"update {name}", Entry(routine=self._update, body=self._change), updates)
+        service.add_entry(f"update {name}", Entry(routine=self._update, body=self._change, updates=True), updates)
         if read := getattr(self.data, "read", None):
             self._query = decoder_of(type_of_first(plain(read)))
             coordinated(service, name=f"read {name}", requires=reads)(lambda request: self._read(request.ask.body))
+        self.transferable = _ItemState(self)
         service.states[f"item {name}"] = self
 
     async def current(self) -> D:
-        """The copy, when it has all updates that this process has made or can know of. That takes no multicast."""
+        """The copy, when it has all updates that have completed, or that this process has made or can know of.
+
+        That takes no multicast, but waits while the node has no lease.  Errors: ``Excluded``.
+        """
         await self.service.caught_up()
         return self.data
 
-    async def read(self, query: object = None, *, returns: type[T] = ANY) -> T:
-        """Read the own copy; but if reads are ordered, ask as any client does."""
-        if self._reads != "cbcast" or not hasattr(self.data, "read"):
-            return await super().read(query, returns=returns)
-        await self.service.caught_up()
-        result: T = decoder_of(returns)(raw(self._read(raw(query))))
-        return result
-
-    def chunks(self) -> list[bytes]:
-        """A checkpoint; without a routine for that, all changes so far."""
+    async def save_chunks(self) -> Chunks:
+        """A checkpoint; without a routine for that, all changes so far. No update may come until it has ended."""
         data: Any = self.data
-        if self._changes is not None:
-            return [CHANGES, *self._changes]
-        chunks = list(data.checkpoint())
-        if not all(isinstance(chunk, bytes | bytearray | memoryview) for chunk in chunks):
-            raise Refused(f"expected chunks of bytes from checkpoint() of {self.name!r}: return a list of them")
-        return [CHECKPOINT, *map(bytes, chunks)]
+        yield CHECKPOINT if self._changes is None else CHANGES
+        async for chunk in paced(await resolved(data.checkpoint()) if self._changes is None else self._changes):
+            if not isinstance(chunk, bytes | bytearray | memoryview):
+                raise Refused(f"expected chunks of bytes from checkpoint() of {self.name!r}: return a list of them")
+            yield bytes(chunk)
 
-    def restore(self, chunks: list[bytes], changes: Iterable[bytes] = ()) -> None:
-        """Make the copy anew.  Errors: what its routines raise, unless a change has raised the first time, too."""
+    async def load_chunks(self, chunks: AsyncIterator[bytes], changes: Iterable[bytes] = ()) -> None:
+        """Make a new copy from a checkpoint and later changes.
+
+        Errors: what the data's routines raise, unless a change has raised the first time, too.
+        """
         self.data = self._new()
         data: Any = self.data
-        if chunks[0] == CHECKPOINT:
-            data.restore(chunks[1:])
-        changes = [*(chunks[1:] if chunks[0] == CHANGES else ()), *changes]
-        self._changes = None if self._changes is None else changes
-        for change in changes:
-            with contextlib.suppress(Exception) if change.startswith(RAISED) else contextlib.nullcontext():
-                data.update(decoder_of(self._change)(change[1:]))
+        self._changes = None if self._changes is None else []
+        if await anext(chunks) == CHECKPOINT:
+            await fed(data.restore, chunks)
+        else:
+            async for change in chunks:
+                self._apply_again(change)
+        async for change in paced(changes):
+            self._apply_again(change)
+
+    def chunks(self) -> list[bytes]:
+        """``save_chunks``, all at once."""
+        return at_once(_listed(self.save_chunks()))
+
+    def restore(self, chunks: list[bytes], changes: Iterable[bytes] = ()) -> None:
+        """``load_chunks``, all at once."""
+        at_once(self.load_chunks(paced(chunks), changes))
 
     def save(self) -> bytes:
-        return encoded(self.chunks())
+        """The chunks, as bytes."""
+        return at_once(self.transferable.save_whole())
 
     def load(self, data: bytes) -> None:
-        self.restore(decoder_of(list[bytes])(data))
+        """Make a new copy from what ``save`` has given."""
+        at_once(self.transferable.load_whole(data))
+
+    async def _read_one(self, query: object, returns: type[T]) -> T:
+        """Read the own copy; but if reads are ordered, ask as any client does."""
+        if self._reads != "cbcast" or not hasattr(self.data, "read"):
+            return await super()._read_one(query, returns)
+        await self.service.caught_up()
+        result: T = decoder_of(returns)(raw(self._read(raw(query))))
+        await self.service.doubts.settled()
+        return result
+
+    def _apply_again(self, change: bytes) -> None:
+        if self._changes is not None:
+            self._changes.append(change)
+        with contextlib.suppress(Exception) if change.startswith(RAISED) else contextlib.nullcontext():
+            self.data.update(decoder_of(self._change)(change[1:]))
 
     def _read(self, query: Any) -> Any:
         data: Any = self.data
@@ -163,3 +230,28 @@ class Replicated(Item, Generic[D]):
             request.defer()
         else:
             request.finish(result)
+
+
+class _ItemState(Transferable):
+    """Whole, an item is the array of its chunks."""
+
+    def __init__(self, item: Replicated[Any]) -> None:
+        super().__init__(item, item.name)
+        self.has_chunks = True
+        self._item = item
+
+    async def save_whole(self) -> bytes:
+        return encoded(await _listed(self.save_chunks()))
+
+    def save_chunks(self) -> Chunks:
+        return self._item.save_chunks()
+
+    async def load_whole(self, data: bytes) -> None:
+        await self.load_chunks(paced(decoder_of(list[bytes])(data)))
+
+    async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
+        await self._item.load_chunks(chunks)
+
+
+async def _listed(chunks: AsyncIterator[bytes]) -> list[bytes]:
+    return [chunk async for chunk in chunks]

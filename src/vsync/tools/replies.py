@@ -6,7 +6,7 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any, Final, Generic, Literal, NamedTuple, TypeVar
 
 from vsync.errors import VsyncError
@@ -62,10 +62,11 @@ class EntryFailed(CallFailed):
 
 
 class CallMachine:
-    """A call that wants so many replies of this type."""
+    """A call that wants so many replies of this type; only from the members ``among`` these, if they are given."""
 
-    def __init__(self, wants: Wants, returns: Any) -> None:
+    def __init__(self, wants: Wants, returns: Any, among: Collection[Address] | None = None) -> None:
         self.wants = wants
+        self._among = among
         self.replies: Replies[Any] = Replies()
         self.awaited: set[Address] | None = None  # known when the request has been delivered
         self._decode = decoder_of(returns)
@@ -77,7 +78,7 @@ class CallMachine:
 
     def delivered(self, members: Iterable[Address]) -> None:
         """Note who has got the request. That is known before any answer."""
-        self.replies.members = tuple(members)
+        self.replies.members = tuple(members if self._among is None else filter(self._among.__contains__, members))
         self.awaited = set(self.replies.members)
 
     def answered(self, member: Address, answer: Answer) -> None:

@@ -6,9 +6,10 @@ Paper: Birman and Joseph 1987, section 3.2.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Generic, Literal, TypeVar
 
+from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process, fitting_route
 from vsync.node.events import Refused
 from vsync.tools.envelopes import Answer, Ask, raw
@@ -35,11 +36,12 @@ class Request(Generic[T]):
         self.ask = ask
         self.quorum = 0
         self.copies: tuple[Address, ...] = ()  # who else gets the answer
-        self._process = process
+        self.is_update = False  # whether all members have to succeed with it, or all to fail
+        self.post: Callable[[Route, object], None] = process.post  # sends the answer
 
     @property
     def id(self) -> str:
-        """A name that all members have for this request, and for no other one as long as the cluster runs."""
+        """A name that all members have for this request, and for no other one, even after a restart."""
         return f"{self.sender}#{self.ask.number}"
 
     def reply(self, body: object, *, cc: Iterable[Address] = ()) -> None:
@@ -77,5 +79,5 @@ class Request(Generic[T]):
         to = (self.sender, *self.copies, *cc) if self.wants_replies else (*self.copies, *cc)
         if to and not self.is_answered:
             answer = Answer(self.sender, self.ask.number, what, raw(body), self.quorum, self._is_last)
-            self._process.post((tuple(dict.fromkeys(to)), "cbcast"), answer)
+            self.post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True

@@ -3,7 +3,10 @@
 Whoever uses them is a member, and applies each P and V in the order of all. So a P needs no replies. It is uniform: no
 member believes in a claim that the survivors do not know.
 
-Spec: Semaphores.
+Tokens are fencing tokens. One is handed out only when a watermark covers it, and a service that begins without a state
+counts on from that watermark, or from the wall clock if that is later. So tokens grow across restarts.
+
+Spec: Semaphores, Watermarks.
 Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
 """
 
@@ -13,17 +16,29 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterable, Mapping
 from itertools import count
-from typing import TypeVar
+from typing import Final, TypeVar
 from weakref import WeakKeyDictionary
 
 from msgspec import Struct, field
 
 from vsync.node import Excluded, Refused
+from vsync.tools.beside import beside
 from vsync.tools.request import Request
 from vsync.tools.service import Kept, Service
 from vsync.types import Address
 
+TOKENS: Final = "tokens"
+"""The watermark of all fencing tokens."""
+TOKENS_AT_ONCE: Final = 1 << 16
+
 H = TypeVar("H", bound=Hashable)
+
+
+class LockLost(Excluded):
+    """The holder of a semaphore can no longer be sure of it: its node has lost its lease, or its service has ended.
+
+    If it is not caught, ``vsync.run`` starts the application again, as after any ``Excluded``.
+    """
 
 
 class Deadlock(Refused):
@@ -140,6 +155,8 @@ class Semaphores:
         self._held: dict[tuple[int, str], list[int]] = {}  # the numbers of claims, by task and semaphore
         self._tasks: WeakKeyDictionary[asyncio.Task[object] | None, int] = WeakKeyDictionary()
         self._numbers = count()
+        self._covered = 0  # the greatest token that the watermark is known to cover
+        service.beginnings.append(self._count_on_from_watermark)
         self._send_p = service.among_members("P", self._p, "uniform")
         self._send_v = service.among_members("V", self._v)
         service.states["semaphores"] = Kept(self, "machine", SemaphoresMachine)
@@ -147,18 +164,44 @@ class Semaphores:
 
     @contextlib.asynccontextmanager
     async def hold(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> AsyncIterator[int]:
-        """P, the block, V."""
-        token = await self.acquire(name, permits=permits, free_on_failure=free_on_failure)
-        try:
-            yield token
-        finally:
-            if self.service.is_open:
-                self.release(name)
+        """Acquire the semaphore, run the block with the fencing token, and release it.
+
+        Errors: those of ``acquire``. ``LockLost`` interrupts the block at its next ``await`` when the node's lease
+        ends, before another member can get the semaphore. A block that ends without an error has held it throughout.
+        """
+        service = self.service
+        service.must_be_open()
+        process, is_in_doubt = service.caller.process, False
+
+        def majority_changed() -> None:
+            nonlocal is_in_doubt
+            is_in_doubt |= bool(process.ended) or not process.has_majority
+            service.waiters.wake()
+
+        async def interrupt() -> None:
+            with contextlib.suppress(Refused, Excluded):
+                await service.until(lambda: is_in_doubt)
+            cause = process.ended or ("its node has lost the majority" if is_in_doubt else "its service has ended")
+            raise LockLost(f"this task may no longer hold {name!r}: {cause}")
+
+        with process.watching_majority(majority_changed):
+            token = await self.acquire(name, permits=permits, free_on_failure=free_on_failure)
+            is_in_doubt = False
+            try:
+                async with beside(interrupt):
+                    yield token
+                service.must_be_open()
+            finally:
+                with contextlib.suppress(Excluded):
+                    if service.is_open:
+                        self.release(name)
+        await process.confirm()
 
     async def acquire(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> int:
         """P: wait for one of the permits, and return a token that is greater than those of all earlier holders.
 
-        If this is cancelled, nothing is held.  Errors: ``Deadlock``, ``Abandoned``.
+        If this is cancelled, nothing is held. Unlike ``hold``, it does not tell of a loss: see ``monitor_majority``.
+        Errors: ``Deadlock``, ``Abandoned``, ``Excluded``.
         """
         if not isinstance(name, str) or type(permits) is not int or permits < 1:
             raise Refused(f"expected a text as the name, and one or more permits; {name!r} and {permits!r} came")
@@ -166,6 +209,8 @@ class Semaphores:
         self._outcomes[number] = None
         try:
             await self.service.until(lambda: self._outcomes[number])
+            if isinstance(token := self._outcomes[number], int):
+                await self._cover(token)
         except asyncio.CancelledError:
             with contextlib.suppress(Refused, Excluded):
                 self._send_v((name, number))
@@ -179,7 +224,11 @@ class Semaphores:
         return outcome
 
     def release(self, name: str) -> None:
-        """V. It does not wait.  Errors: ``Refused`` unless this task holds the semaphore, or one that has ended."""
+        """V. It does not wait.
+
+        Errors: ``Refused`` unless this task holds the semaphore, or one that has ended; ``Excluded``.
+        """
+        self.service.must_not_be_excluded()
         if (key := (self._task(), name)) not in self._held:
             running = {number for task, number in self._tasks.items() if task and not task.done()}
             key = next((each for each in self._held if each[1] == name and each[0] not in running), key)
@@ -187,12 +236,25 @@ class Semaphores:
             raise Refused(f"expected a holder of {name!r}, but this task has not acquired it")
         if numbers[1:]:
             self._held[key] = numbers[1:]
-        with contextlib.suppress(Excluded):
-            self._send_v((name, numbers[0]))
+        self._send_v((name, numbers[0]))
 
     def free(self, name: str) -> None:
         """Give back what failed holders have left taken."""
         self._send_v((name, None))
+
+    async def _count_on_from_watermark(self) -> None:
+        watermark = await self.service.caller.process.raise_watermark(TOKENS, 0)
+        self.machine.tokens = max(self.machine.tokens, watermark.value, watermark.clock)
+
+    async def _cover(self, token: int) -> None:
+        """Wait until no later start of the service can give a smaller token, and the node holds a lease."""
+        process = self.service.caller.process
+        if token > self._covered:
+            covered = (token // TOKENS_AT_ONCE + 1) * TOKENS_AT_ONCE
+            await process.raise_watermark(TOKENS, covered)
+            self._covered = max(self._covered, covered)
+        await process.confirm()
+        self.service.must_be_open()
 
     def _task(self) -> int:
         return self._tasks.setdefault(asyncio.current_task(), next(self._numbers))

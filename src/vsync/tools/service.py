@@ -1,7 +1,10 @@
 """A service: a member of a group that serves entries. Tools are added to it before it joins.
 
 One task reads the events of the group. It tells the tools of each view, hands each request to its entry, and gives a
-joiner the states of all tools at once.
+joiner the states of all tools. The services of one process take turns, in the order in which their events have come.
+
+A service belongs to the process as which it has joined. Once that is excluded, so is each call of the service and of
+its tools, although the node starts another process.
 
 Spec: VirtualSynchrony, StateTransfer.
 Paper: Birman and Joseph 1987, sections 3.2, 3.8 and 4.
@@ -19,15 +22,18 @@ from typing import Any, Self, TypeVar, overload
 from vsync.messages import Primitive
 from vsync.node import Excluded, Group, Message, Node, Refused, Unreadable, View
 from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.state import Transferable, at_once
 from vsync.node.events import Event, State
 from vsync.node.log import Log
 from vsync.node.waiters import Waiters
 from vsync.tools.beside import Work, beside
 from vsync.tools.caller import Caller, Watch
 from vsync.tools.client import SIGNAL, Client
+from vsync.tools.divergence import OUTCOME, Doubts
 from vsync.tools.entries import SECONDS, Entries, Entry, Routine, body_of
 from vsync.tools.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
 from vsync.tools.request import Request
+from vsync.tools.states import ServiceState
 from vsync.types import Address
 
 R = TypeVar("R", bound=Callable[..., Any])
@@ -51,20 +57,24 @@ class Service(Client):
         self.is_open = False
         # What tools add to, or replace.
         self.log = Log(node.address)
-        self.entries = Entries(self.log)
+        self.waiters = Waiters()
+        self.doubts = Doubts(self)
+        self.entries = Entries(self.log, self.doubts.updated)
         self.states: dict[str, State] = {} if state is None else {"the application": state}
         self.chores: list[Work] = []  # they run while it is a member
         self.warm_ups: list[Work] = []  # a successor waits for them before it takes its place
+        self.beginnings: list[Work] = []  # they run before the first event, if no member has given it a state
         self.on_copies: list[Callable[[Answer], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
         self.way_in: Callable[[], AbstractAsyncContextManager[object]] = self.member
         self.door: Callable[[bool], AbstractAsyncContextManager[Group]] = self.join
-        self.waiters = Waiters()
         self._on_views: list[Callable[[View], object]] = []
         self._own = 0  # the number of its own last request that has come back
         self._is_stopped = False
         self._block = contextlib.AsyncExitStack()
-        self.entry(lambda request: self.entries.required, name=ENTRIES)
+        self._exclusion = ""  # why it is no member any more, although its process runs
+        self.entry(lambda request: None if request.body else self.entries.required, name=ENTRIES)
+        self.entry(self.doubts.asked, name=OUTCOME)
 
     # -- Before it joins ------------------------------------------------------------------------
 
@@ -77,11 +87,18 @@ class Service(Client):
         requires: Primitive | None = ...,
         quorum: int = ...,
         seconds: float | None = ...,
+        updates: bool = ...,
     ) -> R: ...
 
     @overload
     def entry(
-        self, *, name: str = ..., requires: Primitive | None = ..., quorum: int = ..., seconds: float | None = ...
+        self,
+        *,
+        name: str = ...,
+        requires: Primitive | None = ...,
+        quorum: int = ...,
+        seconds: float | None = ...,
+        updates: bool = ...,
     ) -> Callable[[R], R]: ...
 
     def entry(
@@ -92,15 +109,18 @@ class Service(Client):
         requires: Primitive | None = None,
         quorum: int = 0,
         seconds: float | None = SECONDS,
+        updates: bool = False,
     ) -> Any:
         """Make a routine an entry, under its own name or this one. What it returns is its reply; None a null reply.
 
         Arguments: ``requires`` is the only multicast that it takes; with a ``quorum``, only so many of the oldest
-        members reply; its task is cancelled after so many ``seconds``.
+        members reply; its task is cancelled after so many ``seconds``. A plain routine that ``updates`` the state
+        must succeed at all members or at none: a member at which it raises alone is excluded.
         """
 
         def add(routine: Routine) -> Routine:
-            entry = Entry(routine=routine, body=body_of(routine), seconds=seconds, quorum=quorum)
+            routine = plain(routine) if updates else routine
+            entry = Entry(routine=routine, body=body_of(routine), seconds=seconds, quorum=quorum, updates=updates)
             self.add_entry(name or routine.__name__, entry, requires)
             return routine
 
@@ -157,23 +177,46 @@ class Service(Client):
 
     async def until(self, is_so: Callable[[], object]) -> None:
         """Wait until something is so after an event.  Errors: ``Refused`` unless it is a member; ``Excluded``."""
-        await self.waiters.until(lambda: not self.is_open or is_so())
+        await self.waiters.until(lambda: not self.is_open or self._exclusion or is_so())
         self.must_be_open()
 
     async def caught_up(self) -> None:
-        """Wait until this member has served its own requests, and all that has come to its process."""
+        """Wait until the node holds a lease, and this member has served its own requests and all that has come.
+
+        Its copies then have every update that had completed when this was called.  Errors: as for ``until``.
+        """
         self.must_be_open()
-        own, came = self.watch.last, self.group.came
-        while self._own < own or self.group.came - self.group.behind < came:
-            await (self.until(lambda: self._own >= own) if self._own < own else asyncio.sleep(0))
-            self.must_be_open()
+        await self.caller.process.confirm()
+        await self.drained()
+        await self.doubts.settled()
 
     # -- For tools ------------------------------------------------------------------------------
 
+    @property
+    def transferable(self) -> Transferable:
+        """The states of all tools, as they go to a joiner."""
+        state = ServiceState(self) if type(self).save is Service.save else Transferable(self, self.name)
+        state.takes_turns = True
+        return state
+
+    async def drained(self) -> None:
+        """Wait until this member has served its own requests, and all that has come to its process."""
+        own, came, group = self.watch.last, self.group.came, self.group
+        await self.until(lambda: self._own >= own and group.came - group.behind >= came)
+
+    def exclude(self, reason: str) -> None:
+        """End the block of this service with ``Excluded``; the process goes on."""
+        self._exclusion = reason
+        self.waiters.wake()
+
+    def must_not_be_excluded(self) -> None:
+        """Raise ``Excluded`` if this service has joined, and has been excluded since."""
+        if reason := self._exclusion or (hasattr(self, "caller") and self.caller.process.ended):
+            raise Excluded(reason)
+
     def must_be_open(self) -> None:
         """Raise ``Excluded`` or ``Refused``, unless this is a member."""
-        if hasattr(self, "caller") and self.caller.process.ended:
-            raise Excluded(self.caller.process.ended)
+        self.must_not_be_excluded()
         if not self.is_open:
             raise Refused(f"expected a member of {self.name!r}: make this call inside `async with service`")
 
@@ -211,11 +254,15 @@ class Service(Client):
             self.watch.entries |= self.entries.required
             self._own, self.members, self.is_open = self.watch.last, (), True
             try:
+                for beginning in self.beginnings if self.group.brought_state else ():
+                    await beginning()
                 self._take(await anext(self.group))
-                async with beside(self._read, *self.chores):
+                async with beside(self._read, lambda: self.until(lambda: False), *self.chores):
                     yield
             finally:
                 self.is_open = False
+                self.group.process.end_turns(self.name)
+                self.doubts.close()
                 self.waiters.wake()
                 await self.entries.cancel()
 
@@ -226,18 +273,18 @@ class Service(Client):
             routine(View(self.members, self.rank, self.group.view.number))
 
     def save(self) -> bytes:
-        return encoded({name: state.save() for name, state in self.states.items()})
+        """The states of all tools, as bytes.  Errors: ``Refused`` if one of them has to wait for something."""
+        return at_once(ServiceState(self).save_whole())
 
     def load(self, data: bytes) -> None:
-        given = decoder_of(dict[str, bytes])(data)
-        if given.keys() != self.states.keys():
-            raise Refused(
-                f"expected {self.name!r} to keep {sorted(self.states)}; {sorted(given)} came: add the same tools"
-            )
-        for name, state in self.states.items():
-            state.load(given[name])
+        """Load the states of all tools from what ``save`` has given.  Errors: ``Refused`` for other tools."""
+        at_once(ServiceState(self).load_whole(data))
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    async def _caller(self) -> Caller:
+        self.must_not_be_excluded()
+        return self.caller if hasattr(self, "caller") else await super()._caller()
 
     async def _read(self) -> None:
         async for event in self.group:
@@ -251,11 +298,14 @@ class Service(Client):
         match event:
             case Message(Ask() as ask, sender):
                 self._own = max(self._own, ask.number) if sender == self.me else self._own
-                self.entries.take(Request(ask, sender, self.members, self.caller.process))
+                request: Request[Any] = Request(ask, sender, self.members, self.caller.process)
+                request.post = self.doubts.post
+                self.entries.take(request)
             case Message(answer):
                 for routine in self.on_copies:
                     routine(answer)
             case View():
+                self.doubts.view_changed()
                 self.rank_anew()
             case Unreadable(reason, sender):
                 self.log.warning("a message is no request", group=self.name, sender=sender, reason=reason)

@@ -17,10 +17,10 @@ from typing import Generic
 
 from vsync.node import Excluded, Refused
 from vsync.node.bodies import decoder_of
-from vsync.tools.boards import Table, stored
+from vsync.tools.boards import replicated_table, stored
 from vsync.tools.client import ANY, T
 from vsync.tools.locks import Lock, LocksMachine, Outcomes, Path
-from vsync.tools.replicated import LOGGED, Replicated
+from vsync.tools.replicated import LOGGED
 from vsync.tools.request import Request
 from vsync.tools.semaphores import Deadlock
 from vsync.tools.service import Kept, Service
@@ -31,9 +31,9 @@ class Store(Generic[T]):
 
     def __init__(self, service: Service, name: str, values: type[T] = ANY) -> None:
         self.service = service
-        self.table = Replicated(service, name, Table)
-        self.locks = LocksMachine()
         self.decode: Callable[[bytes], T] = decoder_of(values)
+        self.table = replicated_table(service, name, self.decode)
+        self.locks = LocksMachine()
         self._granted: dict[int, bool | None] = {}
         self.running: dict[Transaction[T], object] = {}  # of this member, with their tasks
         service.filter(
@@ -47,7 +47,11 @@ class Store(Generic[T]):
 
     @contextlib.asynccontextmanager
     async def transaction(self, parent: Transaction[T] | None = None) -> AsyncIterator[Transaction[T]]:
-        """Begin; commit at the end of the block, or abort if it raises. Several may run at once, also in one parent."""
+        """Begin; commit at the end of the block, or abort if it raises. Several may run at once, also in one parent.
+
+        Errors: ``Excluded`` in any task, once the service is. From a commit, it leaves the outcome unknown.
+        """
+        self.service.must_be_open()
         if parent and parent not in self.running:
             raise Refused("expected a parent of this store that runs; another came")
         if parent is None and asyncio.current_task() in self.running.values():
@@ -62,6 +66,8 @@ class Store(Generic[T]):
             if parent:
                 parent.writes.update(writes)
             elif writes or LOGGED in self.service.entries.required:  # what it has read may not be logged yet
+                await self.service.caller.process.room((self.service.group.address,))
+                self.service.must_be_open()  # else its locks are gone
                 await self.table.update(writes)
             commits = True
         finally:
@@ -79,6 +85,7 @@ class Store(Generic[T]):
             await self.service.until(lambda: self._granted[number] is not None or not transaction.runs)
         finally:
             is_granted = self._granted.pop(number)
+        await self.service.doubts.settled()
         transaction.must_run()
         if not is_granted:
             raise Deadlock(f"to wait for {key!r} is a deadlock: let the transaction abort, and begin it again")
@@ -110,7 +117,8 @@ class Transaction(Generic[T]):
         return not self.has_ended and (self._parent is None or self._parent.runs)
 
     def must_run(self) -> None:
-        """Raise ``Refused`` unless it runs, and no child does."""
+        """Raise ``Refused`` unless it runs, and no child does; ``Excluded`` if its service is."""
+        self._store.service.must_be_open()
         if not self.runs:
             raise Refused("expected a transaction that runs, but its block has ended, or that of its parent")
         if any(each.path[:-1] == self.path for each in self._store.running):

@@ -64,14 +64,15 @@ def joiners_know_of_no_holder(plant: Planting) -> None:
 @_mutant("Recovery", "bank", "three times")
 def logs_no_updates(plant: Planting) -> None:
     """Only checkpoints reach the disk."""
-    write = LogFile.write
-    plant.setattr(LogFile, "write", lambda self, batch: write(self, Batch(batch.mark, batch.checkpoint)))
+    append = LogFile.append
+    plant.setattr(LogFile, "append", lambda self, mark, changes: append(self, mark, []))
 
 
 @_mutant("Recovery", "twenty6", "is lost")
 def restarts_without_the_log(plant: Planting) -> None:
     """Who restarts the group begins anew."""
-    plant.setattr(recovery.Recovery, "_reload", lambda self, stored: None)
+    reload = recovery.Recovery._reload
+    plant.setattr(recovery.Recovery, "_reload", lambda self, stored, start: reload(self, Batch(stored.mark), start))
 
 
 @_mutant("Transactions", "bank", "three times")

@@ -7,6 +7,7 @@ Paper: Birman and Joseph 1987, section 4.
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from typing import Final
 
 from msgspec.structs import replace
@@ -19,10 +20,14 @@ from vsync.node.network import Network, in_words
 from vsync.node.peers import REDIAL_SECONDS
 from vsync.node.unix import UnixConnection, UnixNetwork
 from vsync.node.waiters import Waiters
+from vsync.protocols.lease import DRIFT
+from vsync.types import Address
 
 OPEN_SECONDS = 5
 """How long an application waits for a daemon that is started at the same time."""
 LOOK_SECONDS: Final = 0.01
+RENEW_SECONDS: Final = 0.1
+"""How often a process asks for the lease of its daemon, while it watches that."""
 
 
 class Attached:
@@ -78,8 +83,9 @@ class Attached:
             self._line.fail("the node is closed")
 
     async def _connect(self) -> SocketLine:
+        version = calls.VERSION
         while self._is_open:
-            line = SocketLine()
+            line = SocketLine(version)
             try:
                 await self._network.dial(self._path, line.connection)
                 if await line.opens() and self._is_open:
@@ -91,6 +97,9 @@ class Attached:
             finally:
                 if self._line is not line:
                     line.connection.close()
+            version = 1 if version > 1 and "version 1" in trouble else calls.VERSION
+            if version == 1:  # a daemon of an older release has refused the newer one
+                continue
             if trouble != self._trouble and self._line:
                 Log(self._path).warning("no daemon", reason=trouble)
             self._trouble = trouble
@@ -99,22 +108,34 @@ class Attached:
 
 
 class SocketLine:
-    """The connection of one process. It is always read: what the application has not read waits in its streams."""
+    """The connection of one process. It is always read: what the application has not read waits in its streams.
 
-    def __init__(self) -> None:
+    A daemon that is stopped cannot say that its lease has ended. So while somebody watches the lease, the process keeps
+    asking how long that lasts, and counts from its question on its own clock.
+    """
+
+    def __init__(self, version: int) -> None:
+        self.version = version
         self.about: calls.About | None = None
         self.ended = ""
         self.connection = UnixConnection(self._received, calls.Notice)
         self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or "the daemon has hung up"))
         self._hearer: calls.Hearer | None = None
         self._early: list[calls.Notice] = []
-        self._is_behind = self._will_look = False
+        self._congested: tuple[Address, ...] = ()
+        self._will_look = False
+        self._is_watched = self._has_expired = False
+        self._daemon_has_lease = True
+        self._renewals: deque[float] = deque()  # when each question was asked that has no answer yet
+        self._answered = 0
+        self._renewing: asyncio.TimerHandle | None = None
+        self._lease_ends = 0.0
         self._waiters = Waiters()
         self._loop = asyncio.get_running_loop()
 
     async def opens(self) -> bool:
         """Whether the other end answers as a daemon does."""
-        self.take(calls.Open(calls.VERSION))
+        self.take(calls.Open(self.version))
         await self._waiters.until(lambda: self.about or self.ended)
         self.connection.allow_states()
         self._loop.call_later(1, self._second_over)
@@ -135,6 +156,21 @@ class SocketLine:
         if at_once:
             self.connection.send_now()
 
+    async def has_lease(self) -> bool:
+        """Ask the daemon whether it holds a lease."""
+        if self.version > 1:
+            asked = self._ask_for_lease()
+            await self._waiters.until(lambda: self._answered >= asked or self.ended)
+        return self._daemon_has_lease and not self._has_expired
+
+    def watch_lease(self, is_watched: bool) -> None:
+        """Begin or stop renewing. Until the first answer, the lease is taken to last for a moment."""
+        if is_watched and not self._is_watched:
+            self._lease_ends = max(self._lease_ends, self._loop.time() + 5 * RENEW_SECONDS)
+        self._is_watched = is_watched and self.version > 1
+        if self._is_watched and not self._renewing:
+            self._renew()
+
     def fail(self, reason: str) -> None:
         """End the process."""
         if not self.ended:
@@ -149,26 +185,59 @@ class SocketLine:
             self.about = notice
         elif type(notice) is calls.Excluded:
             self.fail(notice.reason)
+        elif type(notice) is calls.Lease:
+            self._answered += 1
+            self._lease_ends = self._renewals.popleft() + notice.seconds * (1 - DRIFT)
+            self._check_lease()
+        elif type(notice) is calls.Majority and self._hearer:
+            self._daemon_has_lease = notice.heard
+            self._hearer.told(calls.Majority(notice.heard and not self._has_expired))
         elif self._hearer:
             self._hearer.told(notice)
             if not self._will_look:
                 self._will_look = True
                 self._loop.call_soon(self._look, self._hearer)
         else:
+            self._daemon_has_lease = notice.heard if type(notice) is calls.Majority else self._daemon_has_lease
             self._early.append(notice)
         self._waiters.wake()
 
     def _look(self, hearer: calls.Hearer) -> None:
         """Tell the daemon when the application falls behind, and when it has caught up."""
-        before, self._is_behind = self._is_behind, hearer.is_behind()
-        if before != self._is_behind:
-            self.take(calls.Reading(hearer.unread(), self._is_behind), at_once=True)
-        self._will_look = self._is_behind and not self.ended
+        before, self._congested = self._congested, tuple(hearer.congested())
+        if before != self._congested:
+            self.take(self._reading(), at_once=True)
+        self._will_look = bool(self._congested) and not self.ended
         if self._will_look:
             self._loop.call_later(LOOK_SECONDS, self._look, hearer)
 
+    def _reading(self) -> calls.Reading:
+        unread = self._hearer.unread() if self._hearer else 0
+        return calls.Reading(unread, bool(self._congested), self._congested if self.version > 1 else None)
+
+    def _ask_for_lease(self) -> int:
+        """Ask, and return the number of the question."""
+        self._renewals.append(self._loop.time())
+        self.take(calls.Renew())
+        return self._answered + len(self._renewals)
+
+    def _renew(self) -> None:
+        self._renewing = None
+        self._check_lease()
+        if self._is_watched and not self.ended:
+            if not self._renewals:
+                self._ask_for_lease()
+            left = self._lease_ends - self._loop.time()
+            self._renewing = self._loop.call_later(left if 0 < left < RENEW_SECONDS else RENEW_SECONDS, self._renew)
+
+    def _check_lease(self) -> None:
+        has_expired = self._is_watched and self._loop.time() >= self._lease_ends
+        if has_expired != self._has_expired and self._hearer:
+            self._has_expired = has_expired
+            self._hearer.told(calls.Majority(self._daemon_has_lease and not has_expired))
+
     def _second_over(self) -> None:
         if not self.ended:
-            self.take(calls.Reading(self._hearer.unread() if self._hearer else 0, self._is_behind))
+            self.take(self._reading())
             self.take(calls.Status())
             self._loop.call_later(1, self._second_over)

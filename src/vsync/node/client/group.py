@@ -54,6 +54,11 @@ class Group:
         return MappingProxyType(self._membership.configuration)
 
     @property
+    def brought_state(self) -> bool:
+        """Whether no member gave this one a state: it has created the group, or all who had the state are gone."""
+        return self._membership.is_anew
+
+    @property
     def behind(self) -> int:
         """How many events have not been read."""
         return self._membership.behind
@@ -102,10 +107,12 @@ class Group:
 
     async def leave(self) -> None:
         """Leave the group before the block ends. The stream ends behind the last event for this member."""
+        self.process.must_run()
         if not self._membership.is_over:
             self._membership.is_leaving = True
             await self.process.ask(calls.Leave(self.name, reads_on=True))
 
     def _must_be_member(self) -> None:
+        self.process.must_run()
         if self._membership.is_leaving:
             raise Refused(f"expected a member of {self.name!r}, but this one has left: join again")

@@ -26,7 +26,9 @@ from vsync.node.frames import LENGTH_BYTES, framed
 from vsync.node.log import Log
 from vsync.node.tape import Tape
 
-HEAD: Final = b"vsync journal 1\n"
+HEAD: Final = b"vsync journal 2\n"
+HEADS: Final = (b"vsync journal 1\n", HEAD)
+"""Version 2 has the calls and notices of version 2 of the daemon's protocol, too."""
 
 Entry = tuple[float, calls.Call | calls.Notice]
 
@@ -36,12 +38,12 @@ def entries_of(path: Path) -> Iterator[Entry]:
     try:
         with path.open("rb") as plain:
             file = gzip.GzipFile(fileobj=plain) if plain.peek(2).startswith(b"\x1f\x8b") else plain
-            if (head := file.read(len(HEAD))) != HEAD:
+            if (head := file.read(len(HEAD))) not in HEADS:
                 raise ValueError(f"it begins with {head!r}")
             while (length := int.from_bytes(file.read(LENGTH_BYTES))) and len(data := file.read(length)) == length:
                 yield decoder_of(Entry)(data)
     except (OSError, EOFError, zlib.error, *UNREADABLE) as error:
-        raise InputError(f"{path}: expected a file of the setting journal, of version 1, but: {error}") from None
+        raise InputError(f"{path}: expected a file of the setting journal, of version 1 or 2, but: {error}") from None
 
 
 def as_noted(call: calls.Call) -> calls.Call:
@@ -51,6 +53,8 @@ def as_noted(call: calls.Call) -> calls.Call:
             return replace(call, credentials="")
         case calls.State():
             return replace(call, data=b"")
+        case calls.Give():
+            return replace(call, piece=replace(call.piece, chunks=[]))
         case calls.Multicast():
             return replace(call, bodies=parcel_of([encoded(None)] * count_of(call.bodies)))
     return call
@@ -103,7 +107,7 @@ class _Tap:
     line: calls.Line
 
     def __init__(self, hearer: calls.Hearer, note: Callable[[calls.Call | calls.Notice], None]) -> None:
-        self.is_behind, self.unread = hearer.is_behind, hearer.unread
+        self.congested, self.unread = hearer.congested, hearer.unread
         self._hearer = hearer
         self._note = note
 
@@ -117,3 +121,13 @@ class _Tap:
 
     def fail(self, reason: str) -> None:
         self.line.fail(reason)
+
+    @property
+    def version(self) -> int:
+        return self.line.version
+
+    async def has_lease(self) -> bool:
+        return await self.line.has_lease()
+
+    def watch_lease(self, is_watched: bool) -> None:
+        self.line.watch_lease(is_watched)

@@ -1,7 +1,7 @@
 """A membership: the events of one group, and what follows from those that were read.
 
 The state for a joiner is saved when the reader comes to that point of the stream: then the application has applied all
-events before the join, and none after it.
+events before the join, and none after it. It gets no further event until ``save`` has ended.
 
 Spec: StateTransfer (the snapshot at a view).
 Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 3.8.
@@ -9,57 +9,132 @@ Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 3.8.
 
 from __future__ import annotations
 
-from typing import Any
+import asyncio
+import contextlib
+from collections.abc import Callable, Coroutine
+from typing import Any, NamedTuple
 
 from vsync.node import calls
+from vsync.node.client.state import Confirm, Receiver, Sender, Transferable
 from vsync.node.client.stream import Stream
-from vsync.node.events import Configured, Event, State, View
+from vsync.node.events import Configured, Event, View
 from vsync.types import Address
 
 
+class _Interjection(NamedTuple):
+    turn: asyncio.Future[None]
+    done: asyncio.Future[None]
+
+
 class Membership(Stream[Event]):
-    """What the process ``me`` has of a group. ``owed`` counts the states that joiners wait for."""
+    """What the process ``me`` has of a group. ``owed`` counts the states that joiners wait for.
+
+    ``is_anew`` says that no member gives it a state.
+    """
 
     def __init__(self, joined: calls.Joined, me: Address, line: calls.Line) -> None:
         super().__init__()
         self.name = joined.group
         self.address = joined.address
+        self.lineage = joined.lineage
         self.configuration = dict(joined.configuration)
-        self.given = joined.state
-        self.is_anew = joined.state is None  # whether no member has given it a state
-        self.state: State | None = None
+        self.is_anew = joined.state is None and joined.donor is None
+        self.state: Transferable | None = None
         self.view: View | None = None
         self.owed = 0
-        self.is_leaving = False
+        self.is_leaving = self._is_interjected = False
+        self._given = joined.state
+        self._receiver = Receiver(joined.group, line) if joined.donor else None
+        self._senders: dict[tuple[int, Address], Sender] = {}  # by view and joiner
+        self._donating: dict[asyncio.Task[None], None] = {}
+        self._pieces = self._pieces_before = 0  # how many notices of streams have come: now, and a second ago
         self._me = me
         self._line = line
 
-    def told(self, notice: calls.View | calls.Configured | calls.Save | calls.Left) -> None:
+    def told(self, notice: calls.Notice, place: int) -> None:
         """Take a notice about the group."""
         match notice:
             case calls.View(_, number, members):
                 view = View(members, members.index(self._me), number)
                 self.view = self.view or view
-                self.put(view)
+                self.put(view, place)
             case calls.Configured(_, key, value):
-                self.put(Configured(key, value))
-            case calls.Save():
+                self.put(Configured(key, value), place)
+            case calls.Save(_, number, joiners):
                 self.owed += 1
-                self.put(notice)
+                self._senders |= {(number, each): Sender(self.name, number, each, self._line) for each in joiners}
+                self.put(notice, place)
+            case calls.Demand(_, number, joiner, pieces) if (number, joiner) in self._senders:
+                self._pieces += 1
+                self._senders[number, joiner].demanded(notice)
+                if not pieces:
+                    del self._senders[number, joiner]
+            case calls.Received(_, piece) if self._receiver:
+                self._pieces += 1
+                self._receiver.received(piece)
             case calls.Left():
                 self.end()
 
-    def load(self, state: State | None) -> None:
-        """Keep this state, beginning with what an older member has given."""
-        self.state, given, self.given = state, self.given, None
-        if state is not None and given is not None:
-            state.load(given)
+    def end(self, failure: str = "") -> None:
+        if failure:
+            self.abandon()
+        super().end(failure)
+
+    def is_transferring(self) -> bool:
+        """Whether a stream has moved since the last call, or waits for its other end; or a log is written."""
+        before, self._pieces_before = self._pieces_before, self._pieces
+        ends: list[Sender | Receiver] = [*self._senders.values(), *([self._receiver] if self._receiver else [])]
+        return self._is_interjected or before != self._pieces or any(each.is_waiting for each in ends)
+
+    async def load(self, state: Transferable | None) -> None:
+        """Keep this state, beginning with what an older member gives.
+
+        Errors: ``TransferFailed``; whatever the state's ``load`` raises.
+        """
+        given, self._given = self._given, None
+        if state is not None and self._receiver:
+            await self._receiver.load(state)
+        elif state is not None and given is not None:
+            await state.load_whole(given)
+        self.state, self._receiver = state, None
+
+    async def finish_donations(self, idle_seconds_max: float) -> None:
+        """Wait until the joiners have the states that are saved or being saved, as long as those move."""
+        while self._donating:
+            pieces = self._pieces
+            done, _ = await asyncio.wait(self._donating, timeout=idle_seconds_max)
+            if not done and pieces == self._pieces:
+                return
+
+    async def interject(self, work: Callable[[], Coroutine[Any, Any, None]], place: int) -> None:
+        """Do some work when the reader has come to this place; it gets no event until that has ended."""
+        turn, done = self._loop.create_future(), self._loop.create_future()
+        self.put(_Interjection(turn, done), place)
+        try:
+            await turn
+            self._is_interjected = True
+            await work()
+        finally:
+            self._is_interjected = False
+            done.cancel()
+
+    def abandon(self) -> None:
+        """Give and take no more states."""
+        self.state = None
+        for task in self._donating:
+            task.cancel()
+        if self._receiver:
+            self._receiver.received(None)
 
     def _reached(self, item: Any) -> Event | None:
         if isinstance(item, calls.Save):
             if self.state is not None:
-                self._line.take(calls.State(self.name, item.view, self.saved(self.state)))
-                self.owed -= 1
+                self._busy = self._start(self._save(self.state, item))
+            return None
+        if isinstance(item, _Interjection):
+            if not item.turn.done():
+                item.turn.set_result(None)
+                self._busy = item.done
             return None
         if isinstance(item, View):
             self.view = item
@@ -67,9 +142,33 @@ class Membership(Stream[Event]):
             self.configuration[item.key] = item.value
         return super()._reached(item)
 
-    def saved(self, state: State) -> bytes:
-        """The bytes of a state.  Errors: ``TypeError`` if it gives something else."""
-        data = state.save()
-        if not isinstance(data, bytes | bytearray | memoryview):
-            raise TypeError(f"expected bytes from save() of the state of {self.name!r}; {type(data).__name__} came")
-        return bytes(data)
+    async def _save(self, state: Transferable, save: calls.Save) -> None:
+        """Do what needs the state to stand still; the rest goes on beside the next events."""
+        whole: bytes | None = None
+        confirm = state.confirmation()
+        if not save.joiners:
+            self._start(self._hand_over(confirm, save.view, await state.save_whole()))
+        for joiner in save.joiners:
+            if sender := self._senders.get((save.view, joiner)):
+                if state.has_chunks and await sender.wants_chunks():
+                    await sender.write(state.save_chunks())
+                    self._start(sender.finish(confirm))
+                elif not sender.is_over:
+                    whole = await state.save_whole() if whole is None else whole
+                    self._start(sender.finish(confirm, whole))
+        self.owed -= 1
+
+    async def _hand_over(self, confirm: Confirm, view: int, data: bytes) -> None:
+        await confirm()
+        self._line.take(calls.State(self.name, view, data))
+
+    def _start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        def ended(task: asyncio.Task[None]) -> None:
+            del self._donating[task]
+            with contextlib.suppress(asyncio.CancelledError):
+                task.exception()  # that of ``save`` goes to the reader; a failed ``confirm`` ends the membership
+
+        task = asyncio.create_task(work)
+        self._donating[task] = None
+        task.add_done_callback(ended)
+        return task

@@ -1,5 +1,8 @@
 """A stream: events that wait for the application, in their order, until it reads them with ``async for``.
 
+Each item has its place among all that came to the process. Streams that share an ``Order`` are read in that order, each
+by a task of its own.
+
 Spec: none.
 Paper: none.
 """
@@ -7,10 +10,12 @@ Paper: none.
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import deque
 from collections.abc import Callable
 from itertools import repeat
+from operator import attrgetter
 from typing import Any, Final, Generic, Self, TypeVar
 
 from vsync.node.bodies import EVENT_BYTES, UNREADABLE, bodies_in, count_of, decoder_of
@@ -21,12 +26,46 @@ TURN_SECONDS: Final = 0.01
 """How long a task that always finds something to do keeps the loop from the site."""
 
 E = TypeVar("E")
+S = TypeVar("S", bound="Stream[Any]")
 
 
 def clock() -> Callable[[], float]:
     """The time of the loop; it is asked for each message, so that of a real loop without a call in between."""
     loop = asyncio.get_running_loop()
     return time.monotonic if type(loop).time is asyncio.BaseEventLoop.time else loop.time
+
+
+class Order:
+    """Streams whose readers take turns: an event is handed out when all earlier ones of all of them are handled."""
+
+    def __init__(self) -> None:
+        self.streams: list[Stream[Any]] = []
+
+    def add(self, stream: Stream[Any]) -> None:
+        """Let a stream take its turns."""
+        self.streams.append(stream)
+        stream.order = self
+
+    def remove(self, stream: Stream[Any]) -> None:
+        """Wait for a stream no more."""
+        if stream.order is self:
+            self.streams.remove(stream)
+            stream.order = None
+            self.advance()
+
+    def is_next(self, stream: Stream[Any]) -> bool:
+        """Whether it is the turn of this stream."""
+        return len(self.streams) == 1 or first_of(self.streams) is stream
+
+    def advance(self) -> None:
+        """Wake the reader whose turn it is."""
+        if self.streams and (first := first_of(self.streams)).place < math.inf:
+            first.wake()
+
+
+def first_of(streams: list[S]) -> S:
+    """The stream that has the earliest item."""
+    return min(streams, key=attrgetter("place"))
 
 
 class Stream(Generic[E]):
@@ -36,7 +75,10 @@ class Stream(Generic[E]):
         self.unread_bytes = 0
         self.is_over = False
         self._failure = ""
-        self._items: deque[tuple[Any, int, int]] = deque()  # each with how many events it is, and their bytes
+        self.order: Order | None = None
+        self._items: deque[tuple[Any, int, int, int]] = deque()  # each with its events, their bytes, and its place
+        self._place = 0  # of the item that the reader is at, if it is at one
+        self._busy: asyncio.Future[None] | None = None  # work for that item, which has to end before the next event
         self._opened: list[Any] = []  # what is left of a parcel, the next event last
         self.came = self._taken = 0  # how many events were put, and taken out of the items
         self._read_before = self._idle_seconds = 0
@@ -56,22 +98,27 @@ class Stream(Generic[E]):
         """The task that reads; if that has ended, the one that has opened the stream."""
         return self._opener if self._reader is None or self._reader.done() else self._reader
 
+    @property
+    def place(self) -> float:
+        """The place of the first item that is not handled; infinite if there is none."""
+        return self._place or (self._items[0][3] if self._items else math.inf)
+
     def expect(self, messages: Any) -> None:
         """Open the stream for this task, and decode bodies as this type from now on."""
         self._reader = self._opener = asyncio.current_task()
         self._decode, self._decode_all = decoder_of(messages), decoder_of(list[messages])
 
-    def put(self, item: Any) -> None:
-        """Add a parcel, or something else."""
+    def put(self, item: Any, place: int) -> None:
+        """Add a parcel, or something else, which has this place among all that came to the process."""
         count, size = 1, EVENT_BYTES
         if type(item) is Messages:
             count = count_of(item.bodies)
             size = count * EVENT_BYTES + len(item.bodies)
-        self._items.append((item, count, size))
+        self._items.append((item, count, size, place))
         self.came += count
         self.unread_bytes += size
         if self._waiting:
-            self._wake()
+            self.wake()
 
     def second_over(self, *, holds_up: bool) -> int:
         """For how many seconds in a row the stream has held others up, and nothing was read."""
@@ -81,12 +128,12 @@ class Stream(Generic[E]):
 
     def end(self, failure: str = "") -> None:
         """Let the stream end behind its events; or, with a failure, at once."""
-        self.is_over, self._failure = True, failure
-        self._wake()
+        self.is_over, self._failure = True, self._failure or failure
+        self.wake()
         if failure:
             self._items.clear()
             self._opened.clear()
-            self.unread_bytes, self._taken = 0, self.came
+            self.unread_bytes, self._taken, self._busy, self._place = 0, self.came, None, 0
 
     def __aiter__(self) -> Self:
         return self
@@ -105,9 +152,16 @@ class Stream(Generic[E]):
             await asyncio.sleep(0)
             self._turn_ends = self._time() + TURN_SECONDS
         while not self._opened:
-            if self._items:
+            if self._busy:
+                await self._finish_work(self._busy)
+                continue
+            self._place = 0
+            if self._items and (self.order is None or self.order.is_next(self)):
                 self._take(*self._items.popleft())
-            elif self.is_over:
+                continue
+            if self.order:
+                self.order.advance()
+            if self.is_over and not self._items:
                 raise Excluded(self._failure) if self._failure else StopAsyncIteration
             else:
                 self._reader = asyncio.current_task(self._loop)
@@ -118,12 +172,35 @@ class Stream(Generic[E]):
                     self._waiting.remove(woken)
                 self._turn_ends = self._time() + TURN_SECONDS
 
-    def _wake(self) -> None:
+    async def next_if_ready(self) -> E | None:
+        """Go one step, for a reader of several streams: return the next event, or None if that step gave none."""
+        self._reader = asyncio.current_task(self._loop)
+        if self._busy:
+            await self._finish_work(self._busy)
+        elif not self._opened:
+            self._take(*self._items.popleft())
+        event: E | None = self._opened.pop() if self._opened else None
+        if not self._opened and not self._busy:
+            self._place = 0
+        return event
+
+    async def _finish_work(self, work: asyncio.Future[None]) -> None:
+        """Wait for the work on an item, and raise its error. A reader that is cancelled leaves it running."""
+        self._reader = asyncio.current_task(self._loop)
+        await asyncio.wait([work])
+        if self._busy is work:
+            self._busy = None
+            if not work.cancelled():
+                work.result()
+
+    def wake(self) -> None:
+        """Let the readers look again."""
         for woken in self._waiting:
             if not woken.done():
                 woken.set_result(None)
 
-    def _take(self, item: Any, count: int, size: int) -> None:
+    def _take(self, item: Any, count: int, size: int, place: int) -> None:
+        self._place = place
         self._taken += count
         self.unread_bytes -= size
         if type(item) is not Messages:

@@ -1,0 +1,61 @@
+"""The events of all groups of a process as one stream, in the order in which its site has delivered them.
+
+Paper: Birman and Joseph 1987, section 3.4.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from collections.abc import Awaitable, Callable
+from typing import Any, Self
+
+from vsync.node.client.group import Group
+from vsync.node.client.membership import Membership
+from vsync.node.client.process import Process
+from vsync.node.client.stream import TURN_SECONDS, Stream, first_of
+from vsync.node.events import OWN, Event
+
+
+class MergedEvents:
+    """What ``Node.events`` gives. It stays with the process of its first read. Cancelled, a read loses nothing."""
+
+    def __init__(self, running: Callable[[], Awaitable[Process]], messages: Any) -> None:
+        self._running = running
+        self._messages = messages
+        self._process: Process | None = None
+        self._turn_ends = 0.0
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> tuple[Group | None, Event]:
+        if (process := self._process) is None:
+            process = self._process = await self._running()
+            process.inbox.expect(self._messages)
+        loop = asyncio.get_running_loop()
+        if loop.time() > self._turn_ends:
+            await asyncio.sleep(0)
+            self._turn_ends = loop.time() + TURN_SECONDS
+        while True:
+            process.must_run()
+            if (stream := _next_stream(process)) is None:
+                await process.until(lambda: _next_stream(process))
+                continue
+            group = process.groups.get(stream) if isinstance(stream, Membership) else None
+            if (event := await stream.next_if_ready()) is not None:
+                return group, event
+
+
+def _next_stream(process: Process) -> Stream[Any] | None:
+    """The stream with the earliest item; None if there is no item, or its group is still being joined."""
+    streams: list[Stream[Any]] = [process.inbox]
+    streams += [
+        each
+        for name, each in process.memberships.items()
+        if (each in process.groups or name in process.joining)
+        and name not in process.ordered
+        and not name.startswith(OWN)
+    ]
+    first = first_of(streams)
+    return first if first.place < math.inf and (first is process.inbox or first in process.groups) else None

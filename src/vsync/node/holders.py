@@ -1,0 +1,103 @@
+"""State holders: while a joiner waits for a state, those on whom it depends are not excluded for being slow.
+
+A plain ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure detector
+that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared* while a bare
+TCP connection to its port stays open: without a limit if only it has the state, and for ``unread_seconds_max`` if it is
+the donor or the joiner. A site that is dead or partitioned fails that test, and is excluded as usual.
+
+Spec: StateStream (SlowHolderInv).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Coroutine, Iterator
+from typing import Any
+
+from vsync.node.driver import Driver
+from vsync.node.network import Connection
+from vsync.node.peers import Peers
+from vsync.node.settings import Settings
+from vsync.types import Address, Group
+
+Start = Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]]
+
+
+class Holders:
+    """What one site of this system knows of who has which state. ``start`` runs work until the node closes."""
+
+    def __init__(self, driver: Driver, system: str, peers: Peers, settings: Settings, start: Start) -> None:
+        self._driver = driver
+        self._site = driver.site
+        self._system = system
+        self._peers = peers
+        self._settings = settings
+        self._start = start
+        self._probes: dict[Address, tuple[asyncio.Task[None], float]] = {}  # each with the time when it began
+        self._awaited_at: dict[str, float] = {}  # when somebody last waited for the state of each group
+        self._loop = asyncio.get_running_loop()
+
+    def awaiting(self) -> tuple[tuple[str, Address], ...]:
+        """The processes of this site that wait for a state, each with the name of the group."""
+        return tuple((name, client.address) for client in self._driver.clients.values() for name in client.awaited())
+
+    def is_needed(self, process: Address) -> bool:
+        """Whether a process must stay however slow it is: it is the youngest holder of a state that a joiner awaits.
+
+        If all holders hang, their sites exclude the older ones, and agree without a word on the one that is left.
+        """
+        return any(waiting and holders[-1:] == [process] for _, holders, waiting in self._transfers())
+
+    def spared(self) -> set[Address]:
+        """The suspected sites that this one is not to propose for exclusion."""
+        views, detector, now = self._site.views, self._site.detector, self._loop.time()
+        gone = set(views.suspects)
+        silent = set(views.suspected) - (detector.blamed if detector else set())
+        last, busy = set[Address](), set[Address]()
+        for group, holders, waiting in self._transfers():
+            if gone.issuperset(each.at for each in holders):
+                last.update(each.at for each in holders)
+            if waiting:
+                busy.update(each.at for each in (*holders[:1], *group.sharing.intersection(waiting)))
+        for site in self._probes.keys() - silent:
+            self._probes.pop(site)[0].cancel()
+        for site in sorted((silent & (last | busy)) - self._probes.keys()):
+            self._probes[site] = self._start(self._probe(site)), now
+        return {
+            site
+            for site, (probe, began) in self._probes.items()
+            if not probe.done() and (site in last or (site in busy and now - began < self._settings.unread_seconds_max))
+        }
+
+    def close(self) -> None:
+        """End all probes."""
+        for probe, _ in self._probes.values():
+            probe.cancel()
+
+    def _transfers(self) -> Iterator[tuple[Group, list[Address], set[Address]]]:
+        """Each group whose state is awaited, with its holders, oldest first, and the processes that wait.
+
+        A group stays among them for a while: its holder may still be saving for a joiner that has crashed.
+        """
+        view, now = self._site.views.view, self._loop.time()
+        hellos = [self._peers.said_by(site, self._system) for site in view.sites] if view else []
+        waiting: dict[str, set[Address]] = {}
+        for name, process in (*self.awaiting(), *(each for hello in hellos if hello for each in hello.awaiting)):
+            waiting.setdefault(name, set()).add(process)
+            self._awaited_at[name] = now
+        for name, awaited_at in list(self._awaited_at.items()):
+            if now - awaited_at > self._settings.unread_seconds_max:
+                del self._awaited_at[name]
+            elif group := self._site.groups.lookup(name):
+                lacking = waiting.get(name, set())
+                yield group, [p for p in group.view.members if p in group.sharing and p not in lacking], lacking
+
+    async def _probe(self, site: Address) -> None:
+        """Last as long as the process of a site exists and does not run; one that runs hangs up on a silent caller."""
+        address = self._settings.nodes[site.site]
+        with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
+            await self._peers.network.probe(address, connection)
+            self._driver.host.log.warning("a silent node is not excluded during a state transfer", peer=address)
+            await connection.ended()
+        self._driver.host.review()

@@ -1,0 +1,183 @@
+"""State streams between nodes: the state of a group goes from its donor to a joiner, piece by piece.
+
+The sites agree on the view at which the state is taken, and pass the joiner only the name of its donor. The joiner's
+node then opens a connection to the donor's, so that the state holds up no multicast. The joiner grants credit as it
+loads: however large the state, at most ``WINDOW`` pieces are in between.
+
+Only the donor has saved at that view. If the stream fails, the joiner leaves and joins again, at a new view.
+
+Spec: StateStream.
+Paper: Birman and Joseph 1987, section 3.8.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable
+from typing import Final, Protocol
+
+from vsync.errors import RemoteProtocolError
+from vsync.node.calls import Demand, Piece
+from vsync.node.frames import Credit, Fetch, Frame, Ping, StatePiece
+from vsync.node.network import Connection
+from vsync.node.peers import REDIAL_SECONDS
+from vsync.types import Address
+
+PIECE_BYTES: Final = 1 << 18
+WINDOW: Final = 16
+
+
+class Dialler(Protocol):
+    """How a joiner reaches its donor."""
+
+    async def connect(self, site: Address, on_frame: Callable[[Connection, Frame], None]) -> Connection:
+        """Open a connection to the node of a site.  Errors: ``OSError``."""
+
+    def is_in_view(self, site: Address) -> bool: ...
+
+
+class Upload:
+    """The donor's end of one stream. ``demand`` tells the process how many pieces it may give, and of the end.
+
+    A process that cannot stream hands over its whole state with ``give_whole``, and is told nothing.
+    """
+
+    def __init__(self, group: str, view: int, joiner: Address, demand: Callable[[Demand], None]) -> None:
+        self.key = group, view, joiner
+        self.is_over = False
+        self.is_given = False  # whether the process has handed over the last piece
+        self.needs_process = True  # false once the node has the whole state: then the stream outlasts the donor
+        self._demand = demand
+        self._connection: Connection | None = None
+        self._wants_chunks = False
+        self._sent = self._allowed = self._idle_seconds = 0
+        self._whole: memoryview | None = None
+
+    def attach(self, connection: Connection, fetch: Fetch) -> None:
+        """Serve the connection of the joiner.  Errors: ``RemoteProtocolError`` for a second one."""
+        if self._connection or self.is_over:
+            raise RemoteProtocolError(f"the state for {fetch.joiner} has been fetched already")
+        self._connection, self._wants_chunks = connection, fetch.chunks
+        connection.on_frame = self._received
+        connection.closed.add_done_callback(lambda _: self.close())
+        self._allow(WINDOW)
+
+    def give(self, piece: Piece) -> None:
+        """Send the next piece. One without credit ends the stream."""
+        if self._connection is None or self._sent >= self._allowed:
+            self.close()
+            return
+        self._sent += 1
+        self.is_given |= piece.last
+        self._connection.send(StatePiece(piece))
+
+    def give_whole(self, data: bytes) -> None:
+        """Send these bytes, as the joiner has room for them."""
+        self._whole, self.is_given, self.needs_process = memoryview(data), True, False
+        self._send_whole()
+
+    def second_over(self, seconds_max: float) -> None:
+        """End the stream if the joiner has kept it waiting for too long."""
+        waits = self._sent >= self._allowed or self.is_given
+        self._idle_seconds = self._idle_seconds + 1 if waits else 0
+        if self._idle_seconds > seconds_max:
+            self.close()
+
+    def close(self) -> None:
+        """End the stream. The joiner hangs up when it has everything, so this is also the end of a good one."""
+        if not self.is_over:
+            self.is_over, self._whole = True, None
+            if self._connection:
+                self._connection.close()
+            self._demand(Demand(*self.key, pieces=0))
+
+    def _received(self, connection: Connection, frame: Frame) -> None:
+        if type(frame) is Credit and frame.pieces > self._allowed:
+            self._allow(frame.pieces)
+
+    def _allow(self, pieces: int) -> None:
+        self._allowed, self._idle_seconds = pieces, 0
+        self._demand(Demand(*self.key, pieces=pieces, chunks=self._wants_chunks))
+        self._send_whole()
+
+    def _send_whole(self) -> None:
+        while self._whole is not None and self._sent < self._allowed:
+            first, rest = self._whole[:PIECE_BYTES], self._whole[PIECE_BYTES:]
+            self._whole = rest or None
+            self.give(Piece([bytes(first)], continues=bool(rest), last=not rest, whole=True))
+
+
+class Download:
+    """The joiner's end of one stream. ``take`` gets each piece, or None if the stream fails."""
+
+    def __init__(self, fetch: Fetch, dialler: Dialler, take: Callable[[Piece | None], None]) -> None:
+        self._fetch = fetch
+        self._dialler = dialler
+        self._take = take
+        self._connection: Connection | None = None
+        self._is_over = False
+
+    async def run(self) -> None:
+        """Fetch the state, as long as the site of its donor is in the view."""
+        site = self._fetch.donor.at
+        while self._connection is None and not self._is_over and self._dialler.is_in_view(site):
+            try:
+                self._connection = await self._dialler.connect(site, self._received)
+            except OSError:
+                await asyncio.sleep(REDIAL_SECONDS)
+        if connection := self._connection:
+            with contextlib.closing(connection):
+                connection.send(self._fetch)
+                while not (connection.closed.done() or self._is_over) and self._dialler.is_in_view(site):
+                    await asyncio.wait([connection.closed], timeout=REDIAL_SECONDS)
+                    connection.send(Ping())
+        if not self._is_over:
+            self._is_over = True
+            self._take(None)
+
+    def loaded(self, pieces: int) -> None:
+        """Grant credit, now that the joiner has loaded so many pieces."""
+        if self._connection:
+            self._connection.send(Credit(pieces + WINDOW))
+
+    def close(self) -> None:
+        """Take nothing more."""
+        self._is_over = True
+        if self._connection:
+            self._connection.close()
+
+    def _received(self, connection: Connection, frame: Frame) -> None:
+        if type(frame) is StatePiece and not self._is_over:
+            if frame.piece.last:
+                self.close()
+            self._take(frame.piece)
+
+
+class Pipe(Connection):
+    """One end of a connection within a node, for a donor and a joiner at the same site."""
+
+    other: Pipe
+
+    @classmethod
+    def between(cls, here: Callable[[Connection, Frame], None], there: Callable[[Connection, Frame], None]) -> Pipe:
+        """Connect two handlers of frames, and return the end of the first."""
+        one, other = cls(here), cls(there)
+        one.other, other.other = other, one
+        return one
+
+    def send(self, frame: Frame) -> None:
+        if not self.closed.done():
+            asyncio.get_running_loop().call_soon(self.other._arrive, frame)
+
+    def close(self, reason: str = "") -> None:
+        if not self.closed.done():
+            super().close(reason)
+            asyncio.get_running_loop().call_soon(self.other.close)
+
+    def _arrive(self, frame: Frame) -> None:
+        try:
+            if not self.closed.done():
+                self.on_frame(self, frame)
+        except RemoteProtocolError as error:
+            self.close(str(error))

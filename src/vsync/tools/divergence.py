@@ -1,0 +1,158 @@
+"""Divergence: a member at which an update raises, while it succeeds at another, leaves the group.
+
+An update may raise at all members, as when an account has no funds; then the copies still agree. So a member at which
+one raises is in *doubt*, and asks the others that got it. Until it knows, nothing that follows from its copy leaves it:
+no reply, no read, no log record, and no state for a joiner. It goes on applying updates, so nobody waits in a circle.
+
+A copy that is in doubt is no witness for later updates. Each doubt has a priority, its place in a logical clock and the
+member's address, and a member answers only when it has no doubt that comes before the asker's. So of two members that
+each fail where the other succeeds, one stays.
+
+Spec: Replicas.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import deque
+from collections.abc import Awaitable, Callable
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING, Any, Final
+
+from vsync.node import Excluded
+from vsync.node.client.outbox import Route
+from vsync.tools.envelopes import OWN, raw
+from vsync.tools.replies import CallFailed
+from vsync.tools.request import Request
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from vsync.tools.service import Service
+
+OUTCOME: Final = OWN + "outcome"
+"""The entry that replies if an update has succeeded at this member."""
+RAISED_MAX: Final = 1 << 16
+"""How many failed updates are remembered for members that never ask, as those of an older release do."""
+
+Place = tuple[int, int]
+"""A view of the group, and a count of updates in it."""
+Priority = tuple[Place, Address]
+Question = tuple[str, int, Place]
+"""The id of an update, the view in which it came, and the place of the asker's doubt."""
+
+
+class Doubts:
+    """The doubts of one member of a service. They are numbered in the order in which they arise."""
+
+    def __init__(self, service: Service) -> None:
+        self._service = service
+        self._place: Place = (0, 0)
+        self._first_view = 0
+        self._numbers = count(1)
+        self._latest = 0
+        self._open: dict[int, tuple[Priority, asyncio.Task[None]]] = {}
+        self._raised: dict[str, set[Address]] = {}  # the updates that have raised here, with who may still ask
+        self._held: deque[tuple[int, Route, object]] = deque()  # answers, each with the last doubt before it
+        self._questions: list[Request[Question]] = []
+
+    def view_changed(self) -> None:
+        """Note the next view of the group."""
+        view = self._service.group.view
+        self._first_view = self._first_view or view.number
+        self._place = max(self._place, (view.number, 0))
+        asking = {id: members.intersection(view.members) for id, members in self._raised.items()}
+        self._raised = {id: members for id, members in asking.items() if members}
+
+    def updated(self, request: Request[Any], has_raised: bool) -> None:
+        """Note an update; if it has raised, ask the others.  Spec: Replicas!Apply."""
+        self._place = self._place[0], self._place[1] + 1
+        service = self._service
+        if has_raised and (others := set(service.group.view.members) - {service.me}):
+            self._raised[request.id] = set(others)
+            if len(self._raised) > RAISED_MAX:
+                del self._raised[next(iter(self._raised))]
+            self._latest = number = next(self._numbers)
+            question = request.id, service.group.view.number, self._place
+            asking = asyncio.create_task(self._ask(number, request.entry, question, others))
+            self._open[number] = (self._place, service.me), asking
+
+    def asked(self, request: Request[Question]) -> None:
+        """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
+        request.post = self._service.caller.process.post  # this answer waits for earlier doubts only
+        request.defer()
+        self._questions.append(request)
+        self._answer_questions()
+
+    def post(self, route: Route, answer: object) -> None:
+        """Send an answer, when the doubts so far are settled."""
+        if self._open:
+            self._service.must_not_be_excluded()
+            raw(answer)  # what cannot be sent is refused now
+            self._held.append((self._latest, route, answer))
+        else:
+            self._service.caller.process.post(route, answer)
+
+    async def settled(self) -> None:
+        """Wait until the doubts so far are settled.  Errors: ``Excluded`` if the copy has diverged."""
+        if self._open:
+            await self.settlement()()
+
+    def settlement(self) -> Callable[[], Awaitable[None]]:
+        """The same, for a later time: what waits for the doubts that there are now."""
+        return partial(self._wait_for, self._latest)
+
+    def close(self) -> None:
+        """Ask no more: the member leaves. Its open doubts are never settled."""
+        for _, asking in self._open.values():
+            asking.cancel()
+
+    def _is_settled(self, number: int) -> bool:
+        return next(iter(self._open), number + 1) > number
+
+    async def _wait_for(self, number: int) -> None:
+        if not self._is_settled(number):
+            await self._service.until(lambda: self._is_settled(number))
+
+    async def _ask(self, number: int, entry: str, question: Question, others: set[Address]) -> None:
+        """Spec: Replicas!Leave, Settle."""
+        service = self._service
+        with contextlib.suppress(Excluded):
+            try:
+                replies = await service.caller.ask(service.watch, OUTCOME, question, "cbcast", 1, among=others)
+            except CallFailed:
+                self._settle(number)
+            else:
+                reason = f"{entry!r} has raised at this member of {service.name!r}, and not at {replies[0].sender}"
+                service.log.warning("the copy has diverged; the member leaves", group=service.name, reason=reason)
+                service.exclude(reason)
+
+    def _settle(self, number: int) -> None:
+        del self._open[number]
+        while self._held and self._is_settled(self._held[0][0]):
+            _, route, answer = self._held.popleft()
+            self._service.caller.process.post(route, answer)
+        self._answer_questions()
+        self._service.waiters.wake()
+
+    def _answer_questions(self) -> None:
+        first = min((priority for priority, _ in self._open.values()), default=None)
+        questions, self._questions = self._questions, []
+        for request in questions:
+            id, view, place = request.body
+            if id in self._raised or view < self._first_view or request.sender == self._service.me:
+                self._has_asked(id, request.sender)
+                request.pass_over()
+            elif first is not None and first < (place, request.sender):
+                self._questions.append(request)
+            else:
+                self._place = max(self._place, place)
+                request.rank = 0  # a successor that has no place yet has a copy, too
+                request.finish(True)
+
+    def _has_asked(self, id: str, member: Address) -> None:
+        if id in self._raised:
+            self._raised[id].discard(member)
+            if not self._raised[id]:
+                del self._raised[id]

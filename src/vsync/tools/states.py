@@ -1,0 +1,76 @@
+"""The states of all tools of a service, as one state of its group.
+
+As a stream, it is the list of their names, and then the chunks of each, up to an empty one. A chunk that could be taken
+for that end follows an escape. Whole, for a joiner of an older release, it is a map of their bytes.
+
+Spec: StateStream.
+Paper: Birman and Joseph 1987, section 3.8.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator, Iterable
+from typing import TYPE_CHECKING, Final
+
+from vsync.node import Refused
+from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
+
+if TYPE_CHECKING:
+    from vsync.tools.service import Service
+
+END, ESCAPE = b"", b"\\"
+_SPECIAL: Final = (END, ESCAPE)
+
+
+class ServiceState(Transferable):
+    """How the ``states`` of a service travel.  Errors: loading raises ``Refused`` for those of other tools."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service, service.name)
+        self.has_chunks = True
+        self._service = service
+
+    async def save_whole(self) -> bytes:
+        return encoded({name: await state.save_whole() for name, state in self._states().items()})
+
+    async def save_chunks(self) -> Chunks:
+        states = self._states()
+        yield encoded(list(states))
+        for state in states.values():
+            async with contextlib.aclosing(state.save_chunks()) as chunks:
+                async for chunk in chunks:
+                    if chunk in _SPECIAL:
+                        yield ESCAPE
+                    yield chunk
+            yield END
+
+    async def load_whole(self, data: bytes) -> None:
+        given = decoder_of(dict[str, bytes])(data)
+        for name, state in self._states_named(given).items():
+            await state.load_whole(given[name])
+
+    async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
+        async def of_one_state() -> Chunks:
+            while (chunk := await anext(chunks)) != END:
+                yield await anext(chunks) if chunk == ESCAPE else chunk
+
+        names = decoder_of(list[str])(await anext(chunks))
+        states = self._states_named(names)
+        for name in names:
+            async with contextlib.aclosing(of_one_state()) as own:
+                await states[name].load_chunks(own)
+                async for _ in own:  # what it has not asked for
+                    pass
+
+    def confirmation(self) -> Confirm:
+        return self._service.doubts.settlement()
+
+    def _states(self) -> dict[str, Transferable]:
+        return {name: transferable(state, name) for name, state in self._service.states.items()}
+
+    def _states_named(self, given: Iterable[str]) -> dict[str, Transferable]:
+        if (names := sorted(given)) != (own := sorted(self._service.states)):
+            raise Refused(f"the members of {self._name!r} keep {names}, and this one {own}: add the same tools")
+        return self._states()
