@@ -11,13 +11,14 @@
 (*                                                                          *)
 (* Two members must not each leave on the word of the other. So doubts have *)
 (* priorities: the place of the update in the member's own order, then its  *)
-(* rank. A member defers its answer while it has a doubt of smaller         *)
-(* priority than the question's. With CBCAST the members' orders differ,    *)
-(* and a joiner counts from 0; so the place is a logical clock, which an    *)
-(* answer advances to that of the question. Whoever has answered has only   *)
-(* greater doubts from then on. So the member with the greatest of the      *)
-(* doubts that end in leaving was answered by one that stays. And answers   *)
-(* wait only for smaller doubts, so there is no deadlock.                   *)
+(* rank. A member defers the answer "succeeded" while it has a doubt of     *)
+(* smaller priority than the question's. With CBCAST the members' orders    *)
+(* differ, and a joiner counts from 0; so the place is a logical clock,     *)
+(* which that answer advances to the place of the question. Whoever has     *)
+(* given it has only greater doubts from then on. So the member with the    *)
+(* greatest of the doubts that end in leaving was answered by one that      *)
+(* stays. And answers wait only for smaller doubts, so there is no          *)
+(* deadlock.                                                                *)
 (*                                                                          *)
 (* An update either succeeds or raises; two different results of one that   *)
 (* succeeds everywhere are not detected.                                    *)
@@ -67,11 +68,17 @@ Precedes(q, e, p, d) == e.place < d.place \/ (e.place = d.place /\ q < p)
 
 Defers(q, p, d) == \E e \in doubts[q] : Precedes(q, e, p, d)
 
+(* The question is a CBCAST, so it never overtakes the update.              *)
+HasApplied(q, u) == u \in applied[q]
+
+(* "Raised" makes nobody leave, so that answer is never deferred.           *)
 MayAnswer(q, p, d) ==
     /\ q \in Gets(d.update) \ ({p} \cup d.answered)
-    /\ d.update \in applied[q] /\ ~ Defers(q, p, d)
+    /\ HasApplied(q, d.update)
+    /\ d.update \in raised[q] \/ ~ Defers(q, p, d)
 
-PlaceAfterAnswer(q, d) == Max(place[q], d.place)
+PlaceAfterAnswer(q, d) ==
+    IF d.update \in raised[q] THEN place[q] ELSE Max(place[q], d.place)
 
 AllAnswered(p, d) == Gets(d.update) \subseteq d.answered \cup {p}
 
@@ -142,6 +149,11 @@ Orphaned(u) == \A p \in Gets(u) : u \in applied[p] => u \in raised[p]
 AgreementInv ==
     \A p, q \in In : doubts[p] = {} /\ doubts[q] = {} /\ applied[p] = applied[q] =>
         \A u \in raised[p] \ raised[q] : u \in inherited[q] /\ Orphaned(u)
+
+(* Cause. A member leaves only for an update that has succeeded at another. *)
+CauseInv ==
+    \A p \in In : \A d \in doubts[p] : d.refuted =>
+        \E q \in d.answered : q \in In => d.update \in applied[q] \ raised[q]
 
 (* One Stays. The members do not all leave.                                 *)
 OneStaysInv == \E p \in Member : status[p] \in {"in", "crashed"}

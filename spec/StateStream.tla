@@ -110,14 +110,16 @@ StateStreamInit(founder) ==
     /\ saved = [p \in Process |-> NotSaved]
     /\ slow = {} /\ updates = 0 /\ origins = 1 /\ owed = {}
 
-Join(p) ==
-    /\ phase[p] = "out" \/ (phase[p] = "again" /\ MayRejoin)
+Enter(p) ==
     /\ members' = Append(members, p) /\ phase' = [phase EXCEPT ![p] = "marker"]
     /\ IF members = <<>> THEN UNCHANGED <<donor, queue>>
        ELSE /\ donor' = [donor EXCEPT ![p] = Donor]
             /\ queue' = [queue EXCEPT ![Donor] = WithSave(@, p)]
     /\ owed' = IF Holders = {} THEN owed ELSE owed \cup {p}
     /\ UNCHANGED <<state, marker, saved, slow, updates, origins>>
+
+Join(p)   == phase[p] = "out" /\ Enter(p)
+Rejoin(p) == phase[p] = "again" /\ MayRejoin /\ Enter(p)
 
 Update ==
     /\ members # <<>> /\ updates' = updates + 1
@@ -201,7 +203,8 @@ Exclude(Q) == Q # {} /\ Q \subseteq slow /\ MayExclude(Q) /\ Remove(Q, "ended") 
 (* order.                                                                   *)
 RightStateInv ==
     \A p \in Holders :
-        state[p].applied \o Pending(p) = [i \in 1..(updates - state[p].after) |-> state[p].after + i]
+        state[p].applied \o Pending(p) =
+            [i \in 1..(updates - state[p].after) |-> state[p].after + i]
 
 (* One Origin. All members have the state that began last.                  *)
 OneOriginInv == \A p \in Holders : state[p].origin = origins

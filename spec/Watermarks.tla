@@ -98,7 +98,9 @@ Adopt(Q, v) ==
     IN  /\ value' = [n \in Node |-> IF Gains(n) THEN v ELSE value[n]]
         /\ stored' = [n \in Node |-> IF Gains(n) THEN ToStore(n, v) ELSE stored[n]]
 
-Hear(n, m) == value[m] > value[n] /\ Adopt({n}, value[m]) /\ UNCHANGED <<membership, service, issued>>
+Hear(n, m) ==
+    /\ value[m] > value[n] /\ Adopt({n}, value[m])
+    /\ UNCHANGED <<membership, service, issued>>
 
 Raise(n) ==
     /\ Serves(n) /\ service[n].next > service[n].wanted

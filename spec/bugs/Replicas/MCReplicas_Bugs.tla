@@ -18,6 +18,9 @@ IgnoresRank(q, e, p, d) == e.place < d.place
 (* answered can come to a smaller doubt.                                    *)
 NoLogicalClock(q, d) == place[q]
 
+(* A question overtakes its update, which has not raised there yet.         *)
+AnswersEarly(q, u) == TRUE
+
 (* The first answer settles a doubt.                                        *)
 FirstAnswerSettles(p, d) == d.answered # {} \/ Gets(d.update) = {p}
 

@@ -15,7 +15,7 @@ all == <<vars, faults>>
 Works(p) ==
     /\ \/ (\A q \in Process : q < p => phase[q] # "out") /\ Join(p)
        \/ Apply(p) \/ Save(p) \/ ReceiveMarker(p) \/ Load(p) \/ BeginEmpty(p)
-       \/ GiveUp(p) \/ Resume(p)
+       \/ GiveUp(p) \/ Rejoin(p) \/ Resume(p)
     /\ UNCHANGED faults
 
 Next ==
