@@ -16,8 +16,6 @@ from vsync.dev.workloads import WORKLOADS
 from vsync.errors import EngineError
 from vsync.node.local import LocalCluster
 
-WORKS = ["recovery"]
-
 
 def test_every_kind_of_fault_strikes_all_workloads(monkeypatch, capsys):
     """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
@@ -26,12 +24,12 @@ def test_every_kind_of_fault_strikes_all_workloads(monkeypatch, capsys):
     """
     monkeypatch.setattr(faults, "GAP_SECONDS_MAX", 0)
     kinds = faults.KINDS + faults.NETWORK_KINDS
-    code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), "--json", "--workload", *WORKS])
+    code = main(["dev", "faults", "--proxies", "--faults", str(len(kinds)), "--json"])
     report = json.loads(capsys.readouterr().out)
     assert report["wrong"] == []
     assert report["gaps"].keys() == set(kinds)
     assert report["events"] > 1000
-    assert all(any(map(report["operations"][name].get, WORKLOADS[name].PROGRESS)) for name in WORKS)
+    assert all(any(map(report["operations"][name].get, WORKLOADS[name].PROGRESS)) for name in WORKLOADS)
     assert (code, report["network"]) == (1, "proxies")  # every gap is too long for this test
     assert sum("read nothing" in each for each in report["slow"]) == len(kinds) - 1  # all but the total failure
 

@@ -37,10 +37,12 @@ def _quiet(caplog):
 
 
 @pytest.mark.parametrize("name", WORKLOADS)
-def test_a_workload_recovers_from_faults(name):
-    """The clients of each workload work again after a partition and a crash."""
-    workload = run(name)
-    assert workload.stalled() == []
+@pytest.mark.parametrize("daemons", [False, True], ids=["embedded", "daemons"])
+def test_a_workload_passes_its_checks(name, daemons):
+    """Through a partition and a crash, nothing is violated, and the clients work again afterwards."""
+    workload = run(name, seed=int(daemons), daemons=daemons)
+    for verdict in workload.check():
+        verdict.require()
     assert sum(workload.counts().get(action, 0) for action in workload.PROGRESS) > 5
 
 

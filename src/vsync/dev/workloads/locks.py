@@ -8,7 +8,6 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.pending import LOCK_LOST
 from vsync.dev.workloads.workload import Session, Workload, check_agreement
 from vsync.testing.histories import Verdict, check_mutual_exclusion
 
@@ -36,7 +35,7 @@ class Locks(Workload):
                 for _ in range(session.chance.randint(1, 8)):
                     await session.tick()
                     await _take_ticket(session, service)
-                    with contextlib.suppress(LOCK_LOST):
+                    with contextlib.suppress(tools.LockLost):
                         await self._hold(session, semaphores)
             await asyncio.sleep(session.chance.uniform(0, 1.5))
 

@@ -8,7 +8,6 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.pending import HAS_EVENTS
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.node import Message
 from vsync.testing.histories import Verdict, check_order
@@ -26,7 +25,7 @@ class Order(Workload):
         return {"reader": chance.choice(("services", "events")), "by": chance.choice(("cbcast", "abcast"))}
 
     async def run(self, session: Session) -> None:
-        await (self._with_events if self.variant["reader"] == "events" and HAS_EVENTS else self._with_services)(session)
+        await (self._with_events if self.variant["reader"] == "events" else self._with_services)(session)
 
     def check_safety(self) -> list[Verdict]:
         return [check_order(self.history, total=self.variant["by"] == "abcast")]
@@ -42,11 +41,11 @@ class Order(Workload):
             await _send(session, lambda name, body: services[name].send("note", body, by=self.variant["by"]))
 
     async def _with_events(self, session: Session) -> None:
-        node: Any = session.node
+        node = session.node
 
         async def read() -> None:
             async for group, event in node.events():
-                if isinstance(event, Message):
+                if group and isinstance(event, Message):
                     session.record("deliver", event.body, key=group.name)
 
         async def multicast(name: str, body: str) -> None:

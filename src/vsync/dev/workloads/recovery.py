@@ -11,7 +11,6 @@ from typing import Any
 import attrs
 
 from vsync import tools
-from vsync.dev.workloads.pending import linearizable_read
 from vsync.dev.workloads.workload import Session, Workload, node_of
 from vsync.testing.histories import Operation, Verdict, check_durable
 
@@ -67,11 +66,8 @@ class _Elements:
     def __init__(self) -> None:
         self._elements: list[str] = []
 
-    def update(self, element: str | None) -> list[str] | None:
-        if element is None:
-            return self._elements
+    def update(self, element: str) -> None:
         self._elements.append(element)
-        return None
 
     def read(self, query: None) -> list[str]:
         return self._elements
@@ -96,7 +92,7 @@ class Durability(Logged):
         async with service:
             while True:
                 with session.call("read") as operation:
-                    operation.ok(await linearizable_read(elements, None, None))
+                    operation.ok(await elements.read(linearizable=True))
                 for _ in range(session.chance.randint(1, 4)):
                     await session.tick()
                     with session.call("add", element := session.unique()):

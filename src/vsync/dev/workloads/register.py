@@ -9,7 +9,6 @@ from typing import Any, Final
 
 from vsync import tools
 from vsync.dev.workloads.generations import Replica, settle
-from vsync.dev.workloads.pending import linearizable_read
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.testing.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import by_key, violated
@@ -90,10 +89,8 @@ class _Client:
         )
         item, generation = items[name], self._generations[name]
         with self._session.call(action, argument, key=f"{name} {generation}") as operation:
-            if action == "plain read":
-                reply = await item.read()
-            elif action == "read":
-                reply = await linearizable_read(item, None, (generation, action, argument))
+            if action in ("read", "plain read"):
+                reply = await item.read(linearizable=action == "read")
             else:
                 reply = await item.update((generation, action, argument))
             self._generations[name] = settle(operation, generation, reply)

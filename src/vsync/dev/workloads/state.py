@@ -8,7 +8,6 @@ from random import Random
 from typing import Any, Final
 
 from vsync.dev.workloads.generations import Replica
-from vsync.dev.workloads.pending import HAS_STREAMS
 from vsync.dev.workloads.recovery import unless_unread
 from vsync.dev.workloads.workload import Session, Workload, node_of
 from vsync.node import Group, Message
@@ -78,7 +77,7 @@ class StateTransfer(Workload):
 
     async def run(self, session: Session) -> None:
         replica = Replica(own := session.unique(), [])
-        state = SAVES[self.variant["save"] if HAS_STREAMS else "blocking"](session, replica, self.variant["seconds"])
+        state = SAVES[self.variant["save"]](session, replica, self.variant["seconds"])
         delivered: asyncio.Queue[list[str]] = asyncio.Queue()
 
         async def read(group: Group) -> None:
