@@ -26,7 +26,21 @@ for words in json.loads(sys.argv[1]):
     assert code == violated, code
 """
 """Runs commands; only those that are about traces with violations may find any."""
-SLOW = {"verify", "models", "dev", "status", "node", "go-on", "learn", "--live", "--spec", "--storm-ms", "--minimise"}
+SLOW = {
+    "evict",
+    "force-recovery",
+    "verify",
+    "models",
+    "dev",
+    "status",
+    "node",
+    "go-on",
+    "learn",
+    "--live",
+    "--spec",
+    "--storm-ms",
+    "--minimise",
+}
 """Words of commands that take longer than a test may, or need a node that runs."""
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),

@@ -16,6 +16,8 @@ EVERYDAY: Final = {
     "node": "run a daemon: one site for all processes of a machine",
     "status": "ask a running node how it is",
     "go-on": "tell nodes to go on whose majority is lost for good",
+    "evict": "exclude a process that hangs from its groups",
+    "force-recovery": "restart a service from a log that may be behind",
     "check": "judge traces, of vsync or of any other system",
     "import": "make a trace of the logs of Corosync, JGroups or Spread",
     "explain": "say why a trace breaks a guarantee",

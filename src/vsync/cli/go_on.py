@@ -13,9 +13,9 @@ from typing import Final
 from rich.text import Text
 
 from vsync.cli import status
+from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.errors import InputError
 from vsync.node.network import Network
 from vsync.node.write_off import loss_at
 
@@ -47,9 +47,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     loss = asyncio.run(loss_at(arguments.address, network))
     print(RISK.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
     if not arguments.yes:
-        print("Type yes to go on: ", end="", file=sys.stderr, flush=True)
-        if (answer := sys.stdin.readline().strip()).lower() != "yes":
-            raise InputError(f"expected yes; {answer or 'nothing'} came: nothing has changed")
+        confirm("Type yes to go on: ")
     goes_on = asyncio.run(loss.write_off(network))
     terminal.show(Text("They go on." if goes_on else "They still wait: see `vsync status`, and try again."))
     fields = {"left": loss.left, "written_off": list(loss.lost.values()), "goes_on": goes_on}

@@ -4,6 +4,7 @@ Spec: none. Paper: none.
 """
 
 import argparse
+import sys
 from collections.abc import Callable, Iterable
 
 from vsync.check.judgement import selected
@@ -71,3 +72,10 @@ def refuse_beside(arguments: argparse.Namespace, option: str, others: Iterable[s
 def _given(arguments: argparse.Namespace, option: str) -> bool:
     """Says whether an option was given. Its default must be None, False, "" or an empty list."""
     return getattr(arguments, option.removeprefix("--").replace("-", "_")) not in (None, False, [], "")
+
+
+def confirm(question: str) -> None:
+    """Asks on the terminal, and raises ``InputError`` unless the answer is yes."""
+    print(question, end="", file=sys.stderr, flush=True)
+    if (answer := sys.stdin.readline().strip()).lower() != "yes":
+        raise InputError(f"the answer was {answer or 'empty'}, not yes, so nothing has changed")

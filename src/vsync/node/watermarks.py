@@ -12,10 +12,18 @@ Spec: Watermarks.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Final
 
 from vsync.node.memory import Memory
 from vsync.node.peers import Peers
 from vsync.types import Address, SiteView
+
+TOKENS: Final = "tokens"
+"""The watermark that covers all fencing tokens."""
+
+#: The beginnings of the names of a logged service's watermarks: the last view in which it may have acknowledged an
+#: update; the number of its starts; and the start that an operator has allowed.
+VIEW, STARTS, FORCED = "view of ", "starts of ", "forced start of "
 
 
 class Watermarks:

@@ -27,6 +27,7 @@ from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.node.client.state import paced
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
+from vsync.node.watermarks import FORCED, STARTS, VIEW
 from vsync.tools.beside import beside
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
 from vsync.tools.replicated import LOGGED, Replicated
@@ -38,10 +39,6 @@ AGAIN_SECONDS: Final = 0.2
 CHANGE_BYTES: Final = 32
 RESTARTS_MAX: Final = 64
 """How many restarts a ``Mark`` remembers."""
-
-#: The beginnings of the names of a service's watermarks: the last view in which it may have acknowledged an update; its
-#: starts; and the start that an operator has allowed.
-VIEW, STARTS, FORCED = _WATERMARKS = "view of ", "starts of ", "forced start of "
 
 
 def last_to_fail(marks: Mapping[str, Mark], nodes: Sequence[str]) -> tuple[str, list[str]]:
@@ -178,7 +175,9 @@ class Recovery:
             process = lobby.caller.process
             while not await node.lookup(name):
                 marks = {node.address_of(sender): each for each, sender in await lobby.ask("mark", returns=Mark)}
-                view, starts, forced = [(await process.raise_watermark(of + name, 0)).value for of in _WATERMARKS]
+                view, starts, forced = [
+                    (await process.raise_watermark(of + name, 0)).value for of in (VIEW, STARTS, FORCED)
+                ]
                 first, missing = last_to_fail(marks, self.nodes)
                 doubt = may_be_behind(marks, self.nodes, view, starts)
                 if forced > starts:

@@ -22,13 +22,12 @@ from weakref import WeakKeyDictionary
 from msgspec import Struct, field
 
 from vsync.node import Excluded, Refused
+from vsync.node.watermarks import TOKENS
 from vsync.tools.beside import beside
 from vsync.tools.request import Request
 from vsync.tools.service import Kept, Service
 from vsync.types import Address
 
-TOKENS: Final = "tokens"
-"""The watermark of all fencing tokens."""
 TOKENS_AT_ONCE: Final = 1 << 16
 
 H = TypeVar("H", bound=Hashable)

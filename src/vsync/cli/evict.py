@@ -1,0 +1,35 @@
+"""`vsync evict ADDRESS PROCESS`: excludes a process from all its groups.
+
+JSON: `process`, and the address of its `node`.
+"""
+
+import argparse
+import asyncio
+
+from rich.text import Text
+
+from vsync.cli import status
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.node.network import Network
+from vsync.node.orders import evict
+from vsync.types import Address
+
+DESCRIPTION = (
+    "Exclude a process that hangs from all its groups; its node goes on. Name any node of the cluster. "
+    "If the process is the last holder of a group's state, that state is lost."
+)
+
+
+def add_arguments(command: argparse.ArgumentParser) -> None:
+    """Declares the arguments of the command."""
+    status.add_arguments(command)
+    command.add_argument("process", metavar="PROCESS", help="its address, such as 2.1.3; `vsync status` lists them")
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Runs the command."""
+    process = Address.parse(arguments.process)
+    node = asyncio.run(evict(arguments.address, process, Network(arguments.key)))
+    terminal.show(Text(f"{process} at {node} is evicted."))
+    return Outcome(exit=Exit.HOLDS, fields={"process": str(process), "node": node})

@@ -1,0 +1,67 @@
+"""Orders that an operator gives a running cluster: evict a process, and force the restart of a logged service."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.node.events import LOBBY
+from vsync.node.frames import Evict, RaiseWatermark
+from vsync.node.network import Network
+from vsync.node.status import answer_of, status_of
+from vsync.node.watermarks import FORCED, STARTS
+from vsync.types import Address, Kind
+
+RESTART_SECONDS: Final = 10
+POLL_SECONDS: Final = 0.1
+
+
+async def evict(address: str, process: Address, network: Network) -> str:
+    """Exclude a process from all its groups, and return the address of its node. ``address`` is that of any node.
+
+    Errors: ``InputError`` if there is no such process, or its node does not answer.
+    """
+    if process.kind is not Kind.PROCESS:
+        raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
+    host = (await _status(address, network))["sites"].get(str(process.at))
+    if host is None:
+        raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
+    await _status(host, network)
+    if refusal := (await answer_of(host, network, Evict(process))).refusal:
+        raise InputError(f"{host} has evicted nothing, since {refusal}: see `vsync status {host}`")
+    return str(host)
+
+
+async def waiting_to_restart(address: str, service: str, network: Network) -> tuple[list[str], int]:
+    """The nodes whose members wait to restart a service, and the number of its next start.
+
+    Errors: ``InputError`` if the service runs, or nobody waits.
+    """
+    status = await _status(address, network)
+    if service in status["groups"]:
+        raise InputError(f"{service!r} is running, so there is nothing to restart")
+    if (lobby := status["groups"].get(LOBBY + service)) is None:
+        waiting = [repr(name.removeprefix(LOBBY)) for name in status["groups"] if name.startswith(LOBBY)]
+        hint = f"these do: {', '.join(waiting)}" if waiting else "start its members first"
+        raise InputError(f"no member waits to restart {service!r}: {hint}")
+    nodes = sorted(status["cluster"][Address.parse(member).site - 1] for member in lobby["members"])
+    return nodes, status["watermarks"].get(STARTS + service, 0) + 1
+
+
+async def force_restart(address: str, service: str, start: int, network: Network) -> bool:
+    """Allow this start of a service from a log that may be behind; return whether it has been made in time."""
+    await answer_of(address, network, RaiseWatermark(FORCED + service, start))
+    for _ in range(round(RESTART_SECONDS / POLL_SECONDS)):
+        status = await status_of(address, network)
+        if service in status["groups"] or status["watermarks"].get(STARTS + service, 0) >= start:
+            return True
+        await asyncio.sleep(POLL_SECONDS)
+    return False
+
+
+async def _status(address: str, network: Network) -> dict[str, Any]:
+    status = await status_of(address, network)
+    if "watermarks" not in status:
+        raise InputError(f"{address} runs an older release, which cannot take this order: upgrade it")
+    return status
