@@ -139,6 +139,7 @@ class Guest:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")
             self.connection.allow_states()
             if call.version > 1:
+                self._reports = True
                 self.connection.allow_unsent(UNSENT_BYTES_MAX)
             self.told(self.site.about())
             self._starting = self.site.lives.start(self._start(call.version))

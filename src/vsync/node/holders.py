@@ -13,7 +13,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Callable, Coroutine, Iterator
-from typing import Any
+from typing import Any, Final
+
+from attrs import define
 
 from vsync.node.driver import Driver
 from vsync.node.network import Connection
@@ -21,7 +23,18 @@ from vsync.node.peers import Peers
 from vsync.node.settings import Settings
 from vsync.types import Address, Group
 
+GRACE_SECONDS: Final = 1
+"""How long a last holder stays spared when nobody waits for it any more: its next heartbeat may be on its way."""
+
 Start = Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]]
+
+
+@define
+class Probe:
+    """The connection to a silent site, and the time when that ``ends`` being spared."""
+
+    task: asyncio.Task[None]
+    ends: float
 
 
 class Holders:
@@ -34,8 +47,8 @@ class Holders:
         self._peers = peers
         self._settings = settings
         self._start = start
-        self._probes: dict[Address, tuple[asyncio.Task[None], float]] = {}  # each with the time when it began
-        self._awaited_at: dict[str, float] = {}  # when somebody last waited for the state of each group
+        self._probes: dict[Address, Probe] = {}
+        self._awaited: dict[str, tuple[float, set[Address]]] = {}  # by group: when who has last waited for its state
         self._loop = asyncio.get_running_loop()
 
     def awaiting(self) -> tuple[tuple[str, Address], ...]:
@@ -52,8 +65,8 @@ class Holders:
     def spared(self) -> set[Address]:
         """The suspected sites that this one is not to propose for exclusion."""
         views, detector, now = self._site.views, self._site.detector, self._loop.time()
-        gone = set(views.suspects)
-        silent = set(views.suspected) - (detector.blamed if detector else set())
+        gone, blamed = set(views.suspects), detector.blamed if detector else set()
+        silent = {site for site in views.suspected if site not in blamed and self._peers.said_by(site, self._system)}
         last, busy = set[Address](), set[Address]()
         for group, holders, waiting in self._transfers():
             if gone.issuperset(each.at for each in holders):
@@ -61,37 +74,36 @@ class Holders:
             if waiting:
                 busy.update(each.at for each in (*holders[:1], *group.sharing.intersection(waiting)))
         for site in self._probes.keys() - silent:
-            self._probes.pop(site)[0].cancel()
+            self._probes.pop(site).task.cancel()
         for site in sorted((silent & (last | busy)) - self._probes.keys()):
-            self._probes[site] = self._start(self._probe(site)), now
-        return {
-            site
-            for site, (probe, began) in self._probes.items()
-            if not probe.done() and (site in last or (site in busy and now - began < self._settings.unread_seconds_max))
-        }
+            self._probes[site] = Probe(self._start(self._probe(site)), now + self._settings.unread_seconds_max)
+        for site in last.intersection(self._probes):
+            self._probes[site].ends = max(self._probes[site].ends, now + GRACE_SECONDS)
+        return {site for site, probe in self._probes.items() if not probe.task.done() and now < probe.ends}
 
     def close(self) -> None:
         """End all probes."""
-        for probe, _ in self._probes.values():
-            probe.cancel()
+        for probe in self._probes.values():
+            probe.task.cancel()
 
     def _transfers(self) -> Iterator[tuple[Group, list[Address], set[Address]]]:
         """Each group whose state is awaited, with its holders, oldest first, and the processes that wait.
 
-        A group stays among them for a while: its holder may still be saving for a joiner that has crashed.
+        If these vanish without it, the group stays among them for a while: its holder may still be saving.
         """
         view, now = self._site.views.view, self._loop.time()
         hellos = [self._peers.said_by(site, self._system) for site in view.sites] if view else []
         waiting: dict[str, set[Address]] = {}
         for name, process in (*self.awaiting(), *(each for hello in hellos if hello for each in hello.awaiting)):
             waiting.setdefault(name, set()).add(process)
-            self._awaited_at[name] = now
-        for name, awaited_at in list(self._awaited_at.items()):
-            if now - awaited_at > self._settings.unread_seconds_max:
-                del self._awaited_at[name]
-            elif group := self._site.groups.lookup(name):
-                lacking = waiting.get(name, set())
-                yield group, [p for p in group.view.members if p in group.sharing and p not in lacking], lacking
+        self._awaited |= {name: (now, processes) for name, processes in waiting.items()}
+        for name, (awaited_at, waited) in list(self._awaited.items()):
+            group, lacking = self._site.groups.lookup(name), waiting.get(name, set())
+            holders = [p for p in group.view.members if p in group.sharing and p not in lacking] if group else []
+            if group and holders and not waited <= {*holders} and now - awaited_at <= self._settings.unread_seconds_max:
+                yield group, holders, lacking
+            else:
+                del self._awaited[name]
 
     async def _probe(self, site: Address) -> None:
         """Last as long as the process of a site exists and does not run; one that runs hangs up on a silent caller."""

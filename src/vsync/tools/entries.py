@@ -162,6 +162,7 @@ class Entries:
         is_meant = isinstance(error, VsyncError)
         is_told = request.wants_replies and not request.is_answered
         try:
+            request.process.must_run()
             request.refuse(str(error) if is_meant else repr(error))
         except Excluded:
             return

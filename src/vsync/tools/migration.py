@@ -82,7 +82,8 @@ class Migration:
 
     def _has_lost_the_state(self) -> bool:
         """Whether the roster lacks the announcement: all who could have given it have failed."""
-        return self._old in self.roster.places and self._old not in self.roster.successors
+        is_unannounced = self._old in self.roster.places and self._old not in self.roster.successors
+        return is_unannounced or (self._old is not None and self.service.group.brought_state)
 
     def _ranked(self, view: tuple[Address, ...]) -> tuple[Address, ...]:
         places = self.roster.ranked(view)

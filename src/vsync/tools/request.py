@@ -37,6 +37,7 @@ class Request(Generic[T]):
         self.quorum = 0
         self.copies: tuple[Address, ...] = ()  # who else gets the answer
         self.is_update = False  # whether all members have to succeed with it, or all to fail
+        self.process = process
         self.post: Callable[[Route, object], None] = process.post  # sends the answer
 
     @property

@@ -19,6 +19,7 @@ from attrs import frozen
 from vsync import tools
 from vsync.node import Node
 from vsync.testing import Cluster, simulate
+from vsync.testing.virtual_network import EPOCH
 from vsync.tools.boards import Table
 
 WELCOME: Final = "an older member welcomes the new one, so that somebody goes on from view to view"
@@ -126,7 +127,7 @@ def table1() -> list[Cost]:
         async with contextlib.AsyncExitStack() as block:
             async for name in _calls(cluster, block):
                 await asyncio.sleep(0.2)
-                ends[name] = int(asyncio.get_running_loop().time() * 1e9)
+                ends[name] = EPOCH + int(asyncio.get_running_loop().time() * 1e9)
 
     (trace,) = simulate(lambda node: node.ready(), nodes=4, faults=direct, steps=True).traces
     counted = {name: Counter[str]() for name in ends}

@@ -87,7 +87,7 @@ class Group:
             await self.process.multicast(route, data)
 
     async def flush(self) -> None:
-        """Wait until all that this application has multicast is in the streams of all its destinations."""
+        """Wait until all that this application has multicast has reached the nodes of all its destinations."""
         await self.process.flush()
 
     async def configure(self, key: str, value: str) -> None:
