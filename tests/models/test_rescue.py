@@ -60,12 +60,14 @@ async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
 
 @story(remember=True, worlds=VIRTUAL)
 async def test_of_two_that_ask_one_witness_one_goes_on(live: Live) -> None:
-    """They do not reach each other."""
+    """They do not reach each other. All fall silent at once, so no view with both is proposed in between."""
     a, b, _ = await live.members()
     live.wires.delay_seconds = 0.04, 0.04
-    live.crash(3)
-    live.wires.cut |= {tuple(live.addresses[:2]), tuple(live.addresses[1::-1])}
+    live.cut(1)
+    live.cut(2)
     await asyncio.sleep(3)
+    live.crash(3)
+    live.wires.cut &= {tuple(live.addresses[:2]), tuple(live.addresses[1::-1])}
     await live.start(3)
     await until(lambda: {a.size, b.size} == {1, 3}, seconds=4)  # the witness first waits out its promises
 

@@ -165,14 +165,14 @@ async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(
     one, _ = await live.start(1, 2, new=True)
     (other,) = await live.start(3, cluster=live.addresses[::2])
     await until(lambda: "another list of nodes" in trouble(other, one))
-    for versions in ((5, 6), (4, 5)):
+    for versions in ((6, 7), (5, 6)):
         live.crash(3)
         (newer,) = await live.start(3)
         discovery = newer._access.lives.discovery
         discovery.hello = lambda hello=discovery.hello, own=versions: msgspec.structs.replace(hello(), versions=own)
         newer._access.lives.reconsider()
-        if versions == (5, 6):
-            await until(lambda node=newer: trouble(node, one).endswith("4 to 4, and this node 5 to 6: upgrade it"))
+        if versions == (6, 7):
+            await until(lambda node=newer: trouble(node, one).endswith("4 to 5, and this node 6 to 7: upgrade it"))
             await until(lambda node=newer: trouble(one, node).endswith("upgrade this node"))
     await newer.ready()
 

@@ -125,9 +125,3 @@ def test_tlc_allows_the_steps_of_the_tools_and_not_those_of_broken_ones(monkeypa
     refused = set(forbidden(right.union(*wrong)))
     assert not refused & right
     assert [bool(refused & each) for each in wrong] == [True] * 5
-
-
-@pytest.mark.parametrize("seed", [20148, 20250])
-def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed: int) -> None:
-    """All members crash after its join, and before the state has come."""
-    assert tried(("migration", seed))[2:] == ({}, "")

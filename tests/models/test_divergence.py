@@ -1,0 +1,169 @@
+"""Replicas do not differ in silence, and results that have left the group stand."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+
+from vsync import tools
+from vsync.testing import simulate
+
+
+def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
+    """Nodes 1 to 3 keep a list; `fails(node, value)` says where an update raises. Node 4 runs the script.
+
+    Return the copies at the end, and how often each member has begun.
+    """
+    items, starts = {}, Counter()
+
+    async def main(node):
+        class Values(list):
+            def update(self, value: int) -> list[int]:
+                if starts[node.number] == 1 and fails(node.number, value):
+                    raise OSError(28, "No space left on device")
+                self.append(value)
+                return self
+
+            def read(self, query: None) -> list[int]:
+                return self
+
+            def checkpoint(self):
+                return [bytes(self)]
+
+            def restore(self, chunks):
+                self[:] = chunks[0]
+
+        if node.number < 4:
+            starts[node.number] += 1
+            await asyncio.sleep(node.number / 10)
+            item = tools.Replicated(service := tools.Service(node, "s"), "values", Values, updates=updates)
+            if logged:
+                tools.Recovery(service, nodes=node.cluster[:3])
+            async with service:
+                items[node.number] = item
+                await service.serve()
+
+    async def direct(cluster):
+        await asyncio.sleep(2)
+        await script(tools.Item(tools.Client(cluster.nodes[4], "s"), "values"), items, cluster)
+        await asyncio.sleep(3)
+        copies.extend(list(item.data) for item in items.values())
+        cluster.crash(*cluster.numbers)
+
+    copies = []
+    simulate(main, nodes=4, faults=direct, directories=True, seed=seed, **options)
+    return copies, dict(starts)
+
+
+@pytest.mark.parametrize("logged", [False, True])
+@pytest.mark.parametrize("failing", [{1}, {3}, {1, 2}])
+def test_a_member_at_which_an_update_raises_alone_rejoins(failing, logged):
+    """No result of its copy gets out, although the oldest member's is the one that is returned."""
+
+    async def script(item, items, cluster):
+        await item.send(1)
+        results = await asyncio.gather(item.update(2), items[min(failing)].read(), return_exceptions=True)
+        assert results[0] == [1, 2]
+        assert results[1] != [2]
+
+    copies, starts = run(script, lambda node, value: node in failing and value == 1, logged=logged)
+    assert copies == [[1, 2]] * 3
+    assert starts == {node: 1 + (node in failing) for node in (1, 2, 3)}
+
+
+def test_an_update_that_raises_everywhere_excludes_nobody():
+    """The caller is told, and nothing is remembered of it."""
+
+    async def script(item, items, cluster):
+        with pytest.raises(tools.EntryFailed, match="No space"):
+            await item.update(1)
+        assert await item.update(2) == [2]
+        await asyncio.sleep(1)
+        assert not any(each.service.doubts._raised for each in items.values())
+
+    assert run(script, lambda node, value: value == 1) == ([[2]] * 3, {1: 1, 2: 1, 3: 1})
+
+
+@pytest.mark.parametrize("updates", ["abcast", "cbcast"])
+@pytest.mark.parametrize("seed", range(5))
+def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed):
+    """Otherwise the state would be lost."""
+
+    async def script(item, items, cluster):
+        await item.update(9)
+        await asyncio.gather(*(items[node].send(node) for node in (1, 2, 3)))
+
+    copies, starts = run(script, lambda node, value: node == value, updates=updates, seed=seed)
+    assert copies[0][0] == 9
+    assert sorted(copies[0]) == sorted(copies[1]) == sorted(copies[2])
+    assert 1 in starts.values()
+
+
+def test_different_results_are_reported(caplog):
+    """Nobody can tell which copy is right."""
+
+    async def script(item, items, cluster):
+        await item.update(1)
+        assert "different results" not in caplog.text
+        items[2].data.append(7)
+        await item.update(2)
+        assert "different results" in caplog.text
+
+    run(script, lambda node, value: False)
+
+
+@pytest.mark.parametrize("linearizable", [False, True])
+def test_only_a_linearizable_read_never_goes_back(linearizable):
+    """The update is on its way to a member whose process is paused; a read has shown it; then that member reads."""
+
+    async def script(item, items, cluster):
+        cluster.pause(3, only="application")
+        update = asyncio.create_task(item.update(1))
+        await asyncio.sleep(0.2)
+        read = asyncio.create_task(items[1].read(linearizable=linearizable))
+        await asyncio.sleep(0.2)
+        assert items[3].data == []
+        assert read.done() != linearizable
+        cluster.resume(3)
+        assert await read == await update == [1]
+
+    run(script, lambda node, value: False, daemons=True)
+
+
+def test_members_refuse_a_value_that_their_readers_could_not_decode():
+    """A client writes to the item of a board."""
+
+    async def main(node):
+        if node.number == 3:
+            await asyncio.sleep(1)
+            with pytest.raises(tools.EntryFailed, match="another type"):
+                await tools.Item(tools.Client(node, "s"), "notes").update({"good": b"\xa1a", "bad": b"\x07"})
+            return {}
+        board = tools.Board(service := tools.Service(node, "s"), "notes", str)
+        async with service:
+            await asyncio.sleep(2)
+            return await board.read()
+
+    assert list(simulate(main).results.values()) == [{}] * 3
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_only_one_caller_is_told_that_it_came_first(seed):
+    """The first to hear so is partitioned in that moment."""
+    winners, clusters = [], []
+
+    async def main(node):
+        service, claims = tools.Service(node, "seat"), []
+        service.entry(lambda request: claims.append(request.body) or claims[0], name="claim", requires="abcast")
+        async with service:
+            await asyncio.sleep(1 - asyncio.get_running_loop().time())
+            if node.number < 3 and await service.call("claim", node.number) == node.number:
+                winners.append(node.number)
+                clusters[0].cut(node.number)
+            await service.serve()
+
+    async def faults(cluster):
+        clusters.append(cluster)
+
+    simulate(main, seed=seed, faults=faults, seconds=4)
+    assert len(winners) == 1

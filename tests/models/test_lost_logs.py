@@ -1,0 +1,171 @@
+"""Recovery never restarts from a log that may be behind by itself, and never overwrites one that is ahead."""
+
+import asyncio
+
+import pytest
+
+from vsync import Refused, tools
+from vsync.errors import InputError
+from vsync.node.orders import force_restart, waiting_to_restart
+from vsync.testing import simulate
+from vsync.testing.virtual_network import Plug
+from vsync.tools.log import Mark
+from vsync.tools.recovery import is_ahead
+
+LOG = "till.log.*"
+
+
+class Total:
+    value = 0
+
+    def update(self, amount: int) -> int:
+        self.value += amount
+        return self.value
+
+
+class Tills:
+    """Members at the nodes in `running`; node 4 has none. `errors` has what has ended them."""
+
+    def __init__(self):
+        self.running, self.items, self.errors = {1, 2, 3}, {}, {}
+
+    async def main(self, node):
+        while node.number not in self.running:
+            await asyncio.sleep(0.1)
+        item = tools.Replicated(service := tools.Service(node, "till"), "total", Total)
+        tools.Recovery(service, nodes=node.cluster[:3])
+        try:
+            async with service:
+                self.items[node.number] = item
+                await service.serve()
+        except tools.StorageError as error:
+            self.errors[node.number] = str(error)
+
+    async def restart(self, cluster, running, damage=None):
+        cluster.crash(*cluster.numbers)
+        if damage:
+            await damage()
+        self.running = set(running)
+        self.items.clear()
+        cluster.start(*cluster.numbers)
+        await asyncio.sleep(3)
+
+    def values(self):
+        return {number: item.data.value for number, item in self.items.items()}
+
+    async def leave_node_2_behind(self, cluster):
+        """Its log has 1, and a view with nodes 1 and 2. Nodes 1 and 3 log 101. Return a backup of node 1 with 1."""
+        await asyncio.sleep(2)
+        await self.items[1].update(1)
+        self.running.remove(3)
+        self.items[3].service.stop()
+        await asyncio.sleep(1)
+        backup = cluster.backup(1)
+        cluster.crash(2)
+        await asyncio.sleep(1)
+        cluster.crash(3)
+        self.running.add(3)
+        cluster.start(3)
+        await asyncio.sleep(2)
+        assert await self.items[1].update(100) == 101
+        return backup
+
+
+def run(script):
+    async def direct(cluster):
+        await script(tills, cluster)
+        cluster.crash(*cluster.numbers)
+
+    tills = Tills()
+    simulate(tills.main, nodes=5, faults=direct, directories=True)
+
+
+@pytest.mark.parametrize("damage", ["lost log", "lost directory", "outdated log", "outdated directory"])
+def test_the_group_waits_for_the_latest_log(damage):
+    """Nodes 1 and 2 are all of the latest view that they know of. When node 3 comes, nothing is lost."""
+
+    async def script(tills, cluster):
+        backup = await tills.leave_node_2_behind(cluster)
+        files = LOG if "log" in damage else "*"
+        spoil = (
+            (lambda: cluster.lose_files(1, files)) if "lost" in damage else lambda: cluster.restore(1, backup, files)
+        )
+        await tills.restart(cluster, {1, 2}, spoil)
+        assert tills.values() == {}
+        assert cluster.nodes[1].status()["lacks_states"] == ["till"]
+        tills.running.add(3)
+        await asyncio.sleep(3)
+        assert tills.values() == {1: 101, 2: 101, 3: 101}
+
+    run(script)
+
+
+def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
+    """That member refuses to join, however far the group has got since. The manual's way back to its log works."""
+
+    async def script(tills, cluster):
+        address, network = cluster.nodes[4].address, Plug(cluster._wires, "an operator")
+        await tills.leave_node_2_behind(cluster)
+        with pytest.raises(Refused, match="no member waits"):
+            await tools.force_recovery(cluster.nodes[4], "till")
+        with pytest.raises(InputError, match="is running"):
+            await waiting_to_restart(address, "till", network)
+        await tills.restart(cluster, {1, 2}, lambda: cluster.lose_files(1, LOG))
+        with pytest.raises(InputError, match="these do: 'till'"):
+            await waiting_to_restart(address, "tll", network)
+        nodes, start = await waiting_to_restart(address, "till", network)
+        assert nodes == list(cluster.nodes[4].cluster[:2])
+        assert await force_restart(address, "till", start, network)
+        await asyncio.sleep(1)
+        for _ in range(5):
+            await tills.items[1].update(1)
+        tills.running.add(3)
+        await asyncio.sleep(3)
+        assert tills.values() == {1: 6, 2: 6}
+        assert "has updates that 'till' lacks" in tills.errors[3]
+
+        async def move_the_others_away():
+            for number in (1, 2):
+                await cluster.lose_files(number, LOG)
+
+        await tills.restart(cluster, {1, 2, 3}, move_the_others_away)
+        assert tills.values() == {}  # the first order is used up
+        await tools.force_recovery(cluster.nodes[4], "till")
+        await asyncio.sleep(3)
+        assert tills.values() == {1: 101, 2: 101, 3: 101}
+
+    run(script)
+
+
+def test_a_member_that_has_missed_restarts_joins():
+    """Its log is behind, not ahead."""
+
+    async def script(tills, cluster):
+        await tills.leave_node_2_behind(cluster)
+        for _ in range(2):
+            await tills.restart(cluster, {1, 3})
+            await tills.items[1].update(1)
+        tills.running.add(2)
+        await asyncio.sleep(3)
+        assert tills.values() == {1: 103, 2: 103, 3: 103}
+
+    run(script)
+
+
+@pytest.mark.parametrize(
+    ("log", "group", "expected"),
+    [
+        (Mark(), Mark(2, 5, 9), False),
+        (Mark(2, 3, 10), Mark(2, 5, 9), False),  # it has logged a CBCAST of a sender that failed with it
+        (Mark(2, 7, 10), Mark(2, 5, 9), True),
+        (Mark(1, 4, 9), Mark(3, 2, 9), False),  # the previous release has restarted the group
+        (Mark(1, 4, 10), Mark(3, 2, 9), True),
+        (Mark(1, 4, 5), Mark(4, 2, 20, restarts=((3, 6, 9),)), False),
+        (Mark(3, 6, 10), Mark(4, 2, 20, restarts=((3, 6, 9),)), True),
+        (Mark(3, 1, 5), Mark(4, 2, 20, restarts=((0, 0, 0),)), True),
+        (Mark(4, 1, 5, restarts=((3, 7, 4),)), Mark(4, 2, 20, restarts=((3, 6, 2),)), True),
+    ],
+)
+def test_which_logs_are_ahead(log, group, expected):
+    """Logs of the previous release name no restarts."""
+    assert is_ahead(log, group) == expected
