@@ -26,7 +26,7 @@ from vsync.sim.nodes.progress import PROGRESS
 from vsync.testing import ReplicasDiffer, SimulatedGroup
 
 ROOT = Path(__file__).parents[2]
-FOLDERS = ("spec", "src", "tests", "traces")
+FOLDERS = ("docs", "spec", "src", "tests", "traces")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md"))])
 
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
@@ -139,7 +139,10 @@ def test_the_page_on_traces(elsewhere: Path) -> None:
     assert names["judgement"].counts.events == 3
 
 
-@pytest.mark.parametrize("name", ["README.md", "src/vsync/sim/README.md", "src/vsync/node/README.md"])
+DOCS = [f"docs/{topic}.md" for topic in ("consistency", "partitions", "recovery", "state")]
+
+
+@pytest.mark.parametrize("name", ["README.md", "src/vsync/sim/README.md", "src/vsync/node/README.md", *DOCS])
 def test_the_python_of_other_pages(name: str, elsewhere: Path) -> None:
     """The Python examples run, and their assertions hold."""
     assert [*run_blocks(name)]
