@@ -8,20 +8,24 @@
 - `hypothesis`: steps of the tests' state machine for CBCAST.
 - `machines`: multicasts that three sites in one process carry a second, with no network between them. With
   `--beside PYTHON`, another release takes turns with this one: that of the environment of that Python.
-- `live`: three real nodes, as processes of this machine: messages a second, and the time of a lone message.
-  With `--peers FOLDER`, other systems take turns with them.
+- `live`: three real nodes, as processes of this machine: throughput and latency. With `--peers FOLDER`, other systems
+  take turns with them; with `--beside PYTHON`, another release does, and the ratios of the medians are shown.
+- `transfer`: a streamed state of `--megabytes` goes to a joiner, embedded and at daemons, while another group
+  multicasts: the time, exclusions, the longest pause of that group, and the peak memory of each process.
 
 Speeds are measured by processor time, those of TLC also by elapsed time, those of real nodes only so. A low speed is
 not a violation. If a part cannot be measured, the others still are.
 
 JSON: `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they were measured: objects with the fields of
-the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them. `live` has a list, too.
+the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them. `live` and `transfer` have
+lists, too, of the classes in `vsync.dev.live`.
 
 Spec: TraceService. Paper: none.
 """
 
 import argparse
 import asyncio
+import itertools
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -37,14 +41,17 @@ from vsync.dev.bench import machines
 from vsync.dev.bench.alone import Alone
 from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
 from vsync.dev.live import peers
-from vsync.dev.live.compared import compared
+from vsync.dev.live.compared import COMPARED, Figures, compared
+from vsync.dev.live.transfer import describe, measure_transfer
+from vsync.dev.live.transfer_member import FORMS
 from vsync.dev.tools.live import AT_ONCE, rates
 from vsync.errors import EngineError
 
 DESCRIPTION = (
     "Measure the speed of the streaming judge, of TLC on many traces at once and one by one, of the simulator with and "
     "without recording, of a Hypothesis state machine, and of the state machines of three sites: how many "
-    "multicasts they deliver in a second of one processor, without a network; of three real nodes; and of the tools."
+    "multicasts they deliver in a second of one processor, without a network; of three real nodes; of a state "
+    "transfer between them; and of the tools."
 )
 Row = tuple[str, str, str]
 ONE_PROCESSOR = "one processor, three sites"
@@ -70,12 +77,15 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--seconds", type=positive, default=1, metavar="N", help="seconds for each load of machines and nodes (1)"
     )
     command.add_argument(
-        "--beside", type=_python, metavar="PYTHON", help="measure judge and machines of that environment, too"
+        "--beside", type=_python, metavar="PYTHON", help="also measure that release: judge, machines, live"
     )
     command.add_argument(
         "--rounds", type=positive, default=1, metavar="N", help="measure real nodes N times; the median counts (1)"
     )
     command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
+    command.add_argument(
+        "--megabytes", type=positive, default=64, metavar="N", help="size of the state that is transferred (64)"
+    )
     command.add_argument(
         "--examples", type=positive, default=100, metavar="N", help="number of examples of the state machine (100)"
     )
@@ -194,19 +204,44 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
 def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
     rows: list[Row] = []
     others = peers.installed(arguments.peers) if arguments.peers else ()
-    found = list(compared(others, arguments.seconds, meter.note, arguments.rounds))
+    found = list(compared(others, arguments.seconds, meter.note, arguments.rounds, arguments.beside))
     for each in found:
-        what = f"{each.system}, {each.kind}, {each.size:,} bytes"
-        alone = f"alone: {1000 * each.p50_seconds:.2f} ms, p99 {1000 * each.p99_seconds:.2f} ms"
-        rows += [
-            (f"{what}, one sends", _speed(each.one_sends), alone),
-            (f"{what}, all send", _speed(each.all_send), ""),
-        ]
-        for who, gap in (("site", each.site_killed), ("process", each.process_killed)):
-            if gap:
-                view = f"next view: {1000 * gap.view_seconds:,.0f} ms" if gap.view_seconds else ""
-                rows.append((f"{each.system}, a {who} is killed", f"gap: {1000 * gap.seconds:,.0f} ms", view))
-    return rows, [attrs.asdict(each) for each in found]
+        rows += _live_rows(each)
+        if each.beside:
+            rows += _live_rows(each.beside)
+            one, three, usual, high = (f"{each.ratios[name]:.2f}" if name in each.ratios else "-" for name in COMPARED)
+            rows.append(("this release / the other", f"one {one}, all {three}", f"latency: {usual}, p99 {high}"))
+    return rows, [attrs.asdict(each) | {"ratios": each.ratios} for each in found]
+
+
+def _live_rows(figures: Figures) -> list[Row]:
+    what = f"{figures.system}, {figures.kind}, {figures.size:,} bytes"
+    latency = f"latency: {1000 * figures.p50_seconds:.2f} ms, p99 {1000 * figures.p99_seconds:.2f} ms"
+    rows = [
+        (f"{what}, one sends", _speed(figures.one_sends), latency),
+        (f"{what}, all send", _speed(figures.all_send), ""),
+    ]
+    for who, gap in (("site", figures.site_killed), ("process", figures.process_killed)):
+        if gap:
+            view = f"next view: {1000 * gap.view_seconds:,.0f} ms" if gap.view_seconds else ""
+            rows.append((f"{figures.system}, a {who} is killed", f"gap: {1000 * gap.seconds:,.0f} ms", view))
+    return rows
+
+
+def _transfer(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+    rows: list[Row] = []
+    fields: list[dict[str, Any]] = []
+    for form, at_daemons in itertools.product(FORMS, (False, True)):
+        meter.note(what := f"{arguments.megabytes:,} MB {describe(form, at_daemons)}")
+        found = asyncio.run(measure_transfer(form, arguments.megabytes, at_daemons=at_daemons))
+        pause, quiet = (f"{1000 * seconds:,.0f} ms" for seconds in (found.pause_seconds, found.quiet_pause_seconds))
+        rows.append((what, f"{found.seconds:.2f} s", f"exclusions: {found.exclusions}"))
+        rows.append(("  longest pause of another group", pause, f"before: {quiet}"))
+        for process, multiple in found.peak_multiples.items():
+            peak = f"{found.peak_megabytes[process]:,.0f} MB"
+            rows.append((f"  peak memory, {process}", peak, f"{multiple:.2f} x the state"))
+        fields.append(attrs.asdict(found) | {"peak_multiples": found.peak_multiples})
+    return rows, fields
 
 
 def _tools(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
@@ -237,5 +272,6 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], tuple[list[Row], Any]]] =
     "hypothesis": _hypothesis,
     "machines": _machines,
     "live": _live,
+    "transfer": _transfer,
     "tools": _tools,
 }

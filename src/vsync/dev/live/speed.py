@@ -10,9 +10,10 @@ import contextlib
 import json
 import time
 from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any, Final
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from vsync.dev.live import member
 from vsync.dev.live.hosts import Hosts
@@ -45,6 +46,17 @@ class System:
     needs_hosts: bool = False
     outlives_a_member: bool = True
     sockets: str = ""  # a folder, if each member has a daemon
+    python: tuple[str, ...] = PYTHON  # runs the daemons
+
+    def of_release(self, python: Path) -> System:
+        """This system of vsync, with the members and daemons of the release that is installed for another Python.
+
+        That Python runs isolated, so it cannot import this release through PYTHONPATH or the working directory. Both
+        releases run this one's `member.py`, which therefore may use only what the other one offers, too.
+        """
+        isolated = (str(python), "-u", "-I")
+        command = (*isolated, *self.command[len(self.python) :])
+        return evolve(self, name=f"{self.name} (other release)", command=command, python=isolated)
 
     def throughput(self, kind: str, senders: int, size: int, seconds: int) -> float:
         """How many messages the slowest member reads a second, while so many multicast as fast as they can."""
@@ -85,8 +97,9 @@ class System:
         assert self.hosts or not self.needs_hosts
         socket = self.sockets and self.sockets + "/{number}"
         settings = {"keys": self.keys, "insecure": str(not self.keys).lower(), "socket": socket}
-        cluster, daemons = LocalCluster((), 3, **settings), LocalCluster(("-m", "vsync", "node"), 3, **settings)
+        cluster, daemons = LocalCluster((), 3, **settings), LocalCluster((), 3, **settings)
         cluster.commands = {number: [*self.command, *map(str, arguments)] for number in cluster.addresses}
+        daemons.commands = {number: [*self.python, "-m", "vsync", "node"] for number in daemons.addresses}
         if self.hosts:
             self.hosts.place(cluster)
             self.hosts.place(daemons)
