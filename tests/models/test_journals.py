@@ -62,7 +62,7 @@ def test_a_replay_goes_through_exclusions(tmp_path) -> None:
     assert again == logs
 
 
-@pytest.mark.parametrize("data", [b"", b"vsync journal 2\n", b"vsync journal 1\n", b"vsync journal 1\n\0\0\0\1\xc1"])
+@pytest.mark.parametrize("data", [b"", b"vsync journal 3\n", b"vsync journal 1\n", b"vsync journal 1\n\0\0\0\1\xc1"])
 def test_what_is_no_journal_is_refused(data: bytes, tmp_path) -> None:
     """The application has not run."""
     (tmp_path / "file").write_bytes(data)
