@@ -81,7 +81,7 @@ class Leasing(RuleBasedStateMachine):
 
 
 def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
-    """Lease!NoSplitBrainInv."""
+    """Lease!ExclusionInv."""
     run_state_machine_as_test(Leasing)
 
 

@@ -183,7 +183,7 @@ class Attendant:
             case calls.State():
                 self.seats.saved(call)
             case calls.Give():
-                self.seats.given(call)
+                self.seats.uploads.give(call)
             case calls.Loaded():
                 self.seats.loaded(call)
             case calls.Stalled(reason):

@@ -22,7 +22,7 @@ from vsync.node.network import Connection
 from vsync.node.notices import Notices
 from vsync.node.peers import Peers
 from vsync.node.settings import Settings
-from vsync.node.transfers import Pipe, Upload
+from vsync.node.transfers import Key, Pipe, Upload
 from vsync.node.watermarks import Watermarks
 from vsync.types import Address
 
@@ -42,7 +42,7 @@ class Owner(Protocol):
 
 
 class Duties:
-    """The duties for the site of a driver in this system. ``uploads`` are by group, view, donor and joiner."""
+    """The duties for the site of a driver in this system."""
 
     def __init__(self, driver: Driver, system: str, owner: Owner) -> None:
         self.driver = driver
@@ -52,7 +52,7 @@ class Duties:
         self.leases = Leases(driver, system, owner.peers, owner.settings)
         self.holders = Holders(driver, system, owner.peers, owner.settings, owner.start)
         self.flow = FlowControl(driver, system, owner.peers, owner.review)
-        self.uploads: dict[tuple[str, int, Address, Address], Upload] = {}
+        self.uploads: dict[Key, Upload] = {}
         self._owner = owner
         self._views = driver.site.views
         self._raising: list[tuple[calls.Advance, Notices]] = []

@@ -29,7 +29,7 @@ from vsync.node.duties import Duties
 from vsync.node.events import LOBBY, state_lost
 from vsync.node.frames import Fetch
 from vsync.node.notices import Notices, Place
-from vsync.node.transfers import Download, Upload
+from vsync.node.transfers import Download, Uploads
 from vsync.protocols.groups import NO_SUCH_GROUP, WRONG_CREDENTIALS
 from vsync.types import Address, Group, View
 
@@ -76,7 +76,7 @@ class Seats:
         self.notices = notices
         self.say = notices.say
         self.can_stream = can_stream
-        self._uploads: dict[tuple[str, int, Address], Upload] = {}
+        self.uploads = Uploads(me, duties.uploads, notices.say if can_stream else lambda demand: None)
         self._retrying: dict[str, int] = {}  # the joins that have to be made again, with the seconds left for that
         self.has_news = False  # whether ``go_on`` may have something to do
         self._seats: dict[str, Seat] = {}
@@ -88,9 +88,7 @@ class Seats:
 
     def owes_a_state(self) -> bool:
         """Whether a joiner waits for the process."""
-        if any(not upload.is_given for upload in self._uploads.values()):
-            return True
-        return any(seat.owed and not seat.is_given_up for seat in self._seats.values())
+        return self.uploads.are_owed() or any(seat.owed and not seat.is_given_up for seat in self._seats.values())
 
     def addresses(self) -> list[Address]:
         """The groups that the process is in."""
@@ -140,14 +138,7 @@ class Seats:
         """Take a state, if a joiner waits for it."""
         if (seat := self._seats.get(call.group)) and call.view in seat.owed:
             seat.owed[call.view], self.has_news = (HAS_STATE, call.data), True
-        for (group, view, _), upload in list(self._uploads.items()):
-            if (group, view) == (call.group, call.view) and not upload.is_given:
-                upload.give_whole(call.data)
-
-    def given(self, call: calls.Give) -> None:
-        """Take a piece of a state, if its joiner still waits."""
-        if upload := self._uploads.get((call.group, call.view, call.joiner)):
-            upload.give(call.piece)
+        self.uploads.give_whole(call)
 
     def loaded(self, call: calls.Loaded) -> None:
         """Note how far the process has got with a state that it is given."""
@@ -180,9 +171,7 @@ class Seats:
         """Note each group as it is when the site adds the process: that is told of it later, with all changes since."""
         for group in self.site.groups.groups_of(self.me):
             self._groups.setdefault(group.address, group)
-        for (name, _, joiner), upload in list(self._uploads.items()):
-            if not (present := self.site.groups.lookup(name)) or joiner not in present.view.members:
-                upload.close()
+        self.uploads.drop_departed(self.site.groups.lookup)
 
     def told(self, effect: Told) -> bool:
         """Take what the site tells the process; return whether it concerns a seat."""
@@ -236,9 +225,7 @@ class Seats:
             self.notices.cancel(place, seat.join.group)
 
     def _end_streams(self, seat: Seat) -> None:
-        for (name, _, _), upload in list(self._uploads.items()):
-            if name == seat.join.group and upload.needs_process:
-                upload.close()
+        self.uploads.withdraw(seat.join.group)
         if seat.download:
             seat.download.close()
 
@@ -252,9 +239,7 @@ class Seats:
         elif joiners and not seat.is_given_up:
             seat.owed[view] = (STREAMS, str(self.me).encode())
             seat.saves.append(calls.Save(name, view, joiners if self.can_stream else ()))
-            for joiner in joiners:
-                self._uploads[name, view, joiner] = Upload(name, view, joiner, self._demanded)
-                self.duties.uploads[name, view, self.me, joiner] = self._uploads[name, view, joiner]
+            self.uploads.offer(name, view, joiners)
         else:
             seat.owed[view] = (ASK_AGAIN,)
         if seat.address:
@@ -263,18 +248,8 @@ class Seats:
 
     def _ask_to_save(self, seat: Seat) -> None:
         while seat.saves:
-            save = seat.saves.pop(0)
-            self._tell(save)
-            for joiner in save.joiners:
-                if (save.group, save.view, joiner) not in self._uploads:  # it has gone meanwhile
-                    self.say(calls.Demand(save.group, save.view, joiner, pieces=0))
-
-    def _demanded(self, demand: calls.Demand) -> None:
-        if not demand.pieces:
-            del self._uploads[demand.group, demand.view, demand.joiner]
-            del self.duties.uploads[demand.group, demand.view, self.me, demand.joiner]
-        if self.can_stream:
-            self.say(demand)
+            self._tell(save := seat.saves.pop(0))
+            self.uploads.report_departed(save)
 
     def _installed(self, group: Address, view: View) -> None:
         name = self.name_of(group)

@@ -14,18 +14,21 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final, Protocol
 
 from vsync.errors import RemoteProtocolError
-from vsync.node.calls import Demand, Piece
+from vsync.node.calls import Demand, Give, Piece, Save, State
 from vsync.node.frames import Credit, Fetch, Frame, Ping, StatePiece
 from vsync.node.network import Connection
 from vsync.node.peers import REDIAL_SECONDS
-from vsync.types import Address
+from vsync.types import Address, Group
 
 PIECE_BYTES: Final = 1 << 18
 WINDOW: Final = 16
+
+Key = tuple[str, int, Address, Address]
+"""Of a stream: the name of the group, the view, the donor, and the joiner."""
 
 
 class Dialler(Protocol):
@@ -106,6 +109,61 @@ class Upload:
             first, rest = self._whole[:PIECE_BYTES], self._whole[PIECE_BYTES:]
             self._whole = rest or None
             self.give(Piece([bytes(first)], continues=bool(rest), last=not rest, whole=True))
+
+
+class Uploads:
+    """The streams that one process gives. They are also in ``of_site``, where the connections of joiners find them."""
+
+    def __init__(self, donor: Address, of_site: dict[Key, Upload], demand: Callable[[Demand], None]) -> None:
+        self._donor = donor
+        self._of_site = of_site
+        self._demand = demand
+        self._uploads: dict[tuple[str, int, Address], Upload] = {}
+
+    def offer(self, group: str, view: int, joiners: Iterable[Address]) -> None:
+        """Let these joiners fetch the state of a group at this view."""
+        for joiner in joiners:
+            upload = Upload(group, view, joiner, self._demanded)
+            self._uploads[upload.key] = self._of_site[group, view, self._donor, joiner] = upload
+
+    def are_owed(self) -> bool:
+        """Whether the process has still to give something."""
+        return any(not upload.is_given for upload in self._uploads.values())
+
+    def give(self, call: Give) -> None:
+        """Take a piece, if its joiner still waits."""
+        if upload := self._uploads.get((call.group, call.view, call.joiner)):
+            upload.give(call.piece)
+
+    def give_whole(self, call: State) -> None:
+        """Take a whole state, for all joiners of its view."""
+        for (group, view, _), upload in list(self._uploads.items()):
+            if (group, view) == (call.group, call.view) and not upload.is_given:
+                upload.give_whole(call.data)
+
+    def withdraw(self, group: str) -> None:
+        """End the streams of a group that depend on the process."""
+        for (name, _, _), upload in list(self._uploads.items()):
+            if name == group and upload.needs_process:
+                upload.close()
+
+    def drop_departed(self, lookup: Callable[[str], Group | None]) -> None:
+        """End the streams whose joiners are members no more."""
+        for (name, _, joiner), upload in list(self._uploads.items()):
+            if not (group := lookup(name)) or joiner not in group.view.members:
+                upload.close()
+
+    def report_departed(self, save: Save) -> None:
+        """Tell the process again of the streams that had ended before it was asked to save."""
+        for joiner in save.joiners:
+            if (save.group, save.view, joiner) not in self._uploads:
+                self._demand(Demand(save.group, save.view, joiner, pieces=0))
+
+    def _demanded(self, demand: Demand) -> None:
+        if not demand.pieces:
+            del self._uploads[demand.group, demand.view, demand.joiner]
+            del self._of_site[demand.group, demand.view, self._donor, demand.joiner]
+        self._demand(demand)
 
 
 class Download:

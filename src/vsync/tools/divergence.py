@@ -48,6 +48,10 @@ class Doubts:
 
     def __init__(self, service: Service) -> None:
         self._service = service
+        self.reset()
+
+    def reset(self) -> None:
+        """Begin a membership, with a copy that nothing is known against."""
         self._place: Place = (0, 0)
         self._first_view = 0
         self._numbers = count(1)

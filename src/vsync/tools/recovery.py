@@ -68,7 +68,11 @@ def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, st
 
 
 def is_ahead(log: Mark, group: Mark) -> bool:
-    """Whether a joiner's log may have updates that the group has lost.  Spec: Recovery!IsAhead."""
+    """Whether a joiner's log may have updates that the group has lost.  Spec: Recovery!IsAhead.
+
+    Unlike the specification, this compares views before updates: a member that failed may have logged a CBCAST which
+    the survivors never got, and which nobody was told of.
+    """
     if not log.updates:
         return False
     if log.starts == group.starts:

@@ -248,6 +248,7 @@ class Service(Client):
     @contextlib.asynccontextmanager
     async def member(self, *, create: bool = True) -> AsyncIterator[None]:
         """Join, and serve while the block lasts."""
+        self.doubts.reset()
         async with self.door(create) as self.group:
             self.caller = Caller.of(self.group.process)
             self.watch = await self.caller.watch(self.name)
