@@ -110,6 +110,9 @@ async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
             client.call(**call)
             assert said in (await client.next("excluded"))["reason"]
     async with ByHand.at(live) as client:
+        for name, value, said in (("y" * 2000, 1, "512 bytes"), ("tokens", 2**64 - 1, "must be from 0")):
+            client.call(type="advance", id=4, name=name, value=value)
+            assert said in (await client.next("refusal"))["reason"]
         client.call(type="multicast", id=5, to=client.to, kind="abcast", bodies=encode([bytes(2 << 20)]))
         assert (await client.next("refusal"))["id"] == 5
         client.call(type="multicast", to=client.to, kind="abcast", bodies=b"\x92\xc1\xc1")

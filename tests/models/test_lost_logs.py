@@ -113,9 +113,9 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
         await tills.restart(cluster, {1, 2}, lambda: cluster.lose_files(1, LOG))
         with pytest.raises(InputError, match="these do: 'till'"):
             await waiting_to_restart(address, "tll", network)
-        nodes, start = await waiting_to_restart(address, "till", network)
-        assert nodes == list(cluster.nodes[4].cluster[:2])
-        assert await force_restart(address, "till", start, network)
+        lobby = await waiting_to_restart(address, "till", network)
+        assert lobby.nodes == list(cluster.nodes[4].cluster[:2])
+        assert await force_restart(address, lobby, network)
         await asyncio.sleep(1)
         for _ in range(5):
             await tills.items[1].update(1)
@@ -133,6 +133,26 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
         await tools.force_recovery(cluster.nodes[4], "till")
         await asyncio.sleep(3)
         assert tills.values() == {1: 101, 2: 101, 3: 101}
+
+    run(script)
+
+
+def test_an_order_holds_only_for_the_members_that_the_operator_saw():
+    """The one with the approved log fails before it has acted. Another, whose log is lost, does not restart."""
+
+    async def script(tills, cluster):
+        address, network = cluster.nodes[4].address, Plug(cluster._wires, "an operator")
+        await tills.leave_node_2_behind(cluster)
+        await tills.restart(cluster, {2}, lambda: cluster.lose_files(1, LOG))
+        lobby = await waiting_to_restart(address, "till", network)
+        cluster.pause(2)
+        cluster.nodes[4]._access.lives.raise_watermark(lobby.watermark, lobby.start)
+        cluster.crash(2)
+        tills.running.add(1)
+        await asyncio.sleep(5)
+        assert tills.values() == {}
+        with pytest.raises(InputError, match="other members wait"):
+            await force_restart(address, lobby, network)
 
     run(script)
 

@@ -1,6 +1,7 @@
 """State transfer never endangers the state: streams, slow routines, and donors that fail."""
 
 import asyncio
+import contextlib
 import hashlib
 from itertools import count
 
@@ -113,6 +114,36 @@ async def test_save_and_load_may_be_async(live: Live):
             except TimeoutError:
                 pass
     assert b.log == log == [1, 2]
+
+
+@pytest.mark.parametrize("error", [OSError, asyncio.CancelledError])
+@pytest.mark.parametrize("streams", [False, True])
+def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
+    """The donor catches the error, and reads on."""
+    errors = [error()]
+
+    class Failing(Log):
+        async def save(self):
+            if errors:
+                raise errors.pop()
+            return b"[1]"
+
+    class FailingMidway(Chunked):
+        async def save(self):
+            yield bytes(2 * PIECE_BYTES)
+            if errors:
+                raise errors.pop()
+
+    async def main(node):
+        await asyncio.sleep(node.number)
+        async with node.join("g", state=(state := FailingMidway() if streams else Failing())) as group:
+            while node.number == 1:
+                with contextlib.suppress(OSError):
+                    await anext(group)
+            return state
+
+    assert simulate(main, nodes=2, seconds=5).results[2] == [bytes(2 * PIECE_BYTES) if streams else 1]
+    assert not errors
 
 
 @story(worlds=BOTH)

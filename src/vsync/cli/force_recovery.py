@@ -41,10 +41,12 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     network, service = Network(arguments.key), arguments.service
-    nodes, start = asyncio.run(waiting_to_restart(arguments.address, service, network))
-    print(RISK.format(service=service, nodes=", ".join(nodes)), file=sys.stderr)
+    lobby = asyncio.run(waiting_to_restart(arguments.address, service, network))
+    print(RISK.format(service=service, nodes=", ".join(lobby.nodes)), file=sys.stderr)
     if not arguments.yes:
         confirm("Type yes to restart it: ")
-    restarted = asyncio.run(force_restart(arguments.address, service, start, network))
+    restarted = asyncio.run(force_restart(arguments.address, lobby, network))
     terminal.show(Text("It has restarted." if restarted else "It has not restarted yet: see the logs of its nodes."))
-    return Outcome(exit=Exit.HOLDS if restarted else Exit.VIOLATED, fields={"nodes": nodes, "restarted": restarted})
+    return Outcome(
+        exit=Exit.HOLDS if restarted else Exit.VIOLATED, fields={"nodes": lobby.nodes, "restarted": restarted}
+    )

@@ -128,12 +128,12 @@ class State(_Call, frozen=True):
 
 
 class Give(_Call, frozen=True):
-    """The next piece of the state that a joiner demands."""
+    """The next piece of the state that a joiner demands. Without one, the save has failed: it has to ask again."""
 
     group: str
     view: int
     joiner: Address
-    piece: Piece
+    piece: Piece | None
 
 
 class Loaded(_Call, frozen=True):

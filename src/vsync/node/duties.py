@@ -11,7 +11,7 @@ from typing import Any, Protocol
 
 from msgspec.structs import replace
 
-from vsync.errors import RemoteProtocolError
+from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.node import calls
 from vsync.node.driver import Driver
 from vsync.node.flow import FlowControl
@@ -93,7 +93,9 @@ class Duties:
         return min((self.driver.lease_ends_ms - self.driver.now_ms()) / 1000, self.settings.lease_seconds)
 
     def raise_watermark(self, call: calls.Advance, notices: Notices) -> None:
-        """Raise a watermark, and answer when all sites have it."""
+        """Raise a watermark, and answer when all sites have it.  Errors: ``LocalProtocolError`` past a limit."""
+        if refusal := self._owner.watermarks.refusal(call.name, call.value):
+            raise LocalProtocolError(refusal)
         self._raising.append((call, notices))
         self._owner.raise_watermark(call.name, call.value)
 

@@ -180,10 +180,11 @@ class Evict(_Frame, frozen=True):
 
 
 class RaiseWatermark(_Frame, frozen=True):
-    """An operator raises a watermark. The same frame is the answer."""
+    """An operator raises a watermark. The same frame is the answer, with a ``refusal`` if it is no."""
 
     name: str
     value: int
+    refusal: str = ""
 
 
 class Status(_Frame, frozen=True):

@@ -261,8 +261,9 @@ class Lives:
         elif isinstance(frame, Evict):
             connection.send(replace(frame, refusal=self._evict(frame)))
         elif isinstance(frame, RaiseWatermark):
-            self.raise_watermark(frame.name, frame.value)
-            connection.send(frame)
+            if not (refusal := self.watermarks.refusal(frame.name, frame.value)):
+                self.raise_watermark(frame.name, frame.value)
+            connection.send(replace(frame, refusal=refusal))
         else:
             raise RemoteProtocolError(f"expected no {type(frame).__name__} here")
 

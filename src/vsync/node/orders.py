@@ -5,12 +5,14 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Final
 
+from attrs import frozen
+
 from vsync.errors import InputError
 from vsync.node.events import LOBBY
 from vsync.node.frames import Evict, RaiseWatermark
 from vsync.node.network import Network
 from vsync.node.status import answer_of, status_of
-from vsync.node.watermarks import FORCED, STARTS
+from vsync.node.watermarks import STARTS, forced_start
 from vsync.types import Address, Kind
 
 RESTART_SECONDS: Final = 10
@@ -33,11 +35,18 @@ async def evict(address: str, process: Address, network: Network) -> str:
     return str(host)
 
 
-async def waiting_to_restart(address: str, service: str, network: Network) -> tuple[list[str], int]:
-    """The nodes whose members wait to restart a service, and the number of its next start.
+@frozen
+class Lobby:
+    """The ``nodes`` whose members wait to restart a service; and the watermark, with its value, that lets them."""
 
-    Errors: ``InputError`` if the service runs, or nobody waits.
-    """
+    service: str
+    nodes: list[str]
+    watermark: str
+    start: int
+
+
+async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
+    """Who waits to restart a service.  Errors: ``InputError`` if it runs, or nobody waits."""
     status = await _status(address, network)
     if service in status["groups"]:
         raise InputError(f"{service!r} is running, so there is nothing to restart")
@@ -45,16 +54,27 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> tu
         waiting = [repr(name.removeprefix(LOBBY)) for name in status["groups"] if name.startswith(LOBBY)]
         hint = f"these do: {', '.join(waiting)}" if waiting else "start its members first"
         raise InputError(f"no member waits to restart {service!r}: {hint}")
-    nodes = sorted(status["cluster"][Address.parse(member).site - 1] for member in lobby["members"])
-    return nodes, status["watermarks"].get(STARTS + service, 0) + 1
+    members = [Address.parse(member) for member in lobby["members"]]
+    return Lobby(
+        service,
+        sorted(status["cluster"][member.site - 1] for member in members),
+        forced_start(service, status["system"], members),
+        status["watermarks"].get(STARTS + service, 0) + 1,
+    )
 
 
-async def force_restart(address: str, service: str, start: int, network: Network) -> bool:
-    """Allow this start of a service from a log that may be behind; return whether it has been made in time."""
-    await answer_of(address, network, RaiseWatermark(FORCED + service, start))
+async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
+    """Let exactly these members restart their service from a log that may be behind; return whether they have.
+
+    Errors: ``InputError`` if others wait by now.
+    """
+    if await waiting_to_restart(address, lobby.service, network) != lobby:
+        raise InputError(f"other members wait to restart {lobby.service!r} by now, so nothing was forced: try again")
+    if refusal := (await answer_of(address, network, RaiseWatermark(lobby.watermark, lobby.start))).refusal:
+        raise InputError(refusal)
     for _ in range(round(RESTART_SECONDS / POLL_SECONDS)):
         status = await status_of(address, network)
-        if service in status["groups"] or status["watermarks"].get(STARTS + service, 0) >= start:
+        if lobby.service in status["groups"] or status["watermarks"].get(STARTS + lobby.service, 0) >= lobby.start:
             return True
         await asyncio.sleep(POLL_SECONDS)
     return False

@@ -59,6 +59,7 @@ class Meter:
             "waits_for": waits_for,
             "has_majority": bool(lives.driver and lives.driver.is_active),
             "lacks_states": lacking,
+            "system": lives.discovery.system,
             "site": str(site.who) if site else None,
             "view": view.id if view else 0,
             "sites": {str(each): nodes[each.site] for each in view.sites} if view else {},

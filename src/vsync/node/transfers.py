@@ -25,6 +25,7 @@ from vsync.node.peers import REDIAL_SECONDS
 from vsync.types import Address, Group
 
 PIECE_BYTES: Final = 1 << 18
+PIECE_BYTES_MAX: Final = 1 << 20
 WINDOW: Final = 16
 
 Key = tuple[str, int, Address, Address]
@@ -66,9 +67,9 @@ class Upload:
         connection.closed.add_done_callback(lambda _: self.close())
         self._allow(WINDOW)
 
-    def give(self, piece: Piece) -> None:
-        """Send the next piece. One without credit ends the stream."""
-        if self._connection is None or self._sent >= self._allowed:
+    def give(self, piece: Piece | None) -> None:
+        """Send the next piece. None ends the stream, and so does a piece that is too large, or has no credit."""
+        if not (piece and self._connection) or self._sent >= self._allowed or _size_of(piece) > PIECE_BYTES_MAX:
             self.close()
             return
         self._sent += 1
@@ -175,6 +176,7 @@ class Download:
         self._take = take
         self._connection: Connection | None = None
         self._is_over = False
+        self._pieces = 0
 
     async def run(self) -> None:
         """Fetch the state, as long as the site of its donor is in the view."""
@@ -197,7 +199,7 @@ class Download:
     def loaded(self, pieces: int) -> None:
         """Grant credit, now that the joiner has loaded so many pieces."""
         if self._connection:
-            self._connection.send(Credit(pieces + WINDOW))
+            self._connection.send(Credit(max(0, min(pieces, self._pieces)) + WINDOW))
 
     def close(self) -> None:
         """Take nothing more."""
@@ -207,6 +209,7 @@ class Download:
 
     def _received(self, connection: Connection, frame: Frame) -> None:
         if type(frame) is StatePiece and not self._is_over:
+            self._pieces += 1
             if frame.piece.last:
                 self.close()
             self._take(frame.piece)
@@ -239,3 +242,7 @@ class Pipe(Connection):
                 self.on_frame(self, frame)
         except RemoteProtocolError as error:
             self.close(str(error))
+
+
+def _size_of(piece: Piece) -> int:
+    return sum(map(len, piece.chunks)) + 8 * len(piece.chunks)

@@ -11,7 +11,8 @@ Spec: Watermarks.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import hashlib
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from vsync.node.memory import Memory
@@ -22,8 +23,18 @@ TOKENS: Final = "tokens"
 """The watermark that covers all fencing tokens."""
 
 #: The beginnings of the names of a logged service's watermarks: the last view in which it may have acknowledged an
-#: update; the number of its starts; and the start that an operator has allowed.
-VIEW, STARTS, FORCED = "view of ", "starts of ", "forced start of "
+#: update, and the number of its starts.
+VIEW, STARTS = "view of ", "starts of "
+
+NAME_BYTES_MAX: Final = 512
+NAMES_MAX: Final = 4096
+VALUE_MAX: Final = 1 << 62
+
+
+def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:
+    """The name of the watermark with the start that an operator allows exactly these processes to make."""
+    digest = hashlib.blake2b(repr((system, sorted(map(str, waiting)))).encode(), digest_size=8)
+    return f"forced start of {service} by {digest.hexdigest()}"
 
 
 class Watermarks:
@@ -33,6 +44,16 @@ class Watermarks:
         self.values: dict[str, int] = {}
         self._memory = memory
         self._peers = peers
+
+    def refusal(self, name: str, value: int) -> str:
+        """Why this raise is refused; empty if it is not. Watermarks are never deleted, and all nodes announce them."""
+        if len(name.encode()) > NAME_BYTES_MAX:
+            return f"the name of a watermark may have {NAME_BYTES_MAX} bytes at most: choose a shorter one"
+        if not 0 <= value <= VALUE_MAX:
+            return f"the value of a watermark must be from 0 to {VALUE_MAX}, and {value} is not"
+        if value and name not in self.values and len(self.values) >= NAMES_MAX:
+            return f"the cluster has {NAMES_MAX} watermarks already, two for each logged service: reuse their names"
+        return ""
 
     def adopt(self, values: Mapping[str, int]) -> None:
         """Take over the values that are greater than the own ones.  Errors: ``StorageError``."""

@@ -27,7 +27,7 @@ from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.node.client.state import paced
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
-from vsync.node.watermarks import FORCED, STARTS, VIEW
+from vsync.node.watermarks import STARTS, VIEW, forced_start
 from vsync.tools.beside import beside
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
 from vsync.tools.replicated import LOGGED, Replicated
@@ -87,14 +87,15 @@ def is_ahead(log: Mark, group: Mark) -> bool:
 async def force_recovery(node: Node, name: str) -> None:
     """Let a service restart once from the farthest log of the members that wait now, although that may be behind.
 
-    Acknowledged updates that only other logs had are lost.
+    Acknowledged updates that only other logs had are lost. The order holds for exactly these members: if one of them
+    fails first, or another comes, they wait again.
     Errors: ``Refused`` if the service runs, or no member waits to restart it.
     """
-    if await node.lookup(name) or not await node.lookup(LOBBY + name):
+    if await node.lookup(name) or not (waiting := await node.lookup(LOBBY + name)):
         raise Refused(f"no member waits to restart {name!r}: it runs, or its members have to be started first")
     process = await node.process()
     starts = await process.raise_watermark(STARTS + name, 0)
-    await process.raise_watermark(FORCED + name, starts.value + 1)
+    await process.raise_watermark(forced_start(name, process.system, waiting), starts.value + 1)
 
 
 class Recovery:
@@ -178,10 +179,10 @@ class Recovery:
         async with lobby:
             process = lobby.caller.process
             while not await node.lookup(name):
-                marks = {node.address_of(sender): each for each, sender in await lobby.ask("mark", returns=Mark)}
-                view, starts, forced = [
-                    (await process.raise_watermark(of + name, 0)).value for of in (VIEW, STARTS, FORCED)
-                ]
+                replies = await lobby.ask("mark", returns=Mark)
+                marks = {node.address_of(sender): each for each, sender in replies}
+                names = VIEW + name, STARTS + name, forced_start(name, process.system, (r.sender for r in replies))
+                view, starts, forced = [(await process.raise_watermark(each, 0)).value for each in names]
                 first, missing = last_to_fail(marks, self.nodes)
                 doubt = may_be_behind(marks, self.nodes, view, starts)
                 if forced > starts:

@@ -53,8 +53,8 @@ def as_noted(call: calls.Call) -> calls.Call:
             return replace(call, credentials="")
         case calls.State():
             return replace(call, data=b"")
-        case calls.Give():
-            return replace(call, piece=replace(call.piece, chunks=[]))
+        case calls.Give(piece=calls.Piece() as piece):
+            return replace(call, piece=replace(piece, chunks=[]))
         case calls.Multicast():
             return replace(call, bodies=parcel_of([encoded(None)] * count_of(call.bodies)))
     return call

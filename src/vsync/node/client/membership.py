@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import deque
 from collections.abc import Callable, Coroutine
 from typing import Any, NamedTuple
 
@@ -145,18 +146,24 @@ class Membership(Stream[Event]):
     async def _save(self, state: Transferable, save: calls.Save) -> None:
         """Do what needs the state to stand still; the rest goes on beside the next events."""
         whole: bytes | None = None
-        confirm = state.confirmation()
-        if not save.joiners:
+        confirm, joiners = state.confirmation(), deque(save.joiners)
+        if not joiners:  # if this fails, the state stays owed: only an exclusion lets the joiner ask another
             self._start(self._hand_over(confirm, save.view, await state.save_whole()))
-        for joiner in save.joiners:
-            if sender := self._senders.get((save.view, joiner)):
-                if state.has_chunks and await sender.wants_chunks():
-                    await sender.write(state.save_chunks())
-                    self._start(sender.finish(confirm))
-                elif not sender.is_over:
-                    whole = await state.save_whole() if whole is None else whole
-                    self._start(sender.finish(confirm, whole))
-        self.owed -= 1
+        try:
+            while joiners:
+                if sender := self._senders.get((save.view, joiners[0])):
+                    if state.has_chunks and await sender.wants_chunks():
+                        await sender.write(state.save_chunks())
+                        self._start(sender.finish(confirm))
+                    elif not sender.is_over:
+                        whole = await state.save_whole() if whole is None else whole
+                        self._start(sender.finish(confirm, whole))
+                joiners.popleft()
+        finally:
+            self.owed -= 1
+            for joiner in joiners:
+                if sender := self._senders.get((save.view, joiner)):
+                    sender.fail()
 
     async def _hand_over(self, confirm: Confirm, view: int, data: bytes) -> None:
         await confirm()

@@ -200,6 +200,10 @@ class Sender:
         await self._send(last=True)
         await self._until(lambda: False)
 
+    def fail(self) -> None:
+        """End the stream before its last piece."""
+        self._line.take(calls.Give(*self._key, None))
+
     async def _cut(self, chunk: bytes) -> None:
         rest = memoryview(chunk)
         while len(rest) > self._room and not self.is_over:
