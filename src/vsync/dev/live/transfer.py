@@ -26,7 +26,7 @@ ROLES: Final = {DONOR: "donor", JOINER: "joiner", 3: "third"}
 QUIET_SECONDS: Final = 1.0
 """How long the other group is watched before the transfer, for comparison, and again after it."""
 SECONDS_MAX: Final = 60
-SECONDS_MAX_PER_MEGABYTE: Final = 0.25
+SECONDS_MAX_PER_MEGABYTE: Final = 0.5
 
 
 @frozen(kw_only=True)
@@ -79,8 +79,8 @@ async def measure_transfer(form: str, megabytes: int, *, at_daemons: bool) -> Tr
 
 async def _observe(members: LocalCluster, daemons: LocalCluster, form: str, megabytes: int) -> Transfer:
     at_daemons = bool(daemons.processes)
-    await _ask(members, "ready", *ROLES)
     await _ask(members, "join", DONOR)
+    await _ask(members, "tick", *ROLES)
     await _ask(members, "pause", *ROLES)
     await asyncio.sleep(QUIET_SECONDS)
     quiet_pauses = await _ask(members, "pause", *ROLES)

@@ -14,6 +14,7 @@ import os
 import sys
 import time
 from collections.abc import AsyncIterator, Iterator
+from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -25,6 +26,7 @@ FORMS: Final = ("state", "item", "logged item")
 """The state of a group, a ``Replicated`` item, and such an item with ``Recovery``."""
 DONOR, JOINER = 1, 2
 CHUNK_BYTES: Final = 1 << 18
+UPDATES_AT_ONCE: Final = 8
 TICK_SECONDS: Final = 0.01
 
 
@@ -64,14 +66,15 @@ class Member:
         self._chunk_count = (megabytes << 20) // CHUNK_BYTES
         self._directory = directory
         self._data = Chunks()
-        self._is_ticking, self._may_join, self._has_state = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._may_tick, self._is_ticking = asyncio.Event(), asyncio.Event()
+        self._may_join, self._has_state = asyncio.Event(), asyncio.Event()
         self._last_tick: dict[int, float] = {}  # by the number of the sender's node
         self._longest_pause = 0.0
         self._excluded: set[str] = set()
         self._process = ""
 
     async def main(self, node: Node) -> None:
-        """Multicast ticks, and join the group with the state when told to."""
+        """When told to, multicast ticks and join the group with the state."""
         if self._process:
             self._excluded.add(self._process)
         self._process = str(await node.ready())
@@ -85,14 +88,15 @@ class Member:
 
     async def obey(self) -> None:
         """Answer the commands on standard input until it ends."""
-        commands = {each.__name__: each for each in (self.ready, self.join, self.pause, self.excluded, self.checksum)}
+        commands = {each.__name__: each for each in (self.tick, self.join, self.pause, self.excluded, self.checksum)}
         while line := await asyncio.to_thread(sys.stdin.readline):
             print(json.dumps(await commands[line.strip()]()))
 
     # -- Commands -------------------------------------------------------------------------------
 
-    async def ready(self) -> None:
-        """Wait until ticks of all nodes have arrived."""
+    async def tick(self) -> None:
+        """Start to multicast ticks, and wait until those of all nodes have arrived."""
+        self._may_tick.set()
         await self._is_ticking.wait()
 
     async def join(self) -> float:
@@ -119,6 +123,7 @@ class Member:
     # -- Groups ---------------------------------------------------------------------------------
 
     async def _send_ticks(self, ticks: Group, node: Node) -> None:
+        await self._may_tick.wait()
         while True:
             await ticks.abcast(node.number)
             await asyncio.sleep(TICK_SECONDS)
@@ -159,8 +164,9 @@ class Member:
             (directory := self._directory / str(node.number)).mkdir(exist_ok=True)
             Recovery(service, directory, nodes=node.cluster[: node.number])
         async with service:
-            for chunk in self._new_chunks(node):
-                await item.update(chunk)
+            chunks = self._new_chunks(node)
+            while batch := list(islice(chunks, UPDATES_AT_ONCE)):
+                await asyncio.gather(*map(item.update, batch))
             self._data = item.data
             yield
 
