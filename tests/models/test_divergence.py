@@ -61,12 +61,19 @@ def test_a_member_at_which_an_update_raises_alone_rejoins(failing, logged):
     """No result of its copy gets out, although the oldest member's is the one that is returned."""
 
     async def script(item, items, cluster):
+        await item.read()
+        cluster.pause(*{1, 2, 3} - failing, only="application")  # so the doubt lasts
         await item.send(1)
-        results = await asyncio.gather(item.update(2), items[min(failing)].read(), return_exceptions=True)
+        update = asyncio.create_task(item.update(2))
+        await asyncio.sleep(0.2)
+        results = asyncio.gather(update, items[min(failing)].read(), return_exceptions=True)
+        await asyncio.sleep(0.2)
+        cluster.resume(1, 2, 3)
+        results = await results
         assert results[0] == [1, 2]
         assert results[1] != [2]
 
-    copies, starts = run(script, lambda node, value: node in failing and value == 1, logged=logged)
+    copies, starts = run(script, lambda node, value: node in failing and value == 1, logged=logged, daemons=True)
     assert copies == [[1, 2]] * 3
     assert starts == {node: 1 + (node in failing) for node in (1, 2, 3)}
 

@@ -1,7 +1,6 @@
 """Leases: the state machine against a model of views, and what an application is told in a partition."""
 
 import asyncio
-import contextlib
 
 import pytest
 from hypothesis import Phase, settings
@@ -150,7 +149,7 @@ def test_a_holder_is_told_although_its_daemon_is_frozen():
 
 
 def test_a_block_that_outlasts_the_lease_without_an_await_does_not_end_well():
-    """Its process was excluded meanwhile, and another has held the lock."""
+    """Its process was excluded meanwhile, and it has not heard of that yet."""
     outcomes = []
 
     async def main(node):
@@ -164,7 +163,11 @@ def test_a_block_that_outlasts_the_lease_without_an_await_does_not_end_well():
                 outcomes.append("ended well")
             await service.serve()
 
-    simulate(main, seconds=8)
+    async def partition(cluster):
+        await asyncio.sleep(2)
+        cluster.cut(1)
+
+    simulate(main, faults=partition, seconds=8)
     assert outcomes == ["began"]
 
 
@@ -188,6 +191,20 @@ async def test_a_group_on_the_minority_side_delivers_nothing(live: Live):
         await flush
 
 
+@story(5, worlds=("virtual", "virtual daemons"))
+async def test_a_node_without_a_lease_delivers_nothing_that_reaches_it(live: Live):
+    """It still hears one node of the majority."""
+    nodes = await live.start()
+    a, b = Member(nodes[3]), Member(nodes[4])
+    await until(lambda: a.size == b.size == 2)
+    live.cut(5)
+    live.cuts -= {(live.addresses[3], live.addresses[4]), (live.addresses[4], live.addresses[3])}
+    await until(lambda: not nodes[4].has_majority)
+    await a.group.cbcast(1)
+    await until(b.task.done)
+    assert (a.log, b.log) == ([1], [])
+
+
 @story(worlds=("virtual", "virtual daemons"))
 async def test_nothing_is_lost_in_an_outage(live: Live):
     """What waited for the lease is delivered afterwards, and the application is told of both changes."""
@@ -199,7 +216,7 @@ async def test_nothing_is_lost_in_an_outage(live: Live):
         await asyncio.sleep(0.1)  # a process at a daemon is told a little early
         await a.group.cbcast(1)
         await asyncio.sleep(3)
-        assert not a.log
+        assert (a.log, live.lives(1).counts["multicasts"]) == ([], 0)
         live.cuts.clear()
         assert await anext(events) == vsync.Majority(present=True)
     await until(lambda: a.log == b.log == c.log == [1])
@@ -227,17 +244,16 @@ def test_the_others_wait_for_a_lease_only_if_it_may_still_be_held(how, trusted, 
 
 @story(worlds=("virtual",), remember=True, trust_refusals=False)
 async def test_a_witness_keeps_the_promises_of_its_site(live: Live):
-    """Node 3 has its lease from node 2 alone, which restarts at once. Node 1 then counts on that one's stored vote."""
+    """Node 3 has its lease from node 2, which restarts before it hears that node 1 proposes a view without node 3."""
     await live.members()
-    live.cuts |= {(live.addresses[0], live.addresses[2]), (live.addresses[2], live.addresses[0])}
-    await asyncio.sleep(0.95)
-    third, first = live.lives(3).driver, live.lives(1).driver
-    live.cuts |= {(live.addresses[1], live.addresses[2]), (live.addresses[2], live.addresses[1])}
+    (one, two, three), first, third = live.addresses, live.lives(1).driver, live.lives(3).driver
+    live.cuts |= {(one, three), (three, one)}
+    await asyncio.sleep(0.8)
+    live.cuts.add((one, two))
+    await until(lambda: first.site.views.accepted)
     live.crash(2)
+    live.cuts |= {(two, three), (three, two)}
+    live.cuts.remove((one, two))
     await live.start(2)
-    with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout(5):
-            while not first.site.views.is_outsider(third.site.who):
-                await asyncio.sleep(0.001)
-    assert first.site.views.is_outsider(third.site.who)
+    await until(lambda: first.site.views.is_outsider(third.site.who), seconds=5)
     assert third.now_ms() >= third.lease_ends_ms
