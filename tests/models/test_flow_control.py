@@ -38,6 +38,48 @@ async def test_backpressure_is_per_destination(live: Live):
     await until(lambda: len(logs[1].log) == 1000)
 
 
+@pytest.mark.parametrize("routine", ["restore", "checkpoint"])
+@pytest.mark.parametrize("size", [10, 10_000_000])
+def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(routine, size):
+    """They take turns with it, so its process is excluded, or loads again."""
+    hangs, updated = [routine], []
+
+    async def main(node):
+        async def hang(name):
+            if node.number == 3 and name in hangs:
+                hangs.clear()
+                await asyncio.Event().wait()
+
+        class Data:
+            def update(self, change):
+                pass
+
+            async def checkpoint(self):
+                await hang("checkpoint" if b.is_open else "")
+                return [bytes(size)]
+
+            async def restore(self, chunks):
+                await hang("restore")
+
+        a, b = tools.Service(node, "a"), tools.Service(node, "b")
+        item = tools.Replicated(a, "item", lambda: type("Plain", (), {"update": Data.update})())
+        tools.Replicated(b, "item", Data)
+        tools.Recovery(b)
+        async with a:
+            if node.number == 1:
+                asyncio.create_task(update_later(item))  # noqa: RUF006
+            async with b:
+                await b.serve()
+
+    async def update_later(item):
+        await until(lambda: not hangs)
+        await item.update(1)
+        updated.append(asyncio.get_running_loop().time())
+
+    simulate(main, directories=True, unread_seconds_max=3, seconds=10)
+    assert 3 < updated[0] < 8
+
+
 def test_a_stopped_member_at_a_daemon_is_excluded_in_time():
     """It has nothing to read, so only its silence shows it. Its lock passes on."""
     took = []

@@ -246,6 +246,7 @@ def test_the_others_wait_for_a_lease_only_if_it_may_still_be_held(how, trusted, 
 async def test_a_witness_keeps_the_promises_of_its_site(live: Live):
     """Node 3 has its lease from node 2, which restarts before it hears that node 1 proposes a view without node 3."""
     await live.members()
+    await asyncio.sleep(0.5)
     (one, two, three), first, third = live.addresses, live.lives(1).driver, live.lives(3).driver
     live.cuts |= {(one, three), (three, one)}
     await asyncio.sleep(0.8)

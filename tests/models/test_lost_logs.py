@@ -180,10 +180,12 @@ def test_a_member_that_has_missed_restarts_joins():
         (Mark(2, 7, 10), Mark(2, 5, 9), True),
         (Mark(1, 4, 9), Mark(3, 2, 9), False),  # the previous release has restarted the group
         (Mark(1, 4, 10), Mark(3, 2, 9), True),
-        (Mark(1, 4, 5), Mark(4, 2, 20, restarts=((3, 6, 9),)), False),
-        (Mark(3, 6, 10), Mark(4, 2, 20, restarts=((3, 6, 9),)), True),
-        (Mark(3, 1, 5), Mark(4, 2, 20, restarts=((0, 0, 0),)), True),
-        (Mark(4, 1, 5, restarts=((3, 7, 4),)), Mark(4, 2, 20, restarts=((3, 6, 2),)), True),
+        (Mark(1, 4, 5), Mark(4, 2, 20, restarts=(Mark(3, 6, 9),)), False),
+        (Mark(3, 6, 9), Mark(4, 2, 20, restarts=(Mark(3, 6, 9),)), False),
+        (Mark(3, 6, 10), Mark(4, 2, 20, restarts=(Mark(3, 6, 9),)), True),
+        (Mark(3, 1, 5), Mark(4, 2, 20, restarts=(Mark(),)), True),
+        (Mark(4, 1, 5, starter="a"), Mark(4, 2, 20, starter="b"), True),  # two forced starts, without watermarks
+        (Mark(4, 1, 5, starter="a"), Mark(5, 2, 30, restarts=(Mark(4, 2, 20, starter="b"),)), True),
     ],
 )
 def test_which_logs_are_ahead(log, group, expected):

@@ -36,17 +36,19 @@ T = TypeVar("T")
 Record = tuple[str, str, bytes]
 
 
-class Mark(Struct, frozen=True):
+class Mark(Struct, frozen=True, omit_defaults=True):
     """How far a log goes: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
 
-    ``restarts`` has the ``reach`` of the logs from which the group was last restarted, oldest first.
+    ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
+    was last restarted, oldest first.
     """
 
     starts: int = 0
     view: int = 0
     updates: int = 0
     nodes: tuple[str, ...] = ()
-    restarts: tuple[tuple[int, int, int], ...] = ()
+    starter: str = ""
+    restarts: tuple[Mark, ...] = ()
 
     @property
     def reach(self) -> tuple[int, int, int]:

@@ -37,7 +37,7 @@ from vsync.tools.service import Kept, Service
 
 AGAIN_SECONDS: Final = 0.2
 CHANGE_BYTES: Final = 32
-RESTARTS_MAX: Final = 64
+RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
 
 
@@ -76,12 +76,17 @@ def is_ahead(log: Mark, group: Mark) -> bool:
     if not log.updates:
         return False
     if log.starts == group.starts:
-        is_other_start = bool(log.restarts and group.restarts) and log.restarts[-1] != group.restarts[-1]
-        return log.view >= group.view or is_other_start
-    oldest = group.restarts[0] if group.restarts else group.reach  # an older release remembers no restarts
-    if log.starts < oldest[0]:
-        return log.updates > oldest[2]
-    return not any(source[0] == log.starts and log.reach <= source for source in group.restarts)
+        return log.view >= group.view or not _may_be_same(log.starter, group.starter)
+    oldest = group.restarts[0] if group.restarts else group  # an older release remembers no restarts
+    if log.starts < oldest.starts:
+        return log.updates > oldest.updates
+    sources = [each for each in group.restarts if each.starts == log.starts and _may_be_same(each.starter, log.starter)]
+    return not any(log.reach <= source.reach for source in sources)
+
+
+def _may_be_same(starter: str, other: str) -> bool:
+    """Without watermarks, two starts can have one number. An older release does not say who has made a start."""
+    return starter == other or not (starter and other)
 
 
 async def force_recovery(node: Node, name: str) -> None:
@@ -206,8 +211,10 @@ class Recovery:
             log.warning(event, group=name, reason=cause, updates={node: mark.updates for node, mark in marks.items()})
 
     async def _reload(self, stored: Batch, start: int) -> None:
-        restarts = (*stored.mark.restarts, stored.mark.reach)[-RESTARTS_MAX:]
-        self.mark = replace(stored.mark, starts=start, restarts=restarts)
+        process = await self.service.node.process()
+        restarts = (*stored.mark.restarts, replace(stored.mark, nodes=(), restarts=()))[-RESTARTS_MAX:]
+        starter = f"{process.system[:12]}/{process.address}"
+        self.mark = replace(stored.mark, starts=start, starter=starter, restarts=restarts)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
@@ -287,9 +294,14 @@ class Recovery:
         """The service gets no events while the chunks are taken."""
         service, taken = self.service, []
 
-        async def take_chunks() -> None:
+        async def take_chunks(note_progress: Callable[[], None]) -> None:
+            async def chunks_of(item: Replicated[Any]) -> AsyncIterator[bytes]:
+                async for chunk in item.save_chunks():
+                    note_progress()
+                    yield chunk
+
             taken.append((self._take_batch(), service.doubts.settlement()))
-            size = await write(self.mark, {name: item.save_chunks() for name, item in self._items.items()})
+            size = await write(self.mark, {name: chunks_of(item) for name, item in self._items.items()})
             self._room = max(self._log_bytes, size)
 
         async with file.rewriting() as write:

@@ -21,6 +21,9 @@ from vsync.node.client.stream import Stream
 from vsync.node.events import Configured, Event, View
 from vsync.types import Address
 
+Work = Callable[[Callable[[], None]], Coroutine[Any, Any, None]]
+"""Work between two events. It calls its argument after each step, or it is taken to hang."""
+
 
 class _Interjection(NamedTuple):
     turn: asyncio.Future[None]
@@ -43,12 +46,12 @@ class Membership(Stream[Event]):
         self.state: Transferable | None = None
         self.view: View | None = None
         self.owed = 0
-        self.is_leaving = self._is_interjected = False
+        self.is_leaving = self._is_working = False
         self._given = joined.state
-        self._receiver = Receiver(joined.group, line) if joined.donor else None
+        self._receiver = Receiver(joined.group, line, self.note_progress) if joined.donor else None
         self._senders: dict[tuple[int, Address], Sender] = {}  # by view and joiner
         self._donating: dict[asyncio.Task[None], None] = {}
-        self._pieces = self._pieces_before = 0  # how many notices of streams have come: now, and a second ago
+        self._steps = self._steps_before = 0  # of its work with states: now, and a second ago
         self._me = me
         self._line = line
 
@@ -66,12 +69,12 @@ class Membership(Stream[Event]):
                 self._senders |= {(number, each): Sender(self.name, number, each, self._line) for each in joiners}
                 self.put(notice, place)
             case calls.Demand(_, number, joiner, pieces) if (number, joiner) in self._senders:
-                self._pieces += 1
+                self.note_progress()
                 self._senders[number, joiner].demanded(notice)
                 if not pieces:
                     del self._senders[number, joiner]
             case calls.Received(_, piece) if self._receiver:
-                self._pieces += 1
+                self.note_progress()
                 self._receiver.received(piece)
             case calls.Left():
                 self.end()
@@ -81,42 +84,51 @@ class Membership(Stream[Event]):
             self.abandon()
         super().end(failure)
 
-    def is_transferring(self) -> bool:
-        """Whether a stream has moved since the last call, or waits for its other end; or a log is written."""
-        before, self._pieces_before = self._pieces_before, self._pieces
+    @property
+    def is_waited_for(self) -> bool:
+        """Whether others wait until it has saved or loaded a state, or has done the work of ``interject``."""
+        return self.owed > 0 or self._is_working
+
+    def note_progress(self) -> None:
+        """Note that such work has got a step farther."""
+        self._steps += 1
+
+    def is_progressing(self) -> bool:
+        """Whether such work has got farther since the last call, or waits for the other end of a stream."""
+        before, self._steps_before = self._steps_before, self._steps
         ends: list[Sender | Receiver] = [*self._senders.values(), *([self._receiver] if self._receiver else [])]
-        return self._is_interjected or before != self._pieces or any(each.is_waiting for each in ends)
+        return before != self._steps or any(each.is_waiting for each in ends)
 
     async def load(self, state: Transferable | None) -> None:
         """Keep this state, beginning with what an older member gives.
 
         Errors: ``TransferFailed``; whatever the state's ``load`` raises.
         """
-        given, self._given = self._given, None
+        given, self._given, self._is_working = self._given, None, True
         if state is not None and self._receiver:
             await self._receiver.load(state)
         elif state is not None and given is not None:
             await state.load_whole(given)
-        self.state, self._receiver = state, None
+        self.state, self._receiver, self._is_working = state, None, False
 
     async def finish_donations(self, idle_seconds_max: float) -> None:
         """Wait until the joiners have the states that are saved or being saved, as long as those move."""
         while self._donating:
-            pieces = self._pieces
+            steps = self._steps
             done, _ = await asyncio.wait(self._donating, timeout=idle_seconds_max)
-            if not done and pieces == self._pieces:
+            if not done and steps == self._steps:
                 return
 
-    async def interject(self, work: Callable[[], Coroutine[Any, Any, None]], place: int) -> None:
+    async def interject(self, work: Work, place: int) -> None:
         """Do some work when the reader has come to this place; it gets no event until that has ended."""
         turn, done = self._loop.create_future(), self._loop.create_future()
         self.put(_Interjection(turn, done), place)
         try:
             await turn
-            self._is_interjected = True
-            await work()
+            self._is_working = True
+            await work(self.note_progress)
         finally:
-            self._is_interjected = False
+            self._is_working = False
             done.cancel()
 
     def abandon(self) -> None:

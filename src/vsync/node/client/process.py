@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Iterator
 from itertools import count
 from typing import TYPE_CHECKING, Any, Final, Protocol, get_args
 
@@ -23,7 +23,7 @@ from vsync.errors import LocalProtocolError
 from vsync.messages import Primitive
 from vsync.node import calls
 from vsync.node.bodies import ROOM_IN_CALLS, bodies_in, parcel_of
-from vsync.node.client.membership import Membership
+from vsync.node.client.membership import Membership, Work
 from vsync.node.client.outbox import PARCEL, Outbox, Route
 from vsync.node.client.stream import Order, Stream
 from vsync.node.events import Excluded, Message, NoGroup, Refused, StateLost, Unreadable, WrongCredentials
@@ -208,7 +208,7 @@ class Process:
         if await self.answer(self.send(calls.Flush()), patient=patient):
             self.flushed = max(self.flushed, parcels)
 
-    async def between_events(self, name: str, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
+    async def between_events(self, name: str, work: Work) -> None:
         """Do some work when the reader of a group has handled all that has come so far; it waits meanwhile."""
         await self.memberships[name].interject(work, next(self._places))
 
@@ -230,10 +230,10 @@ class Process:
         return id
 
     def second_over(self) -> None:
-        """Have the process excluded if others have waited for too long that it reads. A state transfer excuses it."""
-        is_excused = any([each.is_transferring() for each in self.memberships.values()])
+        """Have the process excluded if others have waited for too long. A state that is on its way excuses it."""
+        is_excused = any([each.is_progressing() for each in self.memberships.values()])
         for stream in self._read():
-            holds_up = self._is_full(stream) or (isinstance(stream, Membership) and stream.owed > 0)
+            holds_up = self._is_full(stream) or (isinstance(stream, Membership) and stream.is_waited_for)
             seconds = stream.second_over(holds_up=holds_up and not is_excused)
             if seconds >= self.settings.unread_seconds_max:
                 which = repr(stream.name) if isinstance(stream, Membership) else "its inbox or a monitor"

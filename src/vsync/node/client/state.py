@@ -233,9 +233,11 @@ class Sender:
 
 
 class Receiver:
-    """The joiner's end of a stream."""
+    """The joiner's end of a stream. ``on_chunk`` is called for each chunk that is loaded."""
 
-    def __init__(self, group: str, line: calls.Line) -> None:
+    def __init__(self, group: str, line: calls.Line, on_chunk: Callable[[], None]) -> None:
+        self._on_chunk = on_chunk
+        self._interruption: asyncio.Timeout | None = None  # of a ``load`` that runs
         self.is_waiting = False
         self._group = group
         self._line = line
@@ -248,6 +250,8 @@ class Receiver:
         """Take the next piece; None says that the stream has failed."""
         if piece is None:
             self._has_failed = True
+            if self._interruption and not self._interruption.expired():
+                self._interruption.reschedule(0)
         else:
             self._pieces.append(piece)
         self._waiters.wake()
@@ -257,14 +261,20 @@ class Receiver:
         await self._wait_for_piece()
         async with contextlib.aclosing(self._chunks()) as chunks:
             try:
-                if self._pieces[0].whole:
-                    await state.load_whole(await anext(chunks))
-                else:
-                    state.is_partial = True
-                    await state.load_chunks(chunks)
+                async with asyncio.timeout(None) as self._interruption:
+                    if self._pieces[0].whole:
+                        data = await anext(chunks)
+                        state.is_partial = True
+                        await state.load_whole(data)
+                    else:
+                        state.is_partial = True
+                        await state.load_chunks(chunks)
             except Exception:
-                if not self._has_failed:  # else it is ``TransferFailed``, perhaps wrapped by ``load``
+                if not self._has_failed:
                     raise
+                raise TransferFailed from None
+            finally:
+                self._interruption = None
             async for _ in chunks:  # what ``load`` has not asked for
                 pass
         if not self._is_complete:
@@ -284,6 +294,7 @@ class Receiver:
                     if continues:
                         break
                     chunk, begun = begun.getvalue(), None
+                self._on_chunk()
                 yield chunk
             self._loaded, self._is_complete = self._loaded + 1, piece.last
             if not piece.last:
