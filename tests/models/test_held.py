@@ -18,6 +18,8 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from models.drivers import settle
+from vsync.dev.nodes.configuration import NodeConfiguration
+from vsync.dev.nodes.run import run_nodes
 from vsync.effects import ProcessEffect
 from vsync.messages import Message, Predecessor
 from vsync.protocols.abcast import AbcastMachine, ordered
@@ -27,8 +29,8 @@ from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.held import Held
 from vsync.sim import moves
-from vsync.sim.campaign import configuration_for, simulation_of
-from vsync.sim.nodes.configuration import node_configuration_for
+from vsync.sim.campaign import configuration_for
+from vsync.sim.simulation import Simulation
 from vsync.sim.world import Line, World
 from vsync.types import Address, Kind, MessageId
 
@@ -136,7 +138,9 @@ PLAIN: dict[type, tuple[Callable[..., Any], ...]] = {
 def steps(configuration: Any, seed: int) -> list[str]:
     """All lines of a run."""
     lines: list[str] = []
-    simulation_of(configuration, seed, on_line=lambda line: lines.append(repr(line))).run()
+    if isinstance(configuration, NodeConfiguration):
+        return b"".join(run_nodes(configuration, seed).traces).decode().splitlines()
+    Simulation(configuration, seed, on_line=lambda line: lines.append(repr(line))).run()
     return lines
 
 
@@ -153,7 +157,8 @@ def look_at_all(patch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("seed", range(1, 13))
 def test_the_quick_way_is_the_plain_way(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every step of a run is the same, with the same variables, if each decision looks at all messages."""
-    drawn = node_configuration_for(seed) if seed % 6 == 0 else configuration_for(seed)
+    on_nodes = NodeConfiguration(faults=(("crash", "isolation"),), all_steps=True)
+    drawn = on_nodes if seed % 6 == 0 else configuration_for(seed)
     quick = steps(drawn, seed)
     look_at_all(monkeypatch)
     assert len(quick) > 100

@@ -17,13 +17,14 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from models.test_ordering import OrderingSearch
 from vsync.dev.cost import growth, primitives
+from vsync.dev.nodes.configuration import node_configuration_for
+from vsync.dev.nodes.run import run_nodes
 from vsync.dev.recorded.multicasts import Multicasts
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.lent import Lent
 from vsync.sim.campaign import configuration_for, judged_run
-from vsync.sim.nodes.configuration import node_configuration_for
 from vsync.types import Address
 
 ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
@@ -155,5 +156,7 @@ def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)
     monkeypatch.setattr(heartbeats, "FEW", few)
     for seed in range(100 * few, 100 * few + 20):
-        drawn = configuration_for(seed) if seed % 5 else node_configuration_for(seed)
-        assert not judged_run(drawn, seed, recording=False).failure, seed
+        if seed % 5:
+            assert not judged_run(configuration_for(seed), seed, recording=False).failure, seed
+        else:
+            assert not run_nodes(node_configuration_for(seed), seed).run.failure, seed

@@ -11,6 +11,7 @@ Spec: SiteViews, Gbcast and Groups together.
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Collection
 from itertools import product
@@ -38,11 +39,11 @@ from models.strategies import (
     some_of,
 )
 from vsync.actions import ACTIONS
+from vsync.dev.nodes.configuration import NodeConfiguration
+from vsync.dev.nodes.run import run_nodes
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
 from vsync.sim.moves import MOVES, Move
-from vsync.sim.nodes.configuration import NodeConfiguration
-from vsync.sim.nodes.simulation import NodeSimulation
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS
 from vsync.types import Address, Kind
@@ -452,8 +453,8 @@ def test_every_action_is_reached() -> None:
     for configuration, seed in product((rough, long_transfers), (*range(60), *lose_a_state)):
         counts.update(Simulation(configuration, seed).run().counts)
     counts.update(Simulation(Configuration(sites=10), 1).run().counts)  # a large view
-    upgraded = NodeConfiguration(sites=4, links=True, detector=True, site_crashes=0, wrong_suspicions=0, upgrades=1)
-    counts.update(NodeSimulation(upgraded, 1).run().counts)
+    upgraded = run_nodes(NodeConfiguration(sites=4, scenario="upgrade", all_steps=True), 1)
+    counts.update(f"action {name}" for name in re.findall(r'"action": "(.*?)"', upgraded.trace.decode()))
     reached = {name.removeprefix("action ") for name in counts if name.startswith("action ")}
     modules = ("Flush", "CbcastLists", "Abcast", "Gbcast", "SiteViews", "Groups", "StateTransfer")
     running = {name for name in ACTIONS if name.partition("!")[0] in modules}

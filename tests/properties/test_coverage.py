@@ -16,6 +16,7 @@ from vsync.dev.coverage import (
     golden_traces,
     load_explained,
     run_again,
+    run_large,
     run_nodes,
     run_seeds,
     take_recorded,
@@ -34,7 +35,8 @@ def runs() -> tuple[Exercised, Reached]:
     exercised, reached = Exercised(), Reached(EXPLAINED.machines)
     run_again(golden_traces(), exercised, reached)
     take_recorded(EXPLAINED, exercised, reached)
-    for _ in itertools.chain(run_seeds(EXPLAINED.seeds, exercised, reached), run_nodes(EXPLAINED.nodes, reached)):
+    others = run_large(EXPLAINED.large, reached), run_nodes(EXPLAINED.nodes, reached)
+    for _ in itertools.chain(run_seeds(EXPLAINED.seeds, exercised, reached), *others):
         pass
     return exercised, reached
 

@@ -21,8 +21,8 @@ from vsync.check.properties import GUARANTEES
 from vsync.cli import main
 from vsync.cli.commands import BEFORE_DEV, DEV, EVERYDAY, module_of
 from vsync.cli.running import parser_of
-from vsync.sim.nodes.premises import VIEW_MS
-from vsync.sim.nodes.progress import PROGRESS
+from vsync.dev.nodes.premises import VIEW_SECONDS
+from vsync.dev.nodes.progress import PROGRESS
 from vsync.testing import ReplicasDiffer, SimulatedGroup
 
 ROOT = Path(__file__).parents[2]
@@ -162,7 +162,7 @@ def test_the_table_of_progress_is_that_of_the_judge() -> None:
     page = text_of("traces/PROGRESS.md")
     rows = [f"| {name} | {promise.says} | {promise.holds_if} |" for name, promise in PROGRESS.items()]
     assert "\n".join(rows) in page
-    assert f"**Time for a new view** is {VIEW_MS // 1000} seconds" in page
+    assert f"**Time for a new view** is {VIEW_SECONDS} seconds" in page
 
 
 def test_the_story_of_the_manual_holds(tmp_path: Path) -> None:

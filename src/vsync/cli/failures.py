@@ -11,7 +11,6 @@ from rich.text import Text
 from vsync.check.properties import GUARANTEES
 from vsync.cli.layout import command, counted, rows, suggested
 from vsync.sim.campaign import Run
-from vsync.sim.nodes.progress import PROGRESS
 
 ROWS_OF_ONE = 6
 """Longer explanations are left out; a command that prints them is named instead."""
@@ -47,7 +46,10 @@ def _paragraph(reason: str, runs: Sequence[Run], columns: int) -> list[Text]:
         text = Text.assemble((f"{counted(len(runs), 'run')}: ", "bold red"), f"{_name(reason)}.")
     how = ("explain",) if reason in GUARANTEES else ("replay", "--step")
     what = f"the shortest, {counted(shortest.lines, 'line')}" if runs[1:] else counted(shortest.lines, "line")
-    return [text, suggested({command("vsync", *how, shortest.trace): what}, columns)]
+    commands = {command("vsync", *how, shortest.trace): what}
+    if shortest.repeat:
+        commands[command(*shortest.repeat)] = "makes it again"
+    return [text, suggested(commands, columns)]
 
 
 def _others(groups: dict[str, list[Run]]) -> list[Text]:
@@ -58,4 +60,5 @@ def _others(groups: dict[str, list[Run]]) -> list[Text]:
 
 
 def _name(reason: str) -> str:
-    return f"{reason} is violated" if reason in GUARANTEES or reason in PROGRESS else reason.partition(":")[0]
+    is_guarantee = ":" not in reason and reason not in ("not settled", "another replay")
+    return f"{reason} is violated" if is_guarantee else reason.partition(":")[0]

@@ -25,9 +25,10 @@ from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.steps import Storyteller, in_words
 from vsync.cli.terminal import Terminal
+from vsync.sim.campaign import REAL_NODES
 from vsync.sim.moves import move_as_json
 from vsync.sim.replay import Step, replay
-from vsync.traces.format import STANDARD_STREAM, of_other_protocols, open_trace
+from vsync.traces.format import STANDARD_STREAM, TraceReader, of_other_protocols, open_trace
 
 DESCRIPTION = "Run a recorded run again, and compare every line with the record."
 EXAMPLES = ("vsync replay run.jsonl", "vsync replay run.jsonl --step")
@@ -48,6 +49,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     pace = _pace(arguments)
     storyteller = Storyteller()
     with open_trace(arguments.file) as reader:
+        if reader.header.configuration.get(REAL_NODES):
+            return _on_nodes(reader, terminal, step=arguments.step)
         for last in replay(reader):
             moves, lines = moves + 1, lines + 1 + len(last.lines)
             if arguments.step and terminal.json:
@@ -92,6 +95,32 @@ def _sentence(last: Step, name: str, moves: int, lines: int) -> Text:
         where = f"after the move at line {last.line} ({in_words(last.move)})"
         return Text(f"{name}: the replay differs {where}: {last.difference}", style="bold red")
     return Text(f"{name}: {moves} moves made again, {lines} lines as recorded.", style="green")
+
+
+def _on_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outcome:
+    """Makes a run of whole nodes again from its seed. It has no moves; its steps are the faults and the nodes' logs."""
+    from vsync.dev.nodes.campaign import replay_nodes
+
+    recorded, difference = replay_nodes(reader)
+    if step:
+        terminal.show(*map(Text, recorded.timeline))
+    failure = "" if difference else recorded.run.failure
+    if difference:
+        terminal.show(Text(f"{reader.name}: the run differs in {difference}.", style="bold red"))
+    elif failure:
+        terminal.show(Text(f"{reader.name}: the same run again, and it fails: {failure}.", style="bold red"))
+    else:
+        terminal.show(Text(f"{reader.name}: the same run again, all {recorded.run.lines} lines.", style="green"))
+    fields = {
+        "file": reader.name,
+        "moves": 0,
+        "lines": recorded.run.lines - 1,
+        "truncated": reader.truncated,
+        "difference": attrs.asdict(difference) if difference else None,
+        "failure": {"line": recorded.run.lines, "sentence": failure} if failure else None,
+        **({"steps": [], "timeline": list(recorded.timeline)} if step else {}),
+    }
+    return Outcome(exit=Exit.VIOLATED if difference or failure else Exit.HOLDS, fields=fields)
 
 
 def _pace(arguments: argparse.Namespace) -> Iterator[bool]:

@@ -3,7 +3,7 @@
 The same configuration and seed give the same bytes on every machine. The trace appears under its name only when it is
 complete. Without `--output`, it goes to standard output, and the summary to standard error. But on a terminal it goes
 to `run.jsonl`. This replaces the trace of an earlier run, which its seed can make again, but no other file. The trace
-is also written if the run violates a guarantee.
+is also written if the run violates a guarantee. With `--nodes`, the run is one of whole nodes (`vsync.dev.nodes`).
 
 JSON: `seed`, `configuration`, `trace` (the file, null for standard output), `lines`, `settled`, `blocked`,
 `virtual_ms`, `counts` (moves and events, by name), `judgement` (see `Judgement.as_json`), and `failure`, a sentence or
@@ -30,9 +30,9 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.sim.campaign import SOURCE, Run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
-from vsync.sim.nodes.configuration import node_configuration_for
 from vsync.sim.world import Line
 from vsync.traces.format import STANDARD_STREAM, Header, open_trace
+from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Run the protocols once in a simulator, with crashes, joins and wrong suspicions. The run is judged, and written "
@@ -100,7 +100,8 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--service-only", action="store_true", help="record only what processes see; cannot be replayed"
     )
     command.add_argument("--drawn", action="store_true", help="draw the options below from the seed")
-    command.add_argument("--nodes", action="store_true", help="let sites act as nodes on a network do")
+    command.add_argument("--nodes", action="store_true", help="run whole nodes, with a workload and faults")
+    command.add_argument("--mutant", default="", metavar="NAME", help="with --nodes, plant this bug")
     group = command.add_argument_group("the simulated system (--help-all describes these options)")
     for each in attrs.fields(Configuration):
         flag = f"--{each.name.replace('_', '-')}"
@@ -113,7 +114,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     refuse_beside(arguments, "--service-only", ["--all-steps"], why="it leaves out the steps of all protocols")
-    configuration = _configuration(arguments)
+    configuration = None if arguments.nodes else _configuration(arguments)
     output, earlier = _output(arguments)
     if output == STANDARD_STREAM:
         terminal.results_to_messages()
@@ -124,17 +125,38 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             if "at_ms" in line:
                 meter.note(f"lines, {line['at_ms']} ms")
 
-        done = written_run(configuration, arguments.seed, output, recording=not arguments.service_only, on_line=on_line)
+        if configuration is None:
+            done = _on_nodes(arguments, output)
+        else:
+            recording = not arguments.service_only
+            done = written_run(configuration, arguments.seed, output, recording=recording, on_line=on_line)
     terminal.show(*_told(done, earlier, terminal.columns))
     return Outcome(exit=Exit.VIOLATED if done.failure else Exit.HOLDS, fields=_as_json(done))
 
 
+def _on_nodes(arguments: argparse.Namespace, output: str) -> Run:
+    """Makes a run on whole nodes, and writes its trace."""
+    from vsync.dev.nodes.campaign import run_seed
+    from vsync.dev.nodes.configuration import node_configuration_for
+
+    others = [f"--{name.replace('_', '-')}" for name in MEANINGS if name != "all_steps"]
+    refuse_beside(arguments, "--nodes", ["--drawn", *others], why="the seed determines everything")
+    drawn = node_configuration_for(arguments.seed)
+    recorded = run_seed(
+        attrs.evolve(drawn, all_steps=bool(arguments.all_steps), mutant=arguments.mutant), arguments.seed
+    )
+    if output == STANDARD_STREAM:
+        sys.stdout.buffer.write(recorded.trace)
+        sys.stdout.buffer.flush()
+    else:
+        write_whole(Path(output), recorded.trace.decode())
+    return attrs.evolve(recorded.run, trace=Path(output))
+
+
 def _configuration(arguments: argparse.Namespace) -> Configuration:
     """Returns the configuration: options for datagrams imply links, and memberships imply enough groups."""
-    if arguments.nodes:
-        others = [f"--{name.replace('_', '-')}" for name in MEANINGS if name != "all_steps"]
-        refuse_beside(arguments, "--nodes", ["--drawn", *others], why="the seed determines everything")
-        return attrs.evolve(node_configuration_for(arguments.seed), all_steps=bool(arguments.all_steps))
+    if arguments.mutant:
+        raise InputError("--mutant plants a bug in whole nodes: add --nodes")
     basis = configuration_for(arguments.seed) if arguments.drawn else Configuration()
     given = {name: value for name in MEANINGS if (value := getattr(arguments, name)) is not None}
     if any(name in given for name in OF_LINKS) or ("all_steps" in given and "detector" not in given):
@@ -187,7 +209,9 @@ def _told(done: Run, earlier: Header | None, columns: int) -> Iterator[Text]:
     instead = "" if earlier is None else f", in place of the run with seed {earlier.seed}"
     yield Text(f"The trace is in {done.trace}{instead}.")
     commands = {command("vsync", "show", done.trace): "draws it"}
-    if done.counts.get("move found") or done.counts.get("move start_founder"):
+    if done.repeat:
+        commands[command("vsync", "replay", "--step", done.trace)] = "lists its faults, and what the nodes log"
+    elif done.counts.get("move found"):
         commands[command("vsync", "replay", "--step", done.trace)] = "goes through it, move by move"
     if not done.judgement.accepted:
         commands = {command("vsync", "explain", done.trace): "says why, event by event"} | commands
@@ -209,7 +233,9 @@ def _verdict(done: Run) -> Iterator[Text]:
     not_tested = f"; {', '.join(silent)} {'was' if len(silent) == 1 else 'were'} not put to the test" if silent else ""
     yield Text(f"Seed {done.seed}: {len(held)} guarantees hold{not_tested}.", style="green")
     yield Text(
-        "The majority of the sites is lost, so that the others wait, as they must."
+        "The cluster lost its majority, and worked again after a restart of all nodes."
+        if done.blocked and done.repeat
+        else "The majority of the sites is lost, so that the others wait, as they must."
         if done.blocked
         else "The survivors work in one view, and everything is delivered."
     )

@@ -1,7 +1,7 @@
 """Coverage: the parts of the specification that no trace exercises, and the parts of the code that no run reaches.
 
-The runs are those of the scenarios, repeated from their golden traces, and seeded runs of campaigns, some of them in
-worlds like a node's. The traces are the golden ones and those listed in ``spec/traces/coverage.toml``. That file also
+The runs are those of the scenarios, repeated from their golden traces, and seeded runs of campaigns, some of them on
+whole nodes. The traces are the golden ones and those listed in ``spec/traces/coverage.toml``. That file also
 explains each part that is not covered. An uncovered part without an explanation is a gap; an explanation of a covered
 part is outdated. Both are reported.
 
@@ -18,18 +18,19 @@ from pathlib import Path
 from typing import Any
 
 import attrs
+import msgspec
 from attrs import field, frozen
 
 import vsync.protocols.cbcast
 import vsync.protocols.witness  # noqa: F401 (the same)
 from vsync.actions import ACTIONS
+from vsync.dev.nodes import run as on_nodes
+from vsync.dev.nodes.configuration import LARGE, NodeConfiguration
 from vsync.dev.reached import Reached, Statement
 from vsync.engines.exercised import Exercised, Expression
 from vsync.errors import InputError
 from vsync.locate import spec_file, traces_directory
-from vsync.sim.campaign import rough_configuration_for
-from vsync.sim.nodes.configuration import node_configuration_for
-from vsync.sim.nodes.simulation import NodeSimulation
+from vsync.sim.campaign import configuration_for, rough_configuration_for
 from vsync.sim.replay import replay
 from vsync.sim.simulation import Simulation
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
@@ -77,14 +78,16 @@ class Explained:
     """The contents of ``spec/traces/coverage.toml``.
 
     Coverage is measured for these ``modules`` of the specification and ``machines`` of the code. ``traces`` are judged
-    by TLC besides the golden ones; ``seeds`` are run besides the scenarios, and ``nodes`` in worlds like a node's.
+    by TLC besides the golden ones; ``seeds`` are run besides the scenarios, ``large`` with nine sites, and
+    ``nodes`` are runs on whole nodes.
     """
 
     modules: tuple[str, ...]
     machines: tuple[str, ...]
     traces: tuple[str, ...]
     seeds: tuple[int, ...]
-    nodes: tuple[int, ...]
+    large: tuple[int, ...]
+    nodes: tuple[NodeConfiguration, ...]
     explanations: tuple[Explanation, ...] = field(default=())
 
 
@@ -118,17 +121,23 @@ def load_explained(path: Path | None = None) -> Explained:
             for kind in ("untaken", "unevaluated", "unreached")
             for each in given.get(kind, ())
         ]
-        lists = {name: tuple(given[name]) for name in ("modules", "machines", "traces", "seeds", "nodes")}
-    except (OSError, tomllib.TOMLDecodeError, TypeError, KeyError) as error:
+        lists = {name: tuple(given[name]) for name in ("modules", "machines", "traces", "seeds", "large")}
+        nodes = tuple(msgspec.convert(each, NodeConfiguration) for each in given["nodes"])
+    except (OSError, tomllib.TOMLDecodeError, msgspec.ValidationError, TypeError, KeyError) as error:
         raise InputError(
             f"{path}: expected explanations of coverage, came: {error}; see the comment at its top"
         ) from error
-    return Explained(**lists, explanations=tuple(explanations))
+    return Explained(**lists, nodes=nodes, explanations=tuple(explanations))
 
 
 def golden_traces() -> list[Path]:
     """The golden traces of the scenarios."""
     return sorted((traces_directory() / "scenarios").rglob("*.jsonl"))
+
+
+def released_traces() -> list[Path]:
+    """The runs that release a663a14 recorded with ``vsync simulate --nodes``."""
+    return sorted((traces_directory() / "released").glob("*.jsonl.gz"))
 
 
 def judged_traces(explained: Explained) -> list[Path]:
@@ -151,7 +160,10 @@ def run_again(traces: Iterable[Path], exercised: Exercised, reached: Reached) ->
 
 
 def take_recorded(explained: Explained, exercised: Exercised, reached: Reached) -> None:
-    """Count the actions of the traces that TLC judges besides the golden ones; repeat those that begin with a move."""
+    """Count the actions of the traces that TLC judges besides the golden ones; repeat those that begin with a move.
+
+    Also repeat the runs that an earlier release has recorded.
+    """
     for name in explained.traces:
         path = traces_directory() / name
         lines = lines_of(path)
@@ -159,6 +171,7 @@ def take_recorded(explained: Explained, exercised: Exercised, reached: Reached) 
             run_again([path], exercised, reached)
         else:
             exercised.take(lines)
+    run_again(released_traces(), exercised, reached)
 
 
 def run_seeds(seeds: Iterable[int], exercised: Exercised, reached: Reached) -> Iterator[int]:
@@ -175,11 +188,20 @@ def run_seeds(seeds: Iterable[int], exercised: Exercised, reached: Reached) -> I
         yield seed
 
 
-def run_nodes(seeds: Iterable[int], reached: Reached) -> Iterator[int]:
-    """Make runs in worlds like a node's, count the statements they reach, and yield each seed."""
+def run_large(seeds: Iterable[int], reached: Reached) -> Iterator[int]:
+    """Make runs with a large view over links, count the statements they reach, and yield each seed."""
     for seed in seeds:
+        configuration = attrs.evolve(configuration_for(seed), sites=LARGE, links=True, detector=True)
         with reached.watching():
-            NodeSimulation(node_configuration_for(seed), seed, recording=False).run()
+            Simulation(configuration, seed, recording=False).run()
+        yield seed
+
+
+def run_nodes(configurations: Iterable[NodeConfiguration], reached: Reached) -> Iterator[int]:
+    """Make runs on whole nodes, count the statements they reach, and yield the seed of each: its place in the list."""
+    for seed, configuration in enumerate(configurations):
+        with reached.watching():
+            on_nodes.run_nodes(configuration, seed)
         yield seed
 
 

@@ -6,7 +6,7 @@ A run fails in any of these cases:
 - an assertion of a state machine fails;
 - it has two primary components;
 - at its end the system has neither settled nor lost its majority;
-- the sites act as nodes do (`vsync.sim.nodes`), and a guarantee of progress is broken;
+- it runs on whole nodes (`vsync.dev.nodes`), and violates a guarantee of progress or a check of its workload;
 - its replay differs.
 
 A failing seed is run again, and its trace is written with all protocol events, for ``vsync replay --step``. For some
@@ -33,7 +33,7 @@ from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from random import Random
-from typing import Any
+from typing import Any, Protocol
 
 import attrs
 import msgspec
@@ -46,9 +46,6 @@ from vsync.jobs import cluster
 from vsync.jobs.workers import results_of
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import faults_of
-from vsync.sim.nodes.configuration import NodeConfiguration, node_configuration_for
-from vsync.sim.nodes.progress import Verdict
-from vsync.sim.nodes.simulation import NodeSimulation
 from vsync.sim.replay import in_words, replay
 from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
@@ -56,6 +53,22 @@ from vsync.traces.format import PROMISED, Header, open_trace
 from vsync.traces.writer import TraceWriter, write_whole
 
 SOURCE = "vsync simulate"
+KIND = "run with "
+"""Counts whose names begin with this are 0 or 1 in a run, and say what kind of run it is."""
+REAL_NODES = "real_nodes"
+"""The key in the configuration of a trace's header that marks a run on whole nodes."""
+
+
+@frozen(kw_only=True)
+class Verdict:
+    """The verdict on a guarantee that no trace shows.
+
+    ``cases`` is how often it was exercised; ``sentence`` says how it is violated, and is empty if it is not.
+    """
+
+    guarantee: str
+    cases: int
+    sentence: str = ""
 
 
 @frozen(kw_only=True)
@@ -65,20 +78,26 @@ class Run:
     ``outcome`` says how it ended; it is None if an exception ended the run, which ``error`` describes. ``counts`` has
     the numbers of moves and events by name. ``lines`` is the length of the trace, and ``trace`` its file, if it was
     written. ``replayed`` says how the replay differs, if it does. ``twice`` says whether the run was made twice.
-    ``progress`` has the verdicts on the guarantees of progress, if the sites act as nodes do.
+    ``faults`` counts the faults by name.
+
+    On whole nodes, ``progress`` has the verdicts on what the applications were told, ``further`` those on the traces of
+    other bootstraps of the cluster, and ``repeat`` is the command that makes the run again.
     """
 
     seed: int
-    configuration: Configuration
+    configuration: attrs.AttrsInstance
     judgement: Judgement
     outcome: Outcome | None
     counts: dict[str, int]
+    faults: dict[str, int]
     lines: int
     error: str = ""
     trace: Path | None = None
     replayed: str = ""
     twice: bool = False
     progress: tuple[Verdict, ...] = ()
+    further: tuple[Judgement, ...] = ()
+    repeat: tuple[str, ...] = ()
 
     @property
     def settled(self) -> bool:
@@ -146,15 +165,15 @@ class Report:
         self.twice += run.twice
         self.settled += run.settled
         self.blocked += run.blocked
-        self.events += run.judgement.counts.events
-        self.views += run.judgement.counts.views
-        self.deliveries += run.judgement.counts.deliveries
         self.counts.update(run.counts)
-        faults = faults_of(run.counts)
-        self.faults.update(faults)
-        self.struck.update(name for name, times in faults.items() if times)
-        for finding in run.judgement.findings:
-            self.cases[finding.guarantee] += finding.cases
+        self.faults.update(run.faults)
+        self.struck.update(name for name, times in run.faults.items() if times)
+        for judgement in (run.judgement, *run.further):
+            self.events += judgement.counts.events
+            self.views += judgement.counts.views
+            self.deliveries += judgement.counts.deliveries
+            for finding in judgement.findings:
+                self.cases[finding.guarantee] += finding.cases
         for verdict in run.progress:
             self.cases[verdict.guarantee] += verdict.cases
         if run.failure:
@@ -176,7 +195,7 @@ class Report:
             "deliveries": self.deliveries,
             "joins": self.counts["move join_group"],
             "leaves": self.counts["event leave"],
-            "faults": dict(self.faults),
+            "faults": faults_of({}) | dict(self.faults),
             "cases": dict(self.cases),
             "failures": [failure_as_json(run) for run in self.failures],
         }
@@ -191,6 +210,7 @@ def failure_as_json(run: Run) -> dict[str, Any]:
         + [verdict.guarantee for verdict in run.progress if verdict.sentence],
         "sentence": run.failure,
         "trace": None if run.trace is None else str(run.trace),
+        **({"repeat": list(run.repeat)} if run.repeat else {}),
     }
 
 
@@ -291,7 +311,7 @@ def judged_run(
         lines += 1
         judge.observe(line)
 
-    simulation = simulation_of(configuration, seed, recording=recording, on_line=observe)
+    simulation = Simulation(configuration, seed, recording=recording, on_line=observe)
     outcome, error = None, ""
     try:
         outcome = simulation.run()
@@ -307,19 +327,10 @@ def judged_run(
         judgement=judge.judgement(),
         outcome=outcome,
         counts=dict(sorted(simulation.counts.items())),
+        faults=faults_of(simulation.counts),
         lines=lines,
         error=error,
-        progress=simulation.verdicts if isinstance(simulation, NodeSimulation) else (),
     )
-
-
-def simulation_of(
-    configuration: Configuration, seed: int, *, recording: bool = True, on_line: Callable[[Line], None] | None = None
-) -> Simulation:
-    """The simulation of a run: of sites that act as nodes do, if the configuration is one for them."""
-    if isinstance(configuration, NodeConfiguration):
-        return NodeSimulation(configuration, seed, recording=recording, on_line=on_line)
-    return Simulation(configuration, seed, recording=recording, on_line=on_line)
 
 
 def written_run(
@@ -341,6 +352,12 @@ def written_run(
     return attrs.evolve(run, trace=Path(trace))
 
 
+class MakeRun(Protocol):
+    """Makes the run of a seed, ``twice`` if asked. Writes its trace to ``sample``, or into ``keep`` if it fails."""
+
+    def __call__(self, seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path) -> Run: ...
+
+
 def run_campaign(
     seeds: Collection[int],
     *,
@@ -353,7 +370,7 @@ def run_campaign(
     stop: threading.Event | None = None,
     scheduler: str = "",
     all_steps: bool = False,
-    nodes: bool = False,
+    make_run: MakeRun | None = None,
 ) -> Report:
     """Run the simulator once with each seed.
 
@@ -367,7 +384,7 @@ def run_campaign(
     - ``stop``: once it is set, no further run begins;
     - ``scheduler``: the address of a Dask scheduler, whose workers then make the runs;
     - ``all_steps``: whether traces include the steps of links and failure detectors;
-    - ``nodes``: whether the sites act as nodes do, so that the guarantees of progress are judged, too.
+    - ``make_run``: what makes the run of a seed, if not the simulator of the protocols; it must be picklable.
 
     If a worker is killed or the cluster is lost, the report covers the finished runs and gives the reason.
     Errors: ``EngineError`` if that happens before any run is finished; ``OSError`` if a trace cannot be written.
@@ -375,7 +392,7 @@ def run_campaign(
     report = Report()
     sampled, doubled = frozenset(sample if samples else ()), frozenset(twice)
     runs: Iterator[Run]
-    how = _How(sampled=sampled, doubled=doubled, all_steps=all_steps, nodes=nodes)
+    how = _How(sampled=sampled, doubled=doubled, all_steps=all_steps, make_run=make_run or _protocol_run)
     if scheduler:
         far_work = partial(_far_run, how=how)
         far = cluster.results_of(far_work, seeds, scheduler=scheduler, stop=stop)
@@ -403,7 +420,7 @@ class _How:
     sampled: frozenset[int]
     doubled: frozenset[int]
     all_steps: bool
-    nodes: bool
+    make_run: MakeRun
 
 
 @contextmanager
@@ -420,13 +437,17 @@ def _collected_afterwards() -> Iterator[None]:
 
 @_collected_afterwards()
 def _campaign_run(seed: int, *, how: _How, keep: Path, samples: Path | None) -> Run:
-    drawn = node_configuration_for(seed) if how.nodes else configuration_for(seed)
-    configuration = attrs.evolve(drawn, all_steps=True) if how.all_steps else drawn
-    if samples is not None and seed in how.sampled:
-        run = _replayed(written_run(configuration, seed, samples / f"{seed}.jsonl"))
+    sample = samples / f"{seed}.jsonl" if samples is not None and seed in how.sampled else None
+    return how.make_run(seed, sample=sample, twice=seed in how.doubled, all_steps=how.all_steps, keep=keep)
+
+
+def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path) -> Run:
+    configuration = attrs.evolve(configuration_for(seed), all_steps=all_steps)
+    if sample is not None:
+        run = _replayed(written_run(configuration, seed, sample))
     else:
         run = judged_run(configuration, seed, recording=False)
-    if seed in how.doubled and not run.failure:
+    if twice and not run.failure:
         run = attrs.evolve(run, twice=True, error=_difference_of_two(configuration, seed))
     if not run.failure:
         return run
@@ -468,7 +489,7 @@ def _difference_of_two(configuration: Configuration, seed: int) -> str:
 
 def _lines_of(configuration: Configuration, seed: int) -> list[bytes]:
     lines: list[bytes] = []
-    simulation_of(configuration, seed, on_line=lambda line: lines.append(msgspec.json.encode(line))).run()
+    Simulation(configuration, seed, on_line=lambda line: lines.append(msgspec.json.encode(line))).run()
     return lines
 
 

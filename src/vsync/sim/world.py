@@ -53,7 +53,7 @@ from vsync.sim.application import Applications, State
 from vsync.sim.midst import midst_of
 from vsync.sim.moves import Move, acting_site, move_as_json
 from vsync.sim.network import Channel, DatagramNetwork, Network
-from vsync.sim.nodes.wrong_calls import call_wrongly
+from vsync.sim.wrong_calls import call_wrongly
 from vsync.site import Site
 from vsync.types import Address, Kind, MessageId, SiteView, View
 

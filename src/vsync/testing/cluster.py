@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import asyncio
 import tempfile
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from itertools import permutations
 from pathlib import Path
 from random import Random
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, TypeVar
 
 from attrs import frozen
 
@@ -32,6 +32,8 @@ from vsync.traces.joined import join
 
 Part = Literal["application", "daemon"]
 """One of the two processes of a node that has a daemon."""
+
+T = TypeVar("T")
 
 POLL_SECONDS: Final = 0.05
 
@@ -120,6 +122,11 @@ class Cluster:
         """Let these paused nodes continue, or ``only`` their application or their daemon."""
         for key in self._parts(numbers, only):
             self._running[key].process.resume()
+
+    def run_at(self, number: int, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """Run a coroutine in the application's process at a node that runs, so that it is paused and killed with it."""
+        task: asyncio.Task[T] = self._running[number, "application"].process.run(asyncio.create_task, coroutine)
+        return task
 
     def is_suspended(self, number: int, only: Part | None = None) -> bool:
         """Whether a process of this node is paused, or blocked by its own code."""

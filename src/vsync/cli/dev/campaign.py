@@ -6,6 +6,9 @@ faults stop. Then the system must settle, or wait if its majority is lost. The s
 samples are also replayed and judged by TLC. Some runs are made twice, and must be the same line by line. The traces of
 failing runs are kept.
 
+With `--nodes`, each run is one of whole nodes with a workload (`vsync.dev.nodes`); the JSON object then has `kinds`,
+the numbers of runs by cluster, workload and scenario.
+
 With `--dask ADDRESS`, the workers of a Dask cluster make the runs. The results are the same, and all traces are written
 here, where TLC judges the samples.
 
@@ -25,6 +28,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -39,8 +43,9 @@ from vsync.cli.options import at_least, positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import SpecJudgement, judged_by_spec
+from vsync.errors import InputError
 from vsync.jobs.interrupts import noted
-from vsync.sim.campaign import Report, Run, run_campaign
+from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
 
 DESCRIPTION = (
     "Run the protocols from many seeds. Each seed draws its own mix of faults: crashes, wrong suspicions, delays, "
@@ -50,8 +55,8 @@ EXAMPLES = ("vsync dev campaign --runs 200", "vsync dev campaign --runs 200 --sa
 RUNS = 1000
 TWICE = 50
 KEEP = Path("vsync-failures")
-MAIN_FAULTS = ("process crashes", "site crashes", "wrong suspicions")
-"""The faults that are counted in the answer."""
+MAIN_FAULTS = ("process crashes", "site crashes", "wrong suspicions", "total failures")
+"""The answer counts the first three of these faults that the campaign has."""
 
 
 @attrs.frozen(kw_only=True)
@@ -103,10 +108,9 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     )
     command.add_argument("--dask", default="", metavar="ADDRESS", help="have the workers of this Dask scheduler run it")
     command.add_argument("--all-steps", action="store_true", help="record steps of links and failure detectors, too")
-    command.add_argument(
-        "--nodes", action="store_true", help="let sites act as nodes on a network do, and judge progress, too"
-    )
-    command.add_argument("--all", action="store_true", help="first list the faults, and every run that fails")
+    command.add_argument("--nodes", action="store_true", help="run whole nodes and tools; check what clients are told")
+    command.add_argument("--mutant", default="", metavar="NAME", help="with --nodes: plant this bug; stop when found")
+    command.add_argument("--all", action="store_true", help="first list the faults, the checks, and all failures")
 
 
 def add_campaign_arguments(command: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
@@ -130,6 +134,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     if arguments.dask and not arguments.sample:
         refuse_beside(arguments, "--dask", ["--cores"], why="without --sample, all work is done on the cluster")
+    if arguments.mutant and not arguments.nodes:
+        raise InputError("--mutant plants a bug in whole nodes: add --nodes")
     done = held(
         arguments,
         terminal,
@@ -137,10 +143,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         scheduler=arguments.dask,
         all_steps=arguments.all_steps,
         nodes=arguments.nodes,
+        mutant=arguments.mutant,
     )
     found = [*problems(done)]
     if arguments.all:
-        terminal.show(faults_table(done.report), *(Text(problem, style="red") for problem in found), Text())
+        terminal.show(faults_table(done.report), checks_table(done.report), *kinds_tables(done.report))
+        terminal.show(*(Text(problem, style="red") for problem in found), Text())
     terminal.show(*_told(done, terminal.columns))
     rate = done.report.runs / done.running_seconds
     fields = {"campaigns": [as_json(done)], "runs_per_second": round(rate, 1), "problems": found}
@@ -158,19 +166,25 @@ def held(
     scheduler: str = "",
     all_steps: bool = False,
     nodes: bool = False,
+    mutant: str = "",
 ) -> Campaign:
     """Runs a campaign, and shows its progress. Every `every`-th run is made twice.
 
     `scheduler` is that of a Dask cluster, if its workers are to make the runs; with `all_steps` its traces have the
-    steps of links and failure detectors, too; with `nodes`, the sites act as nodes do.
+    steps of links and failure detectors, too; with `nodes`, whole nodes run. With a `mutant` planted in them, the
+    campaign ends at the first failure.
     """
     began = time.monotonic()
     seeds = range(arguments.seed, arguments.seed + arguments.runs)
     cores = arguments.cores or os.cpu_count() or 1
+    found = threading.Event()
     with noted() as stop, tempfile.TemporaryDirectory(prefix="vsync-campaign-") as scratch:
         with terminal.progress("runs", len(seeds)) as meter:
 
             def told(done: Run) -> None:
+                if mutant and done.failure:
+                    found.set()
+                    stop.set()
                 meter.advance(1, f"seed {done.seed}: {done.failure}" if done.failure else "")
 
             report = run_campaign(
@@ -184,7 +198,7 @@ def held(
                 stop=stop,
                 scheduler=scheduler,
                 all_steps=all_steps,
-                nodes=nodes,
+                make_run=_on_nodes(mutant) if nodes else None,
             )
         running_seconds = time.monotonic() - began
         judged = _sample_judged(report.samples, terminal, cores, stop)
@@ -201,8 +215,15 @@ def held(
         disagreements=disagreements,
         seconds=time.monotonic() - began,
         running_seconds=running_seconds,
-        stopped=_stopped(report, len(seeds), len(judged), interrupted=stop.is_set()),
+        stopped="" if found.is_set() else _stopped(report, len(seeds), len(judged), interrupted=stop.is_set()),
     )
+
+
+def _on_nodes(mutant: str) -> MakeRun:
+    """Returns what makes a run on whole nodes."""
+    from vsync.dev.nodes.campaign import campaign_run
+
+    return partial(campaign_run, mutant=mutant)
 
 
 def _stopped(report: Report, asked: int, judged: int, *, interrupted: bool) -> str:
@@ -286,9 +307,10 @@ def _by_tlc(campaign: Campaign, columns: int) -> Iterator[Text]:
 def _amounts(campaign: Campaign) -> Iterator[Text]:
     """Yields the size and the speed of the campaign."""
     report = campaign.report
+    main = [name for name in MAIN_FAULTS if name in report.faults][:3]
     yield Text(
         f"{counted(report.settled, 'run')} settled after the faults, {report.blocked} blocked for lack of a majority. "
-        f"There were {', '.join(f'{report.faults[name]} {name}' for name in MAIN_FAULTS)}, and others (--all)."
+        f"There were {', '.join(f'{report.faults[name]} {name}' for name in main)}, and others (--all)."
     )
     if silent := [name for name, cases in report.cases.items() if not cases]:
         yield Text(f"No run put these to the test: {', '.join(silent)}.", style="yellow")
@@ -302,7 +324,8 @@ def problems(campaign: Campaign) -> Iterator[str]:
     if campaign.stopped:
         yield campaign.stopped
     for failed in campaign.report.failures:
-        yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {failed.trace}"
+        again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
+        yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {failed.trace}{again}"
     for sample, sentence in campaign.disagreements:
         yield f"seed {sample.seed}: {sentence}; see vsync check --spec {sample.trace}"
     for sample, said in campaign.judged:
@@ -360,6 +383,29 @@ def faults_table(report: Report) -> Table:
     return table
 
 
+def checks_table(report: Report) -> Table:
+    """Returns a table of the checks: how often each was exercised."""
+    table = Table("Check")
+    table.add_column("Exercised", justify="right")
+    for name, cases in report.cases.items():
+        table.add_row(name, str(cases))
+    return table
+
+
+def kinds_tables(report: Report) -> Iterator[Table]:
+    """Yields a table of the runs on whole nodes, if there are any: by cluster, workload and scenario."""
+    table = Table("Runs with")
+    table.add_column("Runs", justify="right")
+    for name, runs in _kinds(report).items():
+        table.add_row(name, str(runs))
+    if table.rows:
+        yield table
+
+
+def _kinds(report: Report) -> dict[str, int]:
+    return {name.removeprefix(KIND): runs for name, runs in sorted(report.counts.items()) if name.startswith(KIND)}
+
+
 def mark(fine: bool) -> Text:
     """Returns what stands before a row."""
     return Text("ok", style="green") if fine else Text("NOT OK", style="bold red")
@@ -371,6 +417,7 @@ def as_json(campaign: Campaign) -> dict[str, Any]:
         "name": campaign.name,
         "first_seed": campaign.first_seed,
         **campaign.report.as_json(),
+        **({"kinds": kinds} if (kinds := _kinds(campaign.report)) else {}),
         "spec": {
             "traces": len(campaign.spec),
             "accepted": sum(each.accepted for each in campaign.spec),

@@ -33,6 +33,7 @@ from vsync.dev.coverage import (
     judged_traces,
     load_explained,
     run_again,
+    run_large,
     run_nodes,
     run_seeds,
     take_recorded,
@@ -65,10 +66,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     first = arguments.seed
     seeds = range(first, first + arguments.runs) if arguments.runs else explained.seeds
     exercised, reached = Exercised(), Reached(explained.machines)
-    with terminal.progress("runs", len(seeds) + len(explained.nodes)) as meter:
+    with terminal.progress("runs", len(seeds) + len(explained.large) + len(explained.nodes)) as meter:
         run_again(golden_traces(), exercised, reached)
         take_recorded(explained, exercised, reached)
-        for _ in itertools.chain(run_seeds(seeds, exercised, reached), run_nodes(explained.nodes, reached)):
+        others = run_large(explained.large, reached), run_nodes(explained.nodes, reached)
+        for _ in itertools.chain(run_seeds(seeds, exercised, reached), *others):
             meter.advance()
     _judge(explained, seeds[: max(0, arguments.sample)], arguments.cores, exercised, terminal)
     gaps = [*gaps_of_runs(exercised, reached, explained).sentences()]

@@ -1,9 +1,6 @@
 """What a site keeps: its tables with their sizes, and an imprint of its whole state.
 
 Both look at the objects themselves. So they cover whatever a protocol adds.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

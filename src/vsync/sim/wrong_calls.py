@@ -2,7 +2,6 @@
 
 A site may refuse such a call, and then nothing has changed; or take it, if the value is usable after all.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 3.
 """
 

@@ -1,0 +1,73 @@
+"""Runs on whole nodes as a campaign makes them, and as ``vsync replay`` makes them again from their traces."""
+
+from __future__ import annotations
+
+import contextlib
+from itertools import zip_longest
+from pathlib import Path
+
+import attrs
+import msgspec
+
+from vsync.dev.nodes.configuration import NodeConfiguration, node_configuration_for
+from vsync.dev.nodes.mutants import MUTANTS
+from vsync.dev.nodes.run import Recorded, run_nodes
+from vsync.errors import InputError
+from vsync.sim.campaign import Run
+from vsync.sim.replay import Difference
+from vsync.traces.format import TraceReader
+from vsync.traces.writer import write_whole
+
+
+def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
+    """Make a run with the configuration's mutant planted, and note the command that repeats it."""
+    if configuration.mutant and configuration.mutant not in MUTANTS:
+        raise InputError(f"unknown mutant {configuration.mutant!r}: choose one of {', '.join(MUTANTS)}")
+    with MUTANTS[configuration.mutant].applied() if configuration.mutant else contextlib.nullcontext():
+        recorded = run_nodes(configuration, seed)
+    flags = ("--all-steps",) * configuration.all_steps + ("--mutant", configuration.mutant) * bool(configuration.mutant)
+    repeat = ("vsync", "simulate", "--nodes", "--seed", str(seed), *flags)
+    return attrs.evolve(recorded, run=attrs.evolve(recorded.run, repeat=repeat))
+
+
+def campaign_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path, mutant: str = "") -> Run:
+    """Make the run of a seed, as ``run_campaign`` asks for it. A failing one leaves its trace and its timeline."""
+    configuration = attrs.evolve(node_configuration_for(seed), all_steps=all_steps, mutant=mutant)
+    recorded = run_seed(configuration, seed)
+    run = recorded.run
+    if twice and not run.failure:
+        again = run_seed(configuration, seed)
+        is_same = (again.traces, again.timeline) == (recorded.traces, recorded.timeline)
+        run = attrs.evolve(run, twice=True, error="" if is_same else "the same seed gives two different runs")
+    if run.failure:
+        keep.mkdir(parents=True, exist_ok=True)
+        sample = keep / f"seed-{seed}.jsonl"
+        write_whole(sample.with_suffix(".log"), "".join(f"{line}\n" for line in recorded.timeline))
+    if sample:
+        write_whole(sample, recorded.trace.decode())
+    return attrs.evolve(run, trace=sample)
+
+
+def replay_nodes(reader: TraceReader) -> tuple[Recorded, Difference | None]:
+    """Make the run of a trace again from its header; return it with the first line that differs, if one does.
+
+    Errors: ``InputError`` if the header has no seed or no such configuration.
+    """
+    header = reader.header
+    given = {
+        name: header.configuration[name]
+        for name in attrs.fields_dict(NodeConfiguration)
+        if name in header.configuration
+    }
+    try:
+        configuration, seed = msgspec.convert(given, NodeConfiguration), msgspec.convert(header.seed, int)
+    except (msgspec.ValidationError, InputError) as error:
+        raise InputError(f"{reader.name}: the header does not describe a run ({error}): record it again") from None
+    recorded = run_seed(configuration, seed)
+    made = (msgspec.json.decode(line) for line in recorded.trace.splitlines()[1:] if line)
+    last = 1
+    for numbered, came in zip_longest(reader.objects(), made):
+        last, expected = numbered or (last + 1, None)
+        if expected != came and not (expected is None and reader.truncated):
+            return recorded, Difference(line=last, expected=expected, came=came)
+    return recorded, None

@@ -1,0 +1,99 @@
+"""The configuration of a run on whole nodes, drawn from its seed: the cluster, the workload and the faults."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Final
+
+from attrs import frozen
+
+from vsync.dev.nodes.faults import ALONE, AT_DAEMONS, OF_FILES, OVERLAPPING
+from vsync.dev.nodes.scenarios import OF_FIVE_NODES, SCENARIOS
+from vsync.dev.workloads import WORKLOADS
+from vsync.errors import InputError
+
+GROUPS: Final = "groups"
+"""The workload of `vsync.dev.nodes.group_calls`; the others are those of `vsync.dev.workloads`."""
+LARGE: Final = 9
+"""In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
+FAVOURED: Final[dict[str, tuple[str, ...]]] = {
+    GROUPS: ("isolation", "partition", "firewall", "double_crash"),
+    "register": ("isolation", "at_a_bad_moment"),
+    "first-come": ("at_a_bad_moment",),
+    "standby": ("at_a_bad_moment", "at_a_bad_moment", "partition", "firewall"),
+    "locks": ("total_failure", "lost_directory", "at_a_bad_moment"),
+    "transactions": ("at_a_bad_moment", "pause", "total_failure"),
+    "recovery": ("total_failure", *OF_FILES),
+    "state": ("majority_restart",),
+}
+"""The faults that are most likely to harm each workload. They begin two rounds in five."""
+
+
+@frozen(kw_only=True)
+class NodeConfiguration:
+    """What a run consists of.
+
+    - ``sites``: how many nodes; with ``daemons``, each is a daemon; with ``directories``, each has a data directory;
+    - ``workload``: the name of the application;
+    - ``faults``: rounds of methods of ``Faults``. Those of one round overlap; after each, the cluster has to recover;
+    - ``steadfast``: whether the faults of a round hit the same minority of the nodes;
+    - ``scenario``: one of ``SCENARIOS``, which comes at the end; or none;
+    - ``apart_ms``: the nodes start at different times, up to this long apart;
+    - ``latency_ms_max``: the longest time that bytes take;
+    - ``unread_seconds_max``: the setting of the nodes. It has to be longer than the slowest ``save``;
+    - ``all_steps``: whether the traces have the steps of the protocols. That changes what nodes send, and so the run;
+    - ``mutant``: the name of a planted bug (`vsync.dev.nodes.mutants`), or none.
+    """
+
+    nodes: bool = True
+    sites: int = 3
+    daemons: bool = False
+    directories: bool = False
+    workload: str = GROUPS
+    faults: tuple[tuple[str, ...], ...] = ()
+    steadfast: bool = True
+    scenario: str = ""
+    apart_ms: int = 0
+    latency_ms_max: int = 5
+    unread_seconds_max: int = 4
+    all_steps: bool = False
+    mutant: str = ""
+
+    def __attrs_post_init__(self) -> None:
+        known = {GROUPS, *WORKLOADS, "", *SCENARIOS, *OVERLAPPING, *AT_DAEMONS, *ALONE, *OF_FILES}
+        for name in (self.workload, self.scenario, *(name for names in self.faults for name in names)):
+            if name not in known:
+                raise InputError(f"there is no workload, fault or scenario {name!r}")
+
+
+def node_configuration_for(seed: int) -> NodeConfiguration:
+    """The configuration of the run with this seed."""
+    chance = Random(f"nodes {seed}")
+    workload = GROUPS if chance.random() < 0.25 else chance.choice([*WORKLOADS])
+    scenario = chance.choice(SCENARIOS) if chance.random() < 0.2 else ""
+    daemons = scenario == "hung_process" or chance.random() < 0.35
+    directories = workload != GROUPS or chance.random() < 0.5
+
+    (sites,) = chance.choices((3, 5, LARGE), (80, 19, 4 if workload == GROUPS else 0))
+
+    def one_round() -> tuple[str, ...]:
+        overlapping = OVERLAPPING + AT_DAEMONS * daemons
+        usual = ALONE + OF_FILES * directories if chance.random() < 0.2 else overlapping
+        first = chance.choice(FAVOURED.get(workload, usual) if chance.random() < 0.4 else usual)
+        return first, *chance.choices(overlapping, k=chance.choice((0, 1, 1, 2)) * (first in overlapping))
+
+    faults = tuple(one_round() for _ in range(chance.choice((0, 1) if scenario else (1, 1, 2))))
+    if workload == "first-come" and chance.random() < 0.5:  # only one such fault in ten finds two requests in a race
+        faults += (("at_a_bad_moment",),) * 3
+    return NodeConfiguration(
+        sites=max(sites, 5) if scenario in OF_FIVE_NODES else sites,
+        daemons=daemons,
+        directories=directories,
+        workload=workload,
+        faults=faults,
+        steadfast=chance.random() < 0.7,
+        scenario=scenario,
+        apart_ms=chance.choice((100, 1000, 3000)) if chance.random() < 0.1 else 0,
+        latency_ms_max=chance.choice((1, 5, 5, 10, 30)),
+        unread_seconds_max=4 if scenario == "hung_process" else chance.choice((4, 4, 30)),
+    )

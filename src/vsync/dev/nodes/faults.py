@@ -1,0 +1,507 @@
+"""The faults of a run on whole nodes. Each is a method that picks its victims, lasts for a while, and ends.
+
+Each also tells the premises whom it has hit. Most faults overlap with others; those in ``ALONE`` come one at a time.
+
+Spec: the environment of Flush, SiteViews and Groups (Crash, Lose, Suspect).
+Paper: Birman and Joseph 1987, section 2.1.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import permutations
+from typing import Final
+
+from vsync.dev.nodes.progress import Progress, now
+from vsync.dev.workloads import Fault
+from vsync.sim.midst import DONOR, FLUSH, JOINER, midst_of
+from vsync.testing.cluster import Part
+from vsync.testing.virtual_loop import block
+
+Link = tuple[int, int]
+
+OVERLAPPING: Final = (
+    "crash",
+    "power_loss",
+    "crash_loop",
+    "double_crash",
+    "pause",
+    "slow_callback",
+    "isolation",
+    "partition",
+    "bridge",
+    "link_cut",
+    "firewall",
+    "connection_resets",
+    "outage",
+    "low_bandwidth",
+    "clock_skew",
+    "at_a_bad_moment",
+)
+AT_DAEMONS: Final = ("application_crash", "daemon_crash", "application_pause", "daemon_pause")
+ALONE: Final = ("total_failure", "majority_restart", "rolling_restart")
+OF_FILES: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory")
+"""These hit one node during a total failure, in which the logs of the nodes differ."""
+
+_AMID: Final = {
+    FLUSH: "crashes in the middle of a flush",
+    DONOR: "crashes of who was giving a state",
+    JOINER: "crashes of who was waiting for a state",
+}
+COUNTED: Final = (
+    "process crashes",
+    "site crashes",
+    "daemon crashes",
+    "losses of power",
+    *_AMID.values(),
+    "pauses of a site",
+    "pauses of a process at a daemon",
+    "slow callbacks",
+    "cuts of a link, one way",
+    "cuts of a link, both ways",
+    "cuts of a site, one way",
+    "cuts of a site, both ways",
+    "cuts between two sides, one way",
+    "cuts between two sides, both ways",
+    "partitions into three sides",
+    "partitions with a bridge",
+    "firewalls that refuse connections",
+    "connection resets",
+    "outages of the whole network",
+    "limits of bandwidth",
+    "skewed clocks",
+    "faults at a bad moment",
+    "total failures",
+    "restarts of a majority",
+    "rolling restarts",
+    "lost logs",
+    "outdated logs",
+    "lost directories",
+    "outdated directories",
+    "restarts by the operator",
+)
+"""The names under which a report counts faults."""
+
+LOGS: Final = "*.log.sqlite*"
+HARMLESS_SECONDS: Final = 0.25
+"""A process that is blocked for less than this must not be excluded."""
+
+
+class Faults:
+    """The faults of one run. With ``steadfast``, those that overlap hit the same minority of the nodes.
+
+    ``on_fault`` is called before each fault with its kind and its victims; what it returns is called at its end.
+    """
+
+    def __init__(self, progress: Progress, *, steadfast: bool, note: Callable[[str], None]) -> None:
+        self.progress = progress
+        self.cluster = progress.cluster
+        self.premises = progress.premises
+        self.chance = self.cluster.chance
+        self.numbers = list(self.cluster.numbers)
+        self.counts: Counter[str] = Counter(dict.fromkeys(COUNTED, 0))
+        self.note = note
+        self.may_skew_clocks = True
+        self.held: set[int] = set()  # the nodes whose applications do not begin yet
+        self._steadfast = steadfast
+        self._frail = self.numbers
+        self._cuts: list[tuple[Sequence[Link], bool]] = []
+        self._down: dict[int, Callable[[], object]] = {}  # what ends the crash of each node
+        self._moments: list[asyncio.Future[int]] = []
+        self.on_fault: Callable[[Fault, Collection[int]], Callable[[], object]] = lambda kind, numbers: lambda: None
+        self.cluster.on_block = self._blocked
+
+    async def inject(self, names: Sequence[str]) -> None:
+        """Inject these faults at random times, wait until all have ended, and let the cluster recover."""
+
+        async def later(name: str, seconds: float) -> None:
+            await asyncio.sleep(seconds)
+            await getattr(self, name)()
+
+        self._frail = self._some((len(self.numbers) - 1) // 2 if self._steadfast else len(self.numbers))
+        delays = [self.chance.choice((0.05, 1.5)) * self.chance.random() for _ in names]
+        await asyncio.gather(*map(later, names, delays))
+        await self.recover()
+
+    async def recover(self) -> None:
+        """Start all nodes, and wait until they are in one view. If they need not get there, restart all of them."""
+        self.start(*self.numbers)
+        if not await self.progress.recover():
+            self.progress.was_blocked = True
+            self.count("restarts by the operator")
+            self.kill(*self.numbers)
+            self.premises.has_lost_votes = False
+            await asyncio.sleep(0.1)
+            self.start(*self.numbers)
+            await self.progress.recover()
+
+    # -- Crashes --------------------------------------------------------------------------------
+
+    async def crash(self) -> None:
+        """A node is killed, and starts again."""
+        await self._restart(self._victim())
+
+    async def power_loss(self) -> None:
+        """A host falls silent, and comes back."""
+        await self._restart(self._victim(), power=False)
+
+    async def crash_loop(self) -> None:
+        """A node crashes again and again, often while it joins."""
+        victim = self._victim()
+        for _ in range(self.chance.randint(2, 5)):
+            self.kill(victim)
+            await self._short_wait()
+            self.start(victim)
+            await self._short_wait()
+
+    async def double_crash(self) -> None:
+        """A second node crashes during the view change that the first crash has started."""
+        first, second = self._victim(), self._victim()
+        self.kill(first)
+        await asyncio.sleep(self.chance.uniform(0, 0.05))
+        await self._restart(second)
+        self.start(first)
+
+    async def application_crash(self) -> None:
+        """A process at a daemon is killed, and starts again."""
+        await self._restart(self.chance.choice(self.numbers), only="application")
+
+    async def daemon_crash(self) -> None:
+        """A daemon is killed under its application, and starts again."""
+        await self._restart(self._victim(), only="daemon")
+
+    async def total_failure(self) -> None:
+        """All nodes fail, at once or one after the other, and come back in any order."""
+        await self._fail_all()
+        await self._start_all()
+
+    async def majority_restart(self) -> None:
+        """All nodes but one are killed at once, and start again."""
+        self.count("restarts of a majority")
+        await self._restart(*self._some(len(self.numbers) - 1))
+
+    async def rolling_restart(self) -> None:
+        """Each node restarts in turn, when the one before it is back."""
+        self.count("rolling restarts")
+        for number in self._some(len(self.numbers)):
+            self.kill(number)
+            await self._short_wait()
+            await self.recover()
+
+    async def at_a_bad_moment(self) -> None:
+        """A node is partitioned, or loses power, just when its client was told something that must not be undone."""
+        self._moments.append(moment := asyncio.get_running_loop().create_future())
+        await asyncio.wait([moment], timeout=1.5)
+        self._moments.remove(moment)
+        if moment.done():
+            self.count("faults at a bad moment")
+            victim = moment.result()
+            await (
+                self._restart(victim, power=False) if self.chance.random() < 0.5 else self._separate([victim], "a site")
+            )
+
+    def moment_has_come(self, number: int, name: str) -> None:
+        """Take note from the application of a node that a fault would do most harm now."""
+        for moment in self._moments:
+            if not moment.done():
+                moment.set_result(number)
+
+    # -- Files ----------------------------------------------------------------------------------
+
+    async def lost_log(self) -> None:
+        """One node has lost its logs after a total failure."""
+        await self._damage("lost logs", LOGS, is_outdated=False)
+
+    async def outdated_log(self) -> None:
+        """The logs of one node come from a backup."""
+        await self._damage("outdated logs", LOGS, is_outdated=True)
+
+    async def lost_directory(self) -> None:
+        """One node has lost its whole data directory."""
+        await self._damage("lost directories", "*", is_outdated=False)
+
+    async def outdated_directory(self) -> None:
+        """The data directory of one node comes from a backup."""
+        await self._damage("outdated directories", "*", is_outdated=True)
+
+    # -- Processes that run, but not in time ----------------------------------------------------
+
+    async def pause(self) -> None:
+        """A node is stopped, and continued."""
+        await self._pause(self._victim())
+
+    async def daemon_pause(self) -> None:
+        """A daemon is stopped while its application runs."""
+        await self._pause(self._victim(), "daemon")
+
+    async def application_pause(self) -> None:
+        """A process is stopped while its daemon runs."""
+        await self._pause(self.chance.choice(self.numbers), "application")
+
+    async def slow_callback(self) -> None:
+        """Application code blocks its event loop."""
+
+        async def work() -> None:
+            block(seconds)
+
+        victim, seconds = self._victim(), self._seconds()
+        if victim in self.cluster.nodes:
+            with self._lasting("hang" if self.cluster.has_daemons else "pause", [victim]):
+                await asyncio.wait([self.cluster.run_at(victim, work())])
+                await asyncio.sleep(seconds)
+
+    async def low_bandwidth(self) -> None:
+        """A node sends at a few kilobytes, or a few megabits, per second."""
+        victim, rate = self._victim(), self.chance.choice((3_000, 30_000, 250_000))
+        self.count("limits of bandwidth", f"node {victim}, {rate} B/s")
+        self.premises.slow([victim])
+        with self._lasting("partition", [victim]):
+            self.cluster.limit_bandwidth(victim, bytes_per_second=rate)
+            await asyncio.sleep(self._seconds())
+            self.cluster.limit_bandwidth(victim, bytes_per_second=None)
+
+    async def clock_skew(self) -> None:
+        """The wall clock of a host jumps, and stays wrong."""
+        self._skew(self.chance.choice(self.numbers), self.chance.choice((-3600, -5, 5, 3600)))
+
+    # -- The network ----------------------------------------------------------------------------
+
+    async def isolation(self) -> None:
+        """One node is partitioned from all others, in one direction or both."""
+        await self._separate([self._victim()], "a site")
+
+    async def partition(self) -> None:
+        """The nodes are partitioned into two sides, or three."""
+        if len(self._frail) > 1 and self.chance.random() < 0.3:
+            first, second = self.chance.sample(self._frail, 2)
+            self.count("partitions into three sides", f"nodes {first} and {second} alone")
+            self.premises.slow([first, second])
+            await self._cut_for([link for link in permutations(self.numbers, 2) if first in link or second in link])
+        else:
+            await self._separate(self.chance.sample(self._frail, (len(self.numbers) - 1) // 2), "two sides")
+
+    async def bridge(self) -> None:
+        """Two sides reach each other only through one node."""
+        middle, *others = self._some(len(self.numbers))
+        left, right = others[::2], others[1::2]
+        self.count("partitions with a bridge", f"{left} and {right}, through node {middle}")
+        self.premises.estranged.update(others)
+        await self._cut_for([link for p in left for q in right for link in ((p, q), (q, p))])
+
+    async def link_cut(self) -> None:
+        """One link fails, in one direction or both."""
+        p, q = self._some(2)
+        links = [(p, q), (q, p)][: self.chance.randint(1, 2)]
+        self.count(f"cuts of a link, {'both ways' if links[1:] else 'one way'}", f"from node {p} to node {q}")
+        self.premises.estranged.update((p, q))
+        await self._cut_for(links)
+
+    async def firewall(self) -> None:
+        """A firewall refuses and resets all connections to a node that runs. Those from it, it may drop in silence."""
+        victim, is_silent = self._victim(), self.chance.random() < 0.6
+        others = [number for number in self.numbers if number != victim]
+        self.count("firewalls that refuse connections", f"node {victim}")
+        self.premises.slow([victim])
+        with self.cut([(victim, other) for other in others], reject=not is_silent):
+            await self._cut_for([(other, victim) for other in others], reject=True)
+
+    async def connection_resets(self) -> None:
+        """The connections of a link are reset, with whatever was in flight."""
+        p, q = self._some(2)
+        self.count("connection resets", f"between nodes {p} and {q}")
+        self.premises.estranged.update((p, q))
+        with self.cut([(p, q), (q, p)], reject=True):
+            await asyncio.sleep(self.chance.uniform(0.02, 0.3))
+
+    async def outage(self) -> None:
+        """The whole network fails for a while."""
+        with self.network_down():
+            await asyncio.sleep(self._seconds())
+
+    # -- Steps of faults, also for scenarios ----------------------------------------------------
+
+    def count(self, name: str, detail: str = "") -> None:
+        """Count a fault, and put it in the timeline of the run."""
+        assert name in COUNTED
+        self.progress.note_exclusions()
+        self.counts[name] += 1
+        self.note(f"{name}: {detail}" if detail else name)
+
+    def kill(self, *numbers: int, power: bool = True, only: Part | None = None) -> None:
+        """Crash those of these nodes that run."""
+        for number in numbers:
+            if only == "application":
+                self.count("process crashes", f"node {number}")
+                self.premises.disturbed.add(number)
+            elif site := self.cluster.sites.get(number):
+                self.count(
+                    "daemon crashes" if only else "site crashes" if power else "losses of power", f"node {number}"
+                )
+                if driver := site.lives.driver:
+                    self.counts.update(_AMID[what] for what in midst_of(driver.site))
+                self.premises.failed.add(number)
+                self.premises.has_lost_votes |= not self.cluster.has_directories
+            if number not in self._down:
+                self._down[number] = self.on_fault("crash", [number])
+            self.cluster.crash(number, power=power, only=only)
+
+    def start(self, *numbers: int) -> None:
+        """Start whatever does not run of these nodes."""
+        if down := [n for n in numbers if n not in self.cluster.nodes or n not in self.cluster.sites]:
+            self.note(f"start: nodes {down}")
+            self.cluster.start(*down)
+        for number in sorted((self._down.keys() & numbers) - self.held):
+            self._down.pop(number)()
+
+    @contextlib.contextmanager
+    def cut(self, links: Iterable[Link], *, reject: bool = False) -> Iterator[None]:
+        """Let nothing pass from the first to the second node of these links, while the block lasts."""
+        cut = list(links), reject
+        ends = sorted({number for link in cut[0] for number in link})
+        self.premises.partitioned.update(ends)
+        self._cuts.append(cut)
+        self._rewire()
+        try:
+            with self._lasting("partition", ends):
+                yield
+        finally:
+            self._cuts.remove(cut)
+            self._rewire()
+            self.note(f"healed: {cut[0]}")
+
+    def network_down(self) -> contextlib.AbstractContextManager[None]:
+        """Cut all links. TCP brings them back at different times, so any node may be the one that is missed."""
+        self.count("outages of the whole network")
+        self.premises.estranged.update(self.numbers)
+        return self.cut(permutations(self.numbers, 2))
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    @contextlib.contextmanager
+    def _lasting(self, kind: Fault, numbers: Collection[int]) -> Iterator[None]:
+        end = self.on_fault(kind, numbers)
+        yield
+        end()
+
+    def _victim(self) -> int:
+        return self.chance.choice(self._frail)
+
+    def _some(self, how_many: int) -> list[int]:
+        return self.chance.sample(self.numbers, how_many)
+
+    def _seconds(self) -> float:
+        """How long a fault lasts: too short for an exclusion, about as long as the timeout, or well beyond it."""
+        return self.chance.uniform(*self.chance.choice(((0.05, 0.8), (0.8, 2), (2, 3.5), (2, 3.5))))
+
+    async def _short_wait(self) -> None:
+        await asyncio.sleep(self.chance.choice((0.02, 0.1, 0.6)) * self.chance.uniform(0.1, 1))
+
+    async def _restart(self, *numbers: int, power: bool = True, only: Part | None = None) -> None:
+        self.kill(*numbers, power=power, only=only)
+        await (self._short_wait() if power and self.chance.random() < 0.7 else asyncio.sleep(self._seconds()))
+        self.start(*numbers)
+
+    async def _fail_all(self, last: int = 0) -> None:
+        """Crash all nodes, a minority perhaps earlier than the others."""
+        self.count("total failures")
+        order = sorted(self._some(len(self.numbers)), key=lambda number: number == last)
+        early = self.chance.choice((0, 1, (len(order) - 1) // 2))
+        self.kill(*order[:early])
+        await asyncio.sleep(self.chance.uniform(0.3, 1) if early else 0)
+        self.kill(*order[early:], power=self.chance.random() < 0.7)
+        self.premises.has_lost_votes = False  # a cluster begins again when all nodes are new
+
+    def _skew(self, number: int, seconds: int) -> None:
+        if self.may_skew_clocks:
+            self.count("skewed clocks", f"node {number}, {seconds:+} s")
+            self.cluster.skew_clock(number, seconds)
+
+    async def _start_all(self) -> None:
+        has_lost_the_time = self.chance.random() < 0.3
+        for number in self._some(len(self.numbers)):
+            await asyncio.sleep(self.chance.uniform(0.01, 0.2))
+            if has_lost_the_time:
+                self._skew(number, -86_400)
+            self.start(number)
+
+    async def _damage(self, name: str, files: str, *, is_outdated: bool) -> None:
+        """Let all nodes fail, and damage the files of one of the last.
+
+        Mostly, the applications take turns before: the oldest log then names only its own node and the victim, and the
+        nodes that have the other good logs start their applications late.
+        """
+        early, victim, *late = self._some(len(self.numbers))
+        take_turns = self.chance.random() < 0.7
+        if take_turns:
+            await self._restart_without_application(*late)
+        backup = self.cluster.backup(victim) if is_outdated else {}
+        if take_turns:
+            await self._restart_without_application(early)
+            self._release(*late)
+        await asyncio.sleep(self.chance.uniform(0.5, 1.5))
+        if take_turns:
+            self.count("total failures")
+            self.kill(*self.numbers)
+            self.held = set(late)
+        else:
+            await self._fail_all(last=victim)
+        self.count(name, f"node {victim}")
+        with self._lasting("outdated files" if is_outdated else "lost files", [victim]):
+            await self.cluster.restore(victim, backup, files)
+        await self._start_all()
+        await asyncio.sleep(self.chance.uniform(1, 2) if take_turns else 0)
+        self._release(*late)
+
+    async def _restart_without_application(self, *numbers: int) -> None:
+        self.held.update(numbers)
+        self.kill(*numbers)
+        await self._short_wait()
+        await self.recover()
+
+    def _release(self, *numbers: int) -> None:
+        self.held.difference_update(numbers)
+        self.start(*numbers)
+
+    async def _pause(self, number: int, only: Part | None = None) -> None:
+        seconds = self._seconds()
+        if only == "application":
+            seconds *= self.chance.choice((1, 3))  # a daemon is more patient than other nodes are
+            self.count("pauses of a process at a daemon", f"node {number}, {seconds:.2f} s")
+            self.premises.disturbed.add(number)
+        else:
+            self.count("pauses of a site", f"node {number}, {seconds:.2f} s")
+            self.premises.slow([number])
+        with self._lasting("hang" if only == "application" else "pause", [number]):
+            self.cluster.pause(number, only=only)
+            await asyncio.sleep(seconds)
+            self.cluster.resume(number, only=only)
+
+    async def _separate(self, side: Collection[int], what: str) -> None:
+        out = [(p, q) for p in side for q in self.numbers if q not in side]
+        back = [(q, p) for p, q in out]
+        direction, links = self.chance.choice((("out", out), ("in", back), ("", out + back), ("", out + back)))
+        name = f"cuts {'of' if what == 'a site' else 'between'} {what}, {'one way' if direction else 'both ways'}"
+        self.count(name, f"nodes {list(side)} {direction}".strip())
+        self.premises.slow(side)
+        await self._cut_for(links)
+
+    async def _cut_for(self, links: Iterable[Link], *, reject: bool = False) -> None:
+        self.premises.was_ever_slow = True
+        with self.cut(links, reject=reject):
+            await asyncio.sleep(self._seconds())
+
+    def _rewire(self) -> None:
+        self.cluster.heal()
+        for links, reject in self._cuts:
+            for source, destination in links:
+                self.cluster.cut_link(source, destination, one_way=True, reject=reject)
+
+    def _blocked(self, number: int, seconds: float) -> None:
+        self.count("slow callbacks", f"node {number}, {seconds:.2f} s until {now():.3f} s")
+        if seconds >= HARMLESS_SECONDS:
+            self.premises.disturbed.add(number)
+            if not self.cluster.has_daemons:
+                self.premises.slow([number])

@@ -1,0 +1,155 @@
+"""Planted bugs of nodes and tools. Each removes one mechanism of safety, and the campaign has to notice."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from typing import Any
+
+from vsync.dev.mutants.planting import Mutant, Patch, Planting
+from vsync.node.client.outbox import Route
+from vsync.node.client.process import Process
+from vsync.node.client.stream import Order
+from vsync.node.daemon import Guest
+from vsync.node.driver import Driver
+from vsync.node.flow import FlowControl
+from vsync.node.holders import Holders
+from vsync.node.settings import Settings
+from vsync.testing import virtual_loop
+from vsync.tools import boards, caller, recovery
+from vsync.tools.client import Client
+from vsync.tools.divergence import Doubts
+from vsync.tools.envelopes import Ask
+from vsync.tools.replicated import Replicated
+from vsync.tools.semaphores import Semaphores
+from vsync.tools.service import Service
+
+MUTANTS: dict[str, Mutant] = {}
+"""By name. ``machine`` is the kind of fault, and ``killer`` has the checks that find it, separated by ``|``."""
+
+
+def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
+    def register(patch: Patch) -> Patch:
+        name, broken = patch.__name__, patch.__doc__ or ""
+        MUTANTS[name] = Mutant(name=name, machine=kind, broken=broken, search="nodes", killer=killer, patch=patch)
+        return patch
+
+    return register
+
+
+async def _nothing(*_: Any) -> None:
+    pass
+
+
+@_mutant("A minority acts", "NoSplitBrain|mutual exclusion|freshness of plain reads|linearizability")
+def acts_without_a_lease(plant: Planting) -> None:
+    """A node serves its processes whether it has a lease and a majority or not."""
+
+    check_activity = Driver.check_activity
+
+    def active_for_good(self: Driver) -> bool:
+        if self.is_active and not self.ended:
+            self.lease_ends_ms = math.inf
+            return True
+        return check_activity(self)
+
+    plant.setattr(Driver, "check_activity", active_for_good)
+
+
+@_mutant("A minority acts", "NoSplitBrain|mutual exclusion|freshness of plain reads|linearizability")
+def trusts_a_firewall(plant: Planting) -> None:
+    """A refused connection ends the promise to a node, whatever the setting ``trust_refusals`` says."""
+    plant.setattr(Settings, "trusts_refusals", True)
+
+
+@_mutant("Work outlives its membership", "membership|serializability")
+def calls_through_the_next_process(plant: Planting) -> None:
+    """The tools of an excluded service make their calls as the node's next process."""
+    plant.setattr(Service, "_caller", Client._caller)
+
+
+@_mutant("Identifiers repeat", "mutual exclusion")
+def tokens_begin_again(plant: Planting) -> None:
+    """A semaphore service that begins without a state counts its fencing tokens from 1."""
+    plant.setattr(Semaphores, "_count_on_from_watermark", _nothing)
+
+
+@_mutant("Identifiers repeat", "mutual exclusion")
+def tokens_trust_the_clock(plant: Planting) -> None:
+    """Fencing tokens begin at the wall clock, and no watermark covers them."""
+    plant.setattr(Semaphores, "_cover", lambda self, token: self.service.caller.process.confirm())
+
+
+@_mutant("Identifiers repeat", "uniqueness of request ids")
+def request_numbers_begin_again(plant: Planting) -> None:
+    """Each process numbers its requests from 1, also after a restart of the cluster."""
+    begin = caller.Caller.__init__
+
+    def from_one(self: caller.Caller, process: Process) -> None:
+        begin(self, process)
+        self._number = 0
+
+    plant.setattr(caller.Caller, "__init__", from_one)
+
+
+@_mutant("State transfer destroys the state", "survival of the state|StateSurvival")
+def excludes_the_last_holder(plant: Planting) -> None:
+    """A member that is slow while it saves is excluded like any other."""
+    plant.setattr(Holders, "spared", lambda self: set())
+    plant.setattr(Holders, "is_needed", lambda self, process: False)
+
+
+@_mutant("Recovery loses what was seen", "durability|serializability")
+def restarts_from_any_log(plant: Planting) -> None:
+    """An empty or outdated log counts as a witness, and a joiner never compares its log with the group's."""
+    plant.setattr(recovery, "may_be_behind", lambda *_: "")
+    plant.setattr(recovery, "is_ahead", lambda *_: False)
+
+
+@_mutant("Order ends at the group", "delivery order")
+def each_service_has_its_own_order(plant: Planting) -> None:
+    """The services of a process do not take turns."""
+    plant.setattr(Order, "add", lambda self, stream: None)
+
+
+@_mutant("Replicas differ in silence", "agreement of replicas")
+def stays_after_a_failed_update(plant: Planting) -> None:
+    """A member at which an update raises does not ask the others."""
+    plant.setattr(Doubts, "updated", lambda *_: None)
+
+
+@_mutant("Replicas differ in silence", "linearizability")
+def requests_are_not_uniform(plant: Planting) -> None:
+    """A member answers an ABCAST whose place in the order the survivors may not share."""
+    post = Process.post
+
+    def plainly(self: Process, route: Route, body: object) -> None:
+        is_abcast = isinstance(body, Ask) and body.kind == "abcast"
+        post(self, (route[0], "abcast") if is_abcast else route, body)
+
+    plant.setattr(Process, "post", plainly)
+
+
+@_mutant("Replicas differ in silence", "integrity of the board")
+def only_the_sender_checks_values(plant: Planting) -> None:
+    """Members store whatever a client sends to a board."""
+    plant.setattr(boards, "replicated_table", lambda service, name, decode: Replicated(service, name, boards.Table))
+
+
+@_mutant("One hung process stops others", "FaultIsolation|isolation of groups")
+def one_window_for_all_groups(plant: Planting) -> None:
+    """A site with a slow reader stops acknowledging, instead of naming the reader's groups to the senders."""
+    plant.setattr(FlowControl, "update", lambda self: None)
+    plant.setattr(FlowControl, "withholds_acknowledgements", lambda self: bool(self.local))
+
+
+@_mutant("One hung process stops others", "TimelyExclusion|exclusion of hung processes")
+def watches_only_slow_readers(plant: Planting) -> None:
+    """A daemon does not notice that an idle process hangs."""
+    plant.setattr(Guest, "_may_hang", lambda *_: False)
+
+
+@_mutant("A seed is not a run", "two different runs")
+def tasks_hash_by_address(plant: Planting) -> None:
+    """A task group cancels its tasks in the order of their places in memory."""
+    plant.setattr(virtual_loop._Task, "__hash__", object.__hash__)

@@ -1,0 +1,233 @@
+"""The guarantees of progress: what must have happened when the faults have ended and the cluster had time to recover.
+
+The guarantees of safety (`vsync.check.guarantees`) are checked on traces. These concern a whole cluster and what its
+applications are told, so they are checked while it runs. Each holds under premises (`vsync.dev.nodes.premises`).
+
+Spec: the properties over time of SiteViews, Groups and Flush.
+Paper: Birman and Joseph 1987, sections 2.1 and 2.4.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable, Collection
+from typing import Final
+
+from attrs import frozen
+
+from vsync.dev.nodes.memory import tables
+from vsync.dev.nodes.premises import RECOVERY_SECONDS, Premises
+from vsync.node.driver import Driver
+from vsync.node.embedded import Embedded
+from vsync.protocols.link import QUEUE_MAX
+from vsync.sim.campaign import Verdict
+from vsync.testing.cluster import Cluster
+from vsync.types import Address
+from vsync.wire.link_format import FRAGMENT_BYTES_MAX
+from vsync.wire.parts import PART_BYTES
+
+
+@frozen
+class Promise:
+    """What a guarantee of progress says, and when it holds; `traces/PROGRESS.md` explains the premises."""
+
+    says: str
+    holds_if: str
+
+
+PROGRESS: Final = {
+    "MembershipPrecision": Promise("All nodes that work are in one view, and no other is.", "the cluster can recover"),
+    "CallTermination": Promise(
+        "Each call has ended: it is done, or refused with a reason.", "the cluster has recovered, and the caller runs"
+    ),
+    "DeliveryTermination": Promise(
+        "What was multicast has been delivered to each destination that is still there.",
+        "the cluster has recovered, and the sender runs",
+    ),
+    "TimelyExclusion": Promise(
+        "A node that is down or hears nobody is excluded in time; so is one end of a link that stays cut, "
+        "and a process that hangs at a daemon.",
+        "a majority continues",
+    ),
+    "FaultIsolation": Promise("A process that hangs holds up no group of which it is no member.", "always"),
+    "StateSurvival": Promise(
+        "A joiner gets the state of its group, however slowly that is saved.", "a member that has it stays reachable"
+    ),
+    "NoWrongExclusion": Promise(
+        "A node or process that was never down, partitioned or too slow is never excluded.", "always"
+    ),
+    "BoundedMemory": Promise(
+        "What a site keeps is bounded by what is there: sites, groups and processes.", "nothing is in flight"
+    ),
+    "CleanRefusal": Promise("A call that is refused has changed nothing.", "always"),
+    "NoWrongRefusal": Promise("No node refuses what another node has sent.", "always"),
+    "FlushIndication": Promise(
+        "When `flush` returns, each destination that is still there has the caller's earlier multicasts.", "always"
+    ),
+    "StateAgreement": Promise("Members whose states have the same origin have the same state at each view.", "always"),
+    "NoSplitBrain": Promise(
+        "A node that the others have excluded delivers no new multicast, and completes no new `flush`.", "always"
+    ),
+}
+"""The guarantees of progress, and those of safety that no trace shows."""
+
+POLL_SECONDS: Final = 0.1
+CALM_POLLS: Final = 4
+"""How often in a row a cluster has to look whole before earlier faults no longer excuse an exclusion."""
+WITHOUT_PREMISE_SECONDS: Final = 4
+"""How long the operator waits for a cluster that need not recover by itself."""
+
+SPARE_ENTRIES: Final = 40
+"""How many entries a table of a site may have that are not explained by what is there."""
+_FRAGMENTS: Final = PART_BYTES // FRAGMENT_BYTES_MAX
+LEFT_IN_LINKS: Final = {"links.linked[].queue": QUEUE_MAX + _FRAGMENTS, "links.linked[].partial": _FRAGMENTS}
+"""How many fragments may be left in a link with a node that is away: unsent, and of a message that never ended."""
+
+
+class Stuck(Exception):
+    """A guarantee of progress is violated, and the rest of the run would only wait."""
+
+
+def now() -> float:
+    """The virtual time."""
+    return asyncio.get_running_loop().time()
+
+
+async def within(seconds: float, problem: Callable[[], str]) -> str:
+    """Wait until there is no problem; return the one that is left after so many seconds."""
+    ends = now() + seconds
+    while (left := problem()) and now() < ends:
+        await asyncio.sleep(POLL_SECONDS)
+    return left
+
+
+class Progress:
+    """Checks the guarantees of progress in one run. ``broken`` has the first violation of each."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.premises = Premises(cluster.numbers)
+        self.cases: Counter[str] = Counter()
+        self.broken: dict[str, str] = {}
+        self.was_blocked = False  # whether the operator had to restart the cluster
+        self._in_views: dict[int, tuple[Embedded, Driver]] = {}
+
+    def check(self, guarantee: str, problem: str = "", *, cases: int = 1) -> None:
+        """Count that a guarantee was exercised, and note the problem if it is violated."""
+        self.cases[guarantee] += cases
+        if problem:
+            self.broken.setdefault(guarantee, f"at {now():.3f} s, {problem}")
+
+    async def expect(self, guarantee: str, problem: Callable[[], str], seconds: float = RECOVERY_SECONDS) -> None:
+        """Wait until there is no problem.  Errors: ``Stuck`` if there still is one after so many seconds."""
+        left = await within(seconds, problem)
+        self.check(guarantee, left and f"after {seconds:g} s of waiting, {left}")
+        if left:
+            raise Stuck(self.broken[guarantee])
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """The verdict on each guarantee."""
+        return tuple(
+            Verdict(guarantee=name, cases=self.cases[name], sentence=self.broken.get(name, "")) for name in PROGRESS
+        )
+
+    # -- Membership -----------------------------------------------------------------------------
+
+    def note_exclusions(self) -> None:
+        """Check each exclusion of a node since the last call."""
+        for number, site in self.cluster.sites.items():
+            before, driver = self._in_views.get(number, (None, None))
+            if before is site and driver and (driver.ended or self.is_excluded(number, driver.site.who)):
+                del self._in_views[number]
+                if self.premises.is_steady(number):
+                    self.check(
+                        "NoWrongExclusion", f"node {number} always worked, but is excluded. {driver.ended}".strip()
+                    )
+                self.premises.excluded(number)
+            if (driver := site.lives.driver) and not driver.ended and driver.site.views.known:
+                self._in_views[number] = site, driver
+
+    def not_in_one_view(self, numbers: Collection[int]) -> str:
+        """Why these nodes, and no others, are not in one view, by their status; empty if they are."""
+        self.note_exclusions()
+        statuses = {number: self.cluster.sites[number].status() for number in numbers}
+        running = sorted(str(status["site"]) for status in statuses.values())
+        for number, status in statuses.items():
+            if not status["sites"] or not status["has_majority"]:
+                return f"node {number} is not ready: it waits for {status['waits_for']}"
+            if sorted(status["sites"]) != running:
+                return f"node {number} sees the sites {', '.join(status['sites'])}, but {', '.join(running)} work"
+        if len({status["view"] for status in statuses.values()}) > 1:
+            return "the nodes are in different views"
+        return ""
+
+    def is_excluded(self, number: int, process: Address) -> bool:
+        """Whether another node has installed a later view without the site of this process at this node."""
+        site = self.cluster.sites.get(number)
+        driver = site.lives.driver if site else None
+        if not site or not driver or driver.site.who != process.at or not (own := driver.site.views.view):
+            return False
+        system = site.lives.discovery.system
+        others = (each.lives.driver for each in self.cluster.sites.values() if each.lives.discovery.system == system)
+        views = (other.site.groups.site_view for other in others if other and other.site.groups.informed)
+        return any(view.id > own.id and process.at not in view.members for view in views)
+
+    async def recover(self, numbers: Collection[int] = ()) -> bool:
+        """Wait until these nodes, or all, are calmly in one view. Return whether they are.
+
+        Errors: ``Stuck`` if they are not, although the premises demand it.
+        """
+        numbers, calm = numbers or self.cluster.numbers, 0
+
+        def problem() -> str:
+            nonlocal calm
+            found = self.not_in_one_view(numbers) or self._unrest(numbers)
+            calm = 0 if found else calm + 1
+            return found or ("the view keeps changing" if calm < CALM_POLLS else "")
+
+        if await within(WITHOUT_PREMISE_SECONDS, problem):
+            if not self.premises.must_recover and self.not_in_one_view(numbers):
+                return False
+            await self.expect("MembershipPrecision", problem)
+        else:
+            self.check("MembershipPrecision")
+        if self.premises.failed or self.premises.estranged:
+            self.check("NoWrongExclusion", cases=sum(map(self.premises.is_steady, numbers)))
+        self.premises.reset(numbers)
+        return True
+
+    def _unrest(self, numbers: Collection[int]) -> str:
+        """What may still lead to an exclusion among nodes that are in one view."""
+        for number in numbers:
+            lives = self.cluster.sites[number].lives
+            views = lives.driver.site.views if lives.driver else None
+            if self.cluster.is_suspended(number) or not views or views.suspects or views.wanted or views.accepted:
+                return f"node {number} is busy with a view change"
+            if unreached := [other for other in lives.peers.unreached() if other in numbers]:
+                return f"node {number} has no connection with node {unreached[0]}"
+        return ""
+
+    # -- Memory ---------------------------------------------------------------------------------
+
+    async def check_memory(self) -> None:
+        """Check what the sites keep, as soon as nothing is in flight."""
+        drivers = [site.lives.driver for site in self.cluster.sites.values() if site.lives.driver]
+
+        def busy() -> str:
+            return "busy" if any(each.has_to_send() or each.site.multicasts.received for each in drivers) else ""
+
+        if await within(3, busy):
+            return
+        groups = drivers[0].site.groups.directory.values()
+        there = len(self.cluster.numbers) + sum(len(driver.clients) for driver in drivers)
+        there += sum(1 + len(group.view.members) + len(group.configuration) for group in groups)
+        for driver in drivers:
+            self.check("BoundedMemory")
+            for place, size in tables(driver.linked).items():
+                if not place.endswith("(bytes)") and size > there + SPARE_ENTRIES + LEFT_IN_LINKS.get(place, 0):
+                    self.check(
+                        "BoundedMemory",
+                        f"nothing is in flight, but the site {driver.site.who} keeps {size} entries in {place}; "
+                        f"there are only {there} sites, groups, members and processes",
+                    )

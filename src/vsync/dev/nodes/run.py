@@ -1,0 +1,244 @@
+"""One run on whole nodes: a workload under faults, then recovery, a roll call, perhaps a scenario, and all checks.
+
+Each run ends with a working cluster, so that the workload can read what has survived. If the faults have left a
+cluster that need not recover by itself, the operator restarts all nodes; such a run counts as blocked.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import gc
+import logging
+import tempfile
+import traceback
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+from random import Random
+from typing import Any, Final, Protocol
+
+import attrs
+
+from vsync.check.judge import judge_file
+from vsync.check.judgement import Counts, Judgement
+from vsync.dev.nodes.configuration import GROUPS, NodeConfiguration
+from vsync.dev.nodes.faults import Faults
+from vsync.dev.nodes.group_calls import GroupCalls
+from vsync.dev.nodes.histories import RecordedClients
+from vsync.dev.nodes.progress import Progress, Stuck
+from vsync.dev.nodes.scenarios import Scenarios
+from vsync.dev.workloads import WORKLOADS
+from vsync.errors import VsyncError
+from vsync.node import Node
+from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, Run, Verdict
+from vsync.sim.replay import in_words
+from vsync.sim.simulation import Outcome
+from vsync.testing.cluster import Cluster, joined_by_run
+from vsync.testing.virtual_loop import VirtualLoop
+from vsync.testing.virtual_network import Wires
+from vsync.traces.format import open_trace
+from vsync.traces.writer import encoded, header_fields
+
+SECONDS_MAX: Final = 1000
+WARM_UP_SECONDS: Final = 0.7
+MEMORY_FOLDER: Final = Path("/dev/shm")
+"""Where there is such a folder, the files of a run are there: nodes and logs wait for the disk at each write."""
+
+
+class Workload(Protocol):
+    """The application of a run, and its checks."""
+
+    counts: Counter[str]
+
+    async def main(self, node: Node) -> None:
+        """Run at one node, from each start or exclusion on."""
+
+    async def finish(self) -> None:
+        """Stop the load in a cluster that has recovered, and wait for what is in flight.  Errors: ``Stuck``."""
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Check what the clients were told."""
+
+
+@attrs.frozen(kw_only=True)
+class Recorded:
+    """A run with its trace, and its timeline: the faults and the logs of the nodes, by virtual time.
+
+    Each bootstrap of the cluster has a trace of its own. This is the first that violates a guarantee, or the longest.
+    """
+
+    run: Run
+    trace: bytes
+    timeline: tuple[str, ...]
+    traces: tuple[bytes, ...]
+
+
+def run_nodes(configuration: NodeConfiguration, seed: int) -> Recorded:
+    """Make one run, and check it. An exception in a node or in the workload is part of the result."""
+    parent = MEMORY_FOLDER if MEMORY_FOLDER.is_dir() else None
+    with tempfile.TemporaryDirectory(prefix="vsync-nodes-", dir=parent) as scratch:
+        return _Director(configuration, seed, Path(scratch)).record()
+
+
+class _Director:
+    def __init__(self, configuration: NodeConfiguration, seed: int, folder: Path) -> None:
+        self.configuration, self.seed, self.folder = configuration, seed, folder
+        self.timeline: list[str] = []
+        self.errors: list[str] = []
+        self.is_over = False
+        self.loop = VirtualLoop()
+        wires = Wires(Random(seed), (0.0002, configuration.latency_ms_max / 1000))
+        self.cluster = Cluster(
+            self._main, wires, configuration.sites, folder, self._settings(), daemons=configuration.daemons
+        )
+        self.cluster.has_directories = configuration.directories
+        self.progress = Progress(self.cluster)
+        self.faults = Faults(self.progress, steadfast=configuration.steadfast, note=self._note)
+        self.faults.may_skew_clocks = not configuration.all_steps  # the wall clock orders the recorded steps
+        name = configuration.workload
+        self.workload: Workload = GroupCalls(self.progress) if name == GROUPS else RecordedClients(name, self.faults)
+
+    def record(self) -> Recorded:
+        stuck, error = "", ""
+        with self._listening(), asyncio.Runner(loop_factory=lambda: self.loop) as runner:
+            try:
+                runner.run(self.cluster.run(self._direct, SECONDS_MAX))
+            except Stuck as raised:
+                stuck = str(raised)
+            except Exception as raised:
+                error = in_words(_innermost(raised))
+                self._note("".join(traceback.format_exception(raised)))
+            seconds = self.loop.time()
+            gc.collect(0)  # a task reports an error that nobody has seen when it is collected
+            self.is_over = True
+        paths = joined_by_run(sorted(self.folder.glob("*.jsonl")))
+        traces, judgements = [*map(self._with_header, paths)], [*map(judge_file, paths)]
+        best = max(range(len(paths)), key=lambda n: (not judgements[n].accepted, len(traces[n])), default=None)
+        counts = self._counts(traces)
+        self.faults.counts["process crashes"] += counts.get("move crash_process", 0)
+        error = error or next(iter(self.errors), "")
+        blocked = self.progress.was_blocked and not stuck
+        outcome = Outcome(
+            blocked=blocked,
+            settled=not stuck and not blocked,
+            unsettled=stuck,
+            counts=counts,
+            virtual_ms=int(seconds * 1000),
+        )
+        trace = b"" if best is None else traces[best]
+        run = Run(
+            seed=self.seed,
+            configuration=self.configuration,
+            judgement=Judgement(findings=(), counts=Counts()) if best is None else judgements[best],
+            further=tuple(each for n, each in enumerate(judgements) if n != best),
+            outcome=None if error else outcome,
+            counts=counts,
+            faults=dict(self.faults.counts),
+            lines=trace.count(b"\n"),
+            error=error,
+            progress=(*self.progress.verdicts(), *self.workload.verdicts()),
+        )
+        return Recorded(run=run, trace=trace, timeline=tuple(self.timeline), traces=tuple(traces))
+
+    async def _direct(self, cluster: Cluster) -> None:
+        configuration, faults, scenarios = self.configuration, self.faults, Scenarios(self.faults)
+        if configuration.apart_ms:
+            await self._start_apart()
+        await faults.recover()
+        await asyncio.sleep(WARM_UP_SECONDS)
+        for names in configuration.faults:
+            await faults.inject(names)
+        await self.workload.finish()
+        await asyncio.gather(scenarios.roll_call(), scenarios.cancel_a_task_group())
+        if configuration.scenario:
+            await faults.recover()
+            await scenarios.play(configuration.scenario)
+            await scenarios.roll_call()
+        await self.progress.check_memory()
+        datagrams = sum(site.lives.counts["datagrams"] for site in cluster.sites.values())
+        self.progress.check("NoWrongRefusal", cases=datagrams)
+        self.progress.note_exclusions()
+        cluster.crash(*cluster.numbers)
+
+    async def _start_apart(self) -> None:
+        _, *others = self.cluster.chance.sample(self.faults.numbers, self.configuration.sites)
+        self.cluster.crash(*others)
+        for number in others:
+            await asyncio.sleep(self.cluster.chance.uniform(0, self.configuration.apart_ms / 1000 / len(others)))
+            self.faults.start(number)
+
+    async def _main(self, node: Node) -> None:
+        while node.number in self.faults.held:
+            await asyncio.sleep(0.05)
+        await self.workload.main(node)
+
+    def _settings(self) -> dict[str, Any]:
+        configuration = self.configuration
+        settings: dict[str, Any] = {"unread_seconds_max": configuration.unread_seconds_max}
+        settings |= WORKLOADS[configuration.workload].settings if configuration.workload != GROUPS else {}
+        settings["steps"] = configuration.all_steps
+        if any({"firewall", "connection_resets"}.intersection(names) for names in configuration.faults):
+            settings["trust_refusals"] = False
+        return settings
+
+    def _with_header(self, path: Path) -> bytes:
+        """The trace, with a header from which the run can be made again."""
+        with open_trace(path) as reader:
+            own = reader.header.configuration
+            configuration = {**own, **attrs.asdict(self.configuration), REAL_NODES: True}
+            header = attrs.evolve(reader.header, source=SOURCE, seed=self.seed, configuration=configuration)
+        return encoded(header_fields(header)) + path.read_bytes().partition(b"\n")[2]
+
+    def _counts(self, traces: list[bytes]) -> dict[str, int]:
+        configuration, counts = self.configuration, self.workload.counts.copy()
+        for event in ("install", "multicast", "deliver", "leave", "crash"):
+            counts[f"event {event}"] = sum(trace.count(f'"event": "{event}"'.encode()) for trace in traces)
+        counts[f"{KIND}the workload {configuration.workload}"] = 1
+        counts[f"{KIND}{configuration.sites} {'daemons' if configuration.daemons else 'embedded nodes'}"] = 1
+        if configuration.scenario:
+            counts[f"{KIND}the scenario {configuration.scenario}"] = 1
+        return dict(sorted(counts.items()))
+
+    # -- What the nodes log ---------------------------------------------------------------------
+
+    def _note(self, text: str) -> None:
+        if not self.is_over:
+            self.timeline.append(f"{self.loop.time():9.4f} {text}")
+
+    @contextlib.contextmanager
+    def _listening(self) -> Iterator[None]:
+        logger = logging.getLogger("vsync")
+        level = logger.level
+        logger.setLevel(logging.INFO)
+        logger.addFilter(self._logged)
+        self.loop.set_exception_handler(self._callback_failed)
+        try:
+            yield
+        finally:
+            logger.removeFilter(self._logged)
+            logger.setLevel(level)
+
+    def _logged(self, record: logging.LogRecord) -> bool:
+        self._note(f"    {record.getMessage()}")
+        if record.levelno >= logging.ERROR and not self.is_over:
+            fields = getattr(record, "fields", {})
+            last = str(fields.get("traceback", "")).strip().rpartition("\n")[2]
+            if "RemoteProtocolError" in last:
+                self.progress.check("NoWrongRefusal", f"{fields['node']} refuses what another node has sent: {last}")
+            else:
+                self.errors.append(f"a node logs: {getattr(record, 'event', record.getMessage())} {last}".strip())
+        return False
+
+    def _callback_failed(self, loop: object, context: dict[str, Any]) -> None:
+        error = context.get("exception")
+        is_unseen_refusal = "future" in context and isinstance(error, VsyncError)
+        if isinstance(error, Exception) and not is_unseen_refusal and not self.is_over:
+            self._note("".join(traceback.format_exception(error)))
+            self.errors.append(f"a callback or task has failed: {in_words(_innermost(error))}")
+
+
+def _innermost(error: Exception) -> Exception:
+    while isinstance(error, ExceptionGroup):
+        error = error.exceptions[0]
+    return error

@@ -1,0 +1,360 @@
+"""The campaign on whole nodes: its runs hold and repeat, each check finds a planted bug, and the commands work."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections import Counter
+from pathlib import Path
+
+import attrs
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from vsync.check.judge import judge_file
+from vsync.cli import main
+from vsync.dev.coverage import released_traces
+from vsync.dev.nodes import campaign
+from vsync.dev.nodes.configuration import NodeConfiguration, node_configuration_for
+from vsync.dev.nodes.faults import ALONE, AT_DAEMONS, OF_FILES, OVERLAPPING
+from vsync.dev.nodes.memory import imprint, tables
+from vsync.dev.nodes.mutants import MUTANTS
+from vsync.dev.nodes.premises import Premises
+from vsync.dev.nodes.progress import PROGRESS
+from vsync.dev.nodes.run import run_nodes
+from vsync.dev.nodes.scenarios import SCENARIOS
+from vsync.dev.workloads import WORKLOADS
+from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.node import Group, Refused, calls
+from vsync.node.client.membership import Membership
+from vsync.node.client.process import Process
+from vsync.node.driver import Driver
+from vsync.protocols.failure_detector import FailureDetectorMachine
+from vsync.protocols.flush import FlushMachine
+from vsync.protocols.site_views import SiteViewsMachine
+from vsync.sim import moves
+from vsync.sim.campaign import run_campaign
+from vsync.sim.outset import world_of
+from vsync.sim.replay import replay
+from vsync.sim.wrong_calls import WRONG_CALLS, call_wrongly
+from vsync.site import Site
+from vsync.testing import simulate
+from vsync.traces.format import open_trace
+from vsync.types import Address
+
+CALM = NodeConfiguration(faults=(("clock_skew",),) * 3)
+
+
+def first_failure(configuration: NodeConfiguration, runs: int) -> tuple[int, dict[str, str]]:
+    return next(((s, found) for s in range(runs) if (found := run_nodes(configuration, s).run.reasons)), (-1, {}))
+
+
+# -- Runs ---------------------------------------------------------------------------------------
+
+
+def test_a_short_campaign_holds(tmp_path: Path) -> None:
+    """No run violates anything, those made twice are the same, and the report counts faults and checks."""
+    seeds = range(30)
+    report = run_campaign(seeds, cores=1, keep=tmp_path, twice=seeds[::10], make_run=campaign.campaign_run)
+    assert [f"seed {run.seed}: {run.failure}" for run in report.failures] == []
+    assert report.twice == 3
+    assert report.cases.keys() >= PROGRESS.keys()
+    assert all(report.cases[name] for name in ("CallTermination", "NoWrongExclusion", "linearizability"))
+    assert sum(times > 0 for times in report.faults.values()) > 15
+
+
+def test_a_calm_run_exercises_the_checks_that_need_no_fault() -> None:
+    """It settles, and has a verdict on each guarantee of progress."""
+    run = run_nodes(attrs.evolve(CALM, faults=CALM.faults * 2), 1).run
+    assert (run.failure, run.settled) == ("", True)
+    unexercised = {each.guarantee for each in run.progress if not each.cases}
+    assert unexercised == {"TimelyExclusion", "NoWrongExclusion", "FaultIsolation", "StateSurvival", "NoSplitBrain"}
+
+
+def test_configurations_are_drawn_from_the_seed_alone() -> None:
+    """A seed always has the same configuration, and each workload, fault and scenario is in some."""
+    drawn = [node_configuration_for(seed) for seed in range(500)]
+    assert drawn == [node_configuration_for(seed) for seed in range(500)]
+    assert {each.workload for each in drawn} == {"groups", *WORKLOADS}
+    assert {each.scenario for each in drawn} == {"", *SCENARIOS}
+    faults = {name for each in drawn for names in each.faults for name in names}
+    assert faults == {*OVERLAPPING, *AT_DAEMONS, *ALONE, *OF_FILES}
+
+
+@settings(max_examples=8, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
+@given(
+    sites=st.sampled_from((3, 3, 4)),
+    apart_ms=st.sampled_from((0, 0, 300)),
+    faults=st.lists(st.sampled_from(OVERLAPPING), min_size=2, max_size=5),
+    seed=st.integers(0, 99),
+)
+def test_nodes_recover_from_overlapping_faults(sites, apart_ms, faults, seed) -> None:
+    """Whatever happens to a minority of the nodes, all guarantees hold, and no operator is needed."""
+    run = run_nodes(NodeConfiguration(sites=sites, apart_ms=apart_ms, directories=True, faults=(faults,)), seed).run
+    assert (run.failure, run.settled) == ("", True)
+
+
+@pytest.mark.parametrize("nodes", [3, 5])
+def test_nodes_may_start_minutes_apart(nodes: int) -> None:
+    """With ``new``, work begins when more than half of them run; the others join when they start."""
+
+    async def faults(cluster) -> None:
+        late = cluster.numbers[nodes // 2 + 1 :]
+        cluster.crash(*late)
+        await cluster.ready()
+        await asyncio.sleep(120 if nodes == 3 else 10)
+        cluster.start(*late)
+        await cluster.ready()
+
+    run = simulate(lambda node: node.ready(), nodes=nodes, faults=faults, seconds=200, new=True)
+    assert (len(run.results), len(run.traces)) == (nodes, 1)
+
+
+# -- Premises -----------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("members", "has_majority"), [(range(1, 5), False), (range(1, 6), True)])
+def test_a_node_counts_when_it_was_seen_in_a_view(members, has_majority: bool) -> None:
+    """Two of four members fail. A fifth node has no vote before a view has admitted it."""
+    premises = Premises(members)
+    premises.slow([2, 4])
+    assert premises.has_majority == has_majority
+    assert premises.must_recover
+    premises.has_lost_votes = True
+    assert premises.must_recover == has_majority
+
+
+def test_the_operator_restarts_a_cluster_that_has_lost_its_votes() -> None:
+    """Two of three nodes restart. Without data directories the run is blocked; with them it settles."""
+    runs = [run_nodes(NodeConfiguration(faults=(("majority_restart",),), directories=has), 1).run for has in (0, 1)]
+    assert [(run.failure, run.blocked, run.settled) for run in runs] == [("", True, False), ("", False, True)]
+
+
+# -- Each check finds a bug of its kind ---------------------------------------------------------
+
+
+def _loses_deliveries(patch: pytest.MonkeyPatch) -> None:
+    told = Process.told
+    patch.setattr(
+        Process, "told", lambda self, n: None if type(n) is calls.Messages and self.address.site == 3 else told(self, n)
+    )
+
+
+def _flushes_nothing(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Process, "flush", lambda self, **_: asyncio.sleep(0))
+
+
+def _never_configures(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Group, "configure", lambda *_: asyncio.Event().wait())
+
+
+def _keeps_everything(patch: pytest.MonkeyPatch) -> None:
+    received = Site.received
+
+    def hoarding(self, source, *rest):
+        vars(self).setdefault("hoard", []).append(source)
+        return received(self, source, *rest)
+
+    patch.setattr(Site, "received", hoarding)
+
+
+def _refuses_too_late(patch: pytest.MonkeyPatch) -> None:
+    configure = Group.configure
+
+    async def changed(self, key, value):
+        try:
+            await configure(self, key, value)
+        except Refused:
+            await configure(self, ascii(key).strip("'"), str(value))
+            raise
+
+    patch.setattr(Group, "configure", changed)
+
+
+def _refuses_a_packet(patch: pytest.MonkeyPatch) -> None:
+    def strict(self, source, packet):
+        if source == Address.of_site(2):
+            raise RemoteProtocolError("this packet should come from somebody else")
+
+    patch.setattr(FlushMachine, "check", strict)
+
+
+def _drops_messages_at_the_reader(patch: pytest.MonkeyPatch) -> None:
+    put = Membership.put
+    patch.setattr(
+        Membership,
+        "put",
+        lambda self, n, *at: None if type(n) is calls.Messages and self.view.rank else put(self, n, *at),
+    )
+
+
+def _excludes_a_working_node(patch: pytest.MonkeyPatch) -> None:
+    received = Driver.datagrams_received
+
+    def deaf(self, datagrams):
+        if self.site.who != Address.of_site(3) or self.now_ms() < 1000:
+            received(self, datagrams)
+
+    patch.setattr(Driver, "datagrams_received", deaf)
+
+
+@pytest.mark.parametrize(
+    ("plant", "broken"),
+    [
+        (_loses_deliveries, "DeliveryTermination"),
+        (_flushes_nothing, "FlushIndication"),
+        (_never_configures, "CallTermination"),
+        (_keeps_everything, "BoundedMemory"),
+        (_refuses_too_late, "CleanRefusal"),
+        (_refuses_a_packet, "NoWrongRefusal"),
+        (_drops_messages_at_the_reader, "StateAgreement"),
+        (_excludes_a_working_node, "NoWrongExclusion"),
+    ],
+)
+def test_a_planted_bug_violates_its_guarantee(plant, broken: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each check reports a bug of its kind."""
+    plant(monkeypatch)
+    assert any(broken in run_nodes(CALM, seed).run.reasons for seed in range(15))
+
+
+@pytest.mark.parametrize(("scenario", "sites", "bug", "broken"), [
+    ("upgrade", 4, (Site, "overheard", lambda *_: []), "MembershipPrecision"),
+    ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
+    ("deafness", 4, (FailureDetectorMachine, "hears_nobody", lambda *_: False), "NoWrongExclusion"),
+    ("crash_after_an_outage", 3, (FailureDetectorMachine, "all_silent_with", lambda *_: False), "TimelyExclusion"),
+    ("failing_switch", 3, (SiteViewsMachine, "overtaken", lambda *_: False), "MembershipPrecision"),
+])  # fmt: skip
+def test_a_scenario_finds_the_bug_that_it_is_for(scenario, sites, bug, broken, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The same run holds without the bug.
+
+    Nodes mask some bugs of the protocols, by their own timeouts and connections. Tests of sites find those: a joiner
+    that asks in vain in test_stranded, missing probes in test_heartbeats, blocks of two donors in test_state_transfer.
+    """
+    configuration = NodeConfiguration(sites=sites, scenario=scenario, workload="standby", directories=True)
+    with monkeypatch.context() as planted:
+        planted.setattr(*bug)
+        seed, reasons = first_failure(configuration, 30)
+    assert broken in reasons
+    assert not run_nodes(configuration, seed).run.failure
+
+
+WHERE_MUTANTS_SHOW = {
+    "acts_without_a_lease": {"workload": "standby", "faults": (("at_a_bad_moment",),)},
+    "trusts_a_firewall": {"faults": (("firewall",),)},
+    "calls_through_the_next_process": {"workload": "register", "faults": (("isolation",),)},
+    "tokens_begin_again": {"workload": "locks", "faults": (("total_failure",),)},
+    "tokens_trust_the_clock": {"workload": "locks", "faults": (("total_failure",),)},
+    "request_numbers_begin_again": {"workload": "locks", "faults": (("total_failure",),)},
+    "excludes_the_last_holder": {"workload": "standby", "scenario": "slow_save"},
+    "restarts_from_any_log": {"workload": "recovery", "faults": (("lost_log",),)},
+    "each_service_has_its_own_order": {"workload": "order"},
+    "stays_after_a_failed_update": {"workload": "replicas", "faults": CALM.faults},
+    "requests_are_not_uniform": {"workload": "first-come", "faults": (("at_a_bad_moment",),) * 2},
+    "only_the_sender_checks_values": {"workload": "replicas", "faults": CALM.faults},
+    "one_window_for_all_groups": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
+    "watches_only_slow_readers": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
+}
+
+
+@pytest.mark.parametrize("name", sorted(MUTANTS.keys() - {"tasks_hash_by_address"}))
+def test_a_mutant_is_found_by_its_check(name: str) -> None:
+    """With the workload and the fault that it needs, a few runs find it. The same run holds without it."""
+    configuration = NodeConfiguration(directories=True, **WHERE_MUTANTS_SHOW[name])
+    with MUTANTS[name].applied():
+        seed, reasons = first_failure(configuration, 60)
+    assert reasons.keys() & MUTANTS[name].killer.split("|"), reasons
+    assert not run_nodes(configuration, seed).run.failure
+
+
+def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
+    """If tasks hash by their address, a cancelled task group leaves its groups in another order each time."""
+    options = {"sample": None, "twice": True, "all_steps": False, "keep": tmp_path, "mutant": "tasks_hash_by_address"}
+    assert any("two different runs" in campaign.campaign_run(seed, **options).failure for seed in range(20))
+
+
+# -- What only a site shows ---------------------------------------------------------------------
+
+
+def site_with_a_group():
+    site = Address.of_site(1)
+    world = world_of({"links": True})
+    world.make(moves.Found(sites=(site,)))
+    world.make(moves.StartProcess(process=site.process(1)))
+    world.make(moves.JoinGroup(process=site.process(1), name="g"))
+    return world.linked[site], site.process(1), next(iter(world.sites[site].groups.directory))
+
+
+def changed_by_refused_calls() -> list[str]:
+    changed = []
+    for name in WRONG_CALLS:
+        linked, process, group = site_with_a_group()
+        before = imprint(linked)
+        try:
+            call_wrongly(linked.site, process, group, name)
+        except (LocalProtocolError, TypeError, AttributeError):
+            changed += [name] * (imprint(linked) != before)
+    return changed
+
+
+def test_a_call_that_a_site_refuses_has_changed_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each call is made with each wrong argument. A site that changes before it refuses is noticed."""
+    assert changed_by_refused_calls() == []
+    configure = Site.configure
+
+    def too_late(self, *arguments, **named):
+        self.groups.founded += 1
+        return configure(self, *arguments, **named)
+
+    monkeypatch.setattr(Site, "configure", too_late)
+    assert "configure with a list as its key" in changed_by_refused_calls()
+
+
+def test_what_a_site_keeps_is_measured_whole() -> None:
+    """Each table of a site is measured, wherever it is, and an imprint shows each change."""
+    linked, _, _ = site_with_a_group()
+    before = imprint(linked)
+    linked.site.groups.joining.update(dict.fromkeys(range(500)))
+    assert tables(linked)["groups.joining"] >= 500
+    assert [name for name, part in imprint(linked).items() if part != before[name]] == ["groups"]
+
+
+# -- Commands and traces ------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("path", released_traces(), ids=lambda path: path.name)
+def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -> None:
+    """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a guarantee of progress."""
+    assert judge_file(path).accepted
+    with open_trace(path) as reader:
+        steps = list(replay(reader))
+    assert all(step.exact for step in steps), steps[-1]
+    kinds = Counter(type(step.move).__name__ for step in steps)
+    assert kinds["StartFounder"] == reader.header.configuration["sites"]
+    assert kinds["CallWrongly"] or "wrong_calls" not in path.name
+
+
+def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys) -> None:
+    """The replay makes the run again from the header, and names the first line that differs."""
+    path = tmp_path / "run.jsonl"
+    assert main(["simulate", "--nodes", "--seed", "5", "-o", str(path), "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["configuration"]["nodes"] is True
+    assert main(["check", str(path)]) == main(["replay", str(path)]) == 0
+    lines = path.read_text().splitlines(keepends=True)
+    path.write_text("".join([*lines[:2], *lines[3:]]))
+    capsys.readouterr()
+    assert main(["replay", str(path), "--json"]) == 1
+    assert json.loads(capsys.readouterr().out)["difference"]["line"] == 3
+
+
+def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: Path, capsys) -> None:
+    """The command that it names fails in the same way; the timeline is kept beside the trace."""
+    words = ["--nodes", "--mutant", "each_service_has_its_own_order", "--cores", "1", "--keep", str(tmp_path)]
+    assert main(["dev", "campaign", *words, "--runs", "100", "--twice", "0", "--json"]) == 1
+    (report,) = json.loads(capsys.readouterr().out)["campaigns"]
+    (failure,) = report["failures"]
+    assert (report["runs"], failure["guarantees"]) == (failure["seed"] + 1, ["delivery order"])
+    assert report["faults"].keys() >= {"site crashes", "lost datagrams", "lost logs"}
+    assert "workload order" in Path(failure["trace"]).with_suffix(".log").read_text()
+    assert main([*failure["repeat"][1:], "-o", str(tmp_path / "again.jsonl"), "--json"]) == 1
+    assert json.loads(capsys.readouterr().out)["failure"] == failure["sentence"]
