@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from vsync import tools
+from vsync import Excluded, tools
 from vsync.testing import simulate
 
 
@@ -104,6 +104,64 @@ def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed
     assert copies[0][0] == 9
     assert sorted(copies[0]) == sorted(copies[1]) == sorted(copies[2])
     assert 1 in starts.values()
+
+
+@pytest.mark.parametrize("has_checkpoint", [False, True])
+def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
+    """Its cause has passed when a member joins, and when the group restarts. One that always raises is made again."""
+    is_full, copies = [True], {}
+
+    class Values(list):
+        def update(self, value: int) -> None:
+            if value == 1 and is_full:
+                raise OSError(28, "No space left on device")
+            self.append(value)
+            if value == 2:
+                raise ValueError("after a change")
+
+    routines = {"checkpoint": lambda self: [bytes(self)], "restore": lambda self, chunks: self.extend(chunks[0])}
+
+    async def main(node):
+        data = type("Data", (Values,), routines if has_checkpoint else {})
+        item = tools.Replicated(service := tools.Service(node, "s"), "values", data)
+        tools.Recovery(service)
+        async with service:
+            copies[node.number] = item
+            await service.serve()
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        await asyncio.gather(*map(copies[1].update, (1, 2, 3)), return_exceptions=True)
+        is_full.clear()
+        for victims in ([3], [1, 2, 3]):
+            cluster.crash(*victims)
+            cluster.start(*victims)
+            await asyncio.sleep(3)
+            assert [item.data for item in copies.values()] == [[2, 3]] * 3
+
+    simulate(main, faults=faults, directories=True, seconds=10)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_current_never_returns_a_copy_in_doubt(seed):
+    """A second doubt arises while it waits for the first."""
+
+    async def script(item, items, cluster):
+        await item.send(1)
+        await asyncio.sleep(0.5)
+        await item.send(2)
+        while items[3].service.doubts.are_none():
+            await asyncio.sleep(0.0001)
+        cluster.pause(1, 2, only="application")
+        current = asyncio.create_task(items[3].current())
+        await item.send(3)
+        await item.send(4)
+        await asyncio.sleep(0.2)
+        cluster.resume(1, 2)
+        with pytest.raises(Excluded):
+            await current
+
+    run(script, lambda node, value: value == 2 or (node, value) == (3, 3), daemons=True, seed=seed)
 
 
 def test_different_results_are_reported(caplog):

@@ -64,6 +64,7 @@ async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
             item.read,
             lambda: item.read(linearizable=True),
             item.current,
+            service.serve,
             lambda: transaction.get("key"),
             lambda: transaction.nested().__aenter__(),
             commit.aclose,

@@ -88,7 +88,7 @@ def test_no_site_holds_a_lease_once_a_view_without_it_is_committed():
     ("owner", "name", "bug"),
     [
         (LeaseMachine, "grant", lambda self, site, lease_ms, now_ms: None),
-        (LeaseMachine, "may_grant", lambda self, site, view, **_: site in self.promises),
+        (LeaseMachine, "may_grant", lambda self, site, view, **_: site in self.view.sites),
         (lease, "promise_ms", lambda lease_ms: lease_ms // 2),
     ],
 )
@@ -146,6 +146,25 @@ def test_a_holder_is_told_although_its_daemon_is_frozen():
     """It counts the lease on its own clock."""
     seen = holders_under(lambda cluster: cluster.pause(1, only="daemon"), daemons=True)
     assert seen == ["1 holds", "1 stops", "2 holds"]
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+def test_has_majority_follows_the_clock(daemons):
+    """Nobody could tell the process of the end: its loop was blocked, or its daemon is frozen."""
+
+    async def main(node):
+        if node.number == 1:
+            await asyncio.sleep(0.5)
+            assert node.status()["ready"]
+            await asyncio.sleep(4) if daemons else block(4)
+            return node.has_majority, node.status()["has_majority"]
+
+    async def freeze(cluster):
+        await asyncio.sleep(1)
+        if daemons:
+            cluster.pause(1, only="daemon")
+
+    assert simulate(main, faults=freeze, daemons=daemons, seconds=6).results[1] == (False, False)
 
 
 def test_a_block_that_outlasts_the_lease_without_an_await_does_not_end_well():

@@ -157,6 +157,26 @@ def test_an_order_holds_only_for_the_members_that_the_operator_saw():
     run(script)
 
 
+def test_the_group_waits_when_the_nodes_that_went_on_have_lost_everything():
+    """The third has an old log, and an old watermark that it reaches."""
+
+    async def faults(cluster):
+        await asyncio.sleep(2)
+        cluster.crash(3)
+        await tills.items[1].update(100)
+
+        async def replace_two_disks():
+            for number in (1, 2):
+                await cluster.lose_files(number)
+
+        await tills.restart(cluster, {1, 2, 3}, replace_two_disks)
+        assert tills.values() == {}
+        assert cluster.nodes[3].status()["lacks_states"] == ["till"]
+
+    tills = Tills()
+    simulate(tills.main, faults=faults, directories=True, seconds=8)
+
+
 def test_a_member_that_has_missed_restarts_joins():
     """Its log is behind, not ahead."""
 

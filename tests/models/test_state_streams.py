@@ -13,8 +13,11 @@ import vsync
 from models.live import Live, Log, Member, story, until
 from vsync import tools
 from vsync.node.client import state as client_state
+from vsync.node.orders import evict
 from vsync.node.transfers import PIECE_BYTES, WINDOW
 from vsync.testing import block, simulate
+from vsync.testing.virtual_network import Plug
+from vsync.types import Address
 
 BOTH = ("virtual", "virtual daemons")
 
@@ -251,9 +254,9 @@ def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     assert with_slow_routines(restart_one, save=5, load=5, nodes=5) == ([["precious"]] * 5, 6)
 
 
-@pytest.mark.parametrize("fault", ["power", "cut"])
+@pytest.mark.parametrize("fault", ["power", "cut", "evicted"])
 def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
-    """Its host accepts no connection, so it is not merely slow."""
+    """Its host accepts no connection, so it is not merely slow; or it hangs, and an operator gives it up."""
 
     async def strike(cluster):
         cluster.crash(2, 3)
@@ -261,6 +264,13 @@ def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
         await asyncio.sleep(4)
         if fault == "cut":
             cluster.cut(1)
+        elif fault == "evicted":
+            cluster.pause(1)
+            await asyncio.sleep(40)
+            status = cluster.nodes[2].status()
+            assert status["spared"] == [status["cluster"][0]]
+            holder = Address.parse(status["groups"]["g"]["members"][0])
+            await evict(status["address"], holder, Plug(cluster._wires, "an operator"))
         else:
             cluster.crash(1, power=False)
         await asyncio.sleep(8)

@@ -16,8 +16,8 @@ from vsync.node.orders import evict
 from vsync.types import Address
 
 DESCRIPTION = (
-    "Exclude a process that hangs from all its groups; its node goes on. Name any node of the cluster. "
-    "If the process is the last holder of a group's state, that state is lost."
+    "Exclude a process that hangs from all its groups; its node goes on, unless that hangs, too. "
+    "Name any node that works. If the process is the last holder of a group's state, that state is lost."
 )
 
 

@@ -41,6 +41,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for place, (site, address) in enumerate(status["sites"].items()):
         remark = ", suspected" if address in status["suspected"] else ""
+        remark += ", but spared for a state transfer: see vsync evict" if address in status.get("spared", ()) else ""
         yield "" if place else f"view {status['view']}", f"site {site} at {address}{remark}"
     for address, reason in status["unconnected"].items():
         yield "no connection", f"{address}: {reason}"

@@ -74,6 +74,10 @@ class Attendant:
         """Whether the site holds a lease now."""
         return self.driver.check_activity()
 
+    def check_lease(self) -> None:
+        """Tell the process now if the lease has ended."""
+        self.driver.check_activity()
+
     def watch_lease(self, is_watched: bool) -> None:
         """The site shares the event loop of the process, and always tells it."""
 

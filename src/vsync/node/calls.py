@@ -350,6 +350,9 @@ class Line(Protocol):
     async def has_lease(self) -> bool:
         """Whether the site holds a lease now. If not, the process has been told ``Majority``."""
 
+    def check_lease(self) -> None:
+        """Tell the process ``Majority`` now if its own clock shows that the lease has ended."""
+
     def watch_lease(self, is_watched: bool) -> None:
         """Have ``Majority`` told when the lease ends even if the site cannot say so; or stop that."""
 

@@ -81,6 +81,12 @@ class Holders:
             self._probes[site].ends = max(self._probes[site].ends, now + GRACE_SECONDS)
         return {site for site, probe in self._probes.items() if not probe.task.done() and now < probe.ends}
 
+    def give_up(self, site: Address) -> bool:
+        """Spare a silent site no longer, on an operator's word; return whether it was spared."""
+        if probe := self._probes.get(site):
+            probe.task.cancel()
+        return probe is not None
+
     def close(self) -> None:
         """End all probes."""
         for probe in self._probes.values():
@@ -110,6 +116,8 @@ class Holders:
         address = self._settings.nodes[site.site]
         with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
             await self._peers.network.probe(address, connection)
-            self._driver.host.log.warning("a silent node is not excluded during a state transfer", peer=address)
+            self._driver.host.log.warning(
+                "a silent node is spared for a state transfer; see `vsync evict`", peer=address
+            )
             await connection.ended()
         self._driver.host.review()

@@ -93,6 +93,7 @@ class Leases:
                     self.machine.receive_grant(granter, view, asked_ms)
                     self._update_activity()
             case LeaseReturn(system, site) if system == self._system:
+                self._waiting.pop(site, None)
                 self.machine.release(site)
 
     def give_back(self) -> None:

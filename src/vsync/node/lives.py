@@ -313,7 +313,9 @@ class Lives:
         return self.duties.described(hello) if self.duties else hello
 
     def _evict(self, order: Evict) -> str:
-        """Exclude a process of this node; return why not, if there is no such process."""
+        """Exclude a process of this node, or stop sparing the silent site of another; else return why not."""
+        if self.duties and self.duties.holders.give_up(order.process.at):
+            return ""
         client = self.driver.clients.get(order.process) if self.driver else None
         if client is None:
             return f"it has no process {order.process}"

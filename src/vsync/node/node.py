@@ -157,8 +157,11 @@ class Node:
 
     @property
     def has_majority(self) -> bool:
-        """Whether the node holds a lease from the majority, as far as its process has been told."""
-        return self._process is not None and not self._process.ended and self._process.has_majority
+        """Whether the node holds a lease from the majority. To act on that safely, take a lock and use its token."""
+        if (process := self._process) is None or process.ended:
+            return False
+        process.line.check_lease()
+        return process.has_majority
 
     @contextlib.asynccontextmanager
     async def monitor_majority(self) -> AsyncIterator[AsyncIterator[Majority]]:

@@ -22,13 +22,18 @@ POLL_SECONDS: Final = 0.1
 async def evict(address: str, process: Address, network: Network) -> str:
     """Exclude a process from all its groups, and return the address of its node. ``address`` is that of any node.
 
+    If that whole node hangs, and is spared for a state transfer, the others exclude it with all its processes.
     Errors: ``InputError`` if there is no such process, or its node does not answer.
     """
     if process.kind is not Kind.PROCESS:
         raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
-    host = (await _status(address, network))["sites"].get(str(process.at))
-    if host is None:
+    status = await _status(address, network)
+    if (host := status["sites"].get(str(process.at))) is None:
         raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
+    if host in status["spared"]:  # it hangs as a whole, and cannot be asked
+        for other in sorted(set(status["sites"].values()).difference(status["suspected"])):
+            await answer_of(other, network, Evict(process))
+        return str(host)
     await _status(host, network)
     if refusal := (await answer_of(host, network, Evict(process))).refusal:
         raise InputError(f"{host} has evicted nothing, since {refusal}: see `vsync status {host}`")

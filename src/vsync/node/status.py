@@ -64,6 +64,7 @@ class Meter:
             "view": view.id if view else 0,
             "sites": {str(each): nodes[each.site] for each in view.sites} if view else {},
             "suspected": [nodes[each.site] for each in site.views.suspects] if site else [],
+            "spared": sorted(nodes[each.site] for each in site.views.spared) if site else [],
             "unconnected": {nodes[number]: reason for number, reason in sorted(lives.peers.troubles.items())},
             "groups": {group.name: group.view.as_json() for group in groups},
             "queues": {

@@ -53,7 +53,7 @@ class LeaseMachine:
 
     def may_grant(self, site: Address, view: int, *, has_accepted: bool, unwanted: Collection[Address]) -> bool:
         """Whether a request that a site has made in this view may be granted.  Spec: Lease!MayGrant."""
-        is_current = self.view is not None and self.view.id == view and site in self.promises
+        is_current = self.view is not None and self.view.id == view and site in self.view.sites
         return is_current and not has_accepted and site not in unwanted
 
     def may_exclude(self, site: Address, now_ms: int) -> bool:
@@ -70,7 +70,7 @@ class LeaseMachine:
 
     def grant(self, site: Address, lease_ms: int, now_ms: int) -> None:
         """Promise a site a lease of this length.  Spec: Lease!Grant."""
-        self.promises[site] = max(self.promises[site], now_ms + promise_ms(lease_ms))
+        self.promises[site] = max(self.promises.get(site, 0), now_ms + promise_ms(lease_ms))
 
     def receive_grant(self, site: Address, view: int, asked_ms: int) -> None:
         """Take a site's grant of the request that was made in this view at this time.  Spec: Lease!ReceiveGrant."""

@@ -111,6 +111,9 @@ class _Player:
     async def has_lease(self) -> bool:
         return True  # if not, the journal has told the process so
 
+    def check_lease(self) -> None:
+        pass
+
     def watch_lease(self, is_watched: bool) -> None:
         pass
 

@@ -83,13 +83,15 @@ class Board(Generic[T]):
 
     async def read(self, prefix: str = "") -> dict[str, T]:
         """The topics that begin so, in this member's copy: sequentially consistent, and only under a lease."""
-        values = (await self._item.current()).values
-        return {topic: self._decode(data) for topic, data in values.items() if topic.startswith(prefix)}
+        await self._item.service.caught_up()
+        read = {topic: self._decode(data) for topic, data in self._item.data.values.items() if topic.startswith(prefix)}
+        await self._item.service.doubts.settled()
+        return read
 
     async def wait_for(self, topic: str) -> T:
         """The value under a topic, as soon as one stands there."""
-        await self._item.current()
+        await self._item.service.caught_up()
         await self._item.service.until(lambda: topic in self._item.data.values)
         value = self._decode(self._item.data.values[topic])
-        await self._item.current()
+        await self._item.service.caught_up()
         return value

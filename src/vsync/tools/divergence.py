@@ -98,6 +98,10 @@ class Doubts:
         else:
             self._service.caller.process.post(route, answer)
 
+    def are_none(self) -> bool:
+        """Whether no doubt is open now."""
+        return not self._open
+
     async def settled(self) -> None:
         """Wait until the doubts so far are settled.  Errors: ``Excluded`` if the copy has diverged."""
         if self._open:

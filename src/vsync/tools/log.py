@@ -40,13 +40,15 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """How far a log goes: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
 
     ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
-    was last restarted, oldest first.
+    was last restarted, oldest first. An empty log says whether its member ``has_joined``; if not, it may replace one
+    that was lost.
     """
 
     starts: int = 0
     view: int = 0
     updates: int = 0
     nodes: tuple[str, ...] = ()
+    has_joined: bool = False
     starter: str = ""
     restarts: tuple[Mark, ...] = ()
 

@@ -56,7 +56,8 @@ def position(mark: Mark) -> int:
 def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
     """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
 
-    Spec: Recovery!MayBeBehind.
+    Spec: Recovery!MayBeBehind. It has one watermark for the cluster. Here, two nodes may have gone on alone and lost
+    their directories, so that the others have an old one.
     """
     farthest = max(marks.values(), key=lambda mark: mark.reach)
     if position(farthest) < view:
@@ -64,6 +65,9 @@ def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, st
     empty = [node for node in farthest.nodes if node in marks and not marks[node].starts]
     if empty and not (starts and marks.keys() >= set(nodes)):
         return f"the log of {empty[0]} is empty, and may have been the latest"
+    lost = [node for node, mark in marks.items() if not mark.starts and not mark.has_joined]
+    if len(lost) > 1 and set(lost).intersection(empty):
+        return f"the logs of {' and '.join(lost)} are lost, and the watermark may be lost with them"
     return ""
 
 
@@ -157,6 +161,8 @@ class Recovery:
                 if start := await self._wait_in_lobby(mark):
                     await states.load_whole(fresh)
                     await self._reload(await off_loop(file.read), start)
+                elif not mark.starts and not mark.has_joined:
+                    file.append(mark := Mark(has_joined=True), [])
                 self._batch, self._replies, self._room, self._written = Batch(), [], -1, None
                 async with contextlib.AsyncExitStack() as block:
                     try:
@@ -214,7 +220,7 @@ class Recovery:
         process = await self.service.node.process()
         restarts = (*stored.mark.restarts, replace(stored.mark, nodes=(), restarts=()))[-RESTARTS_MAX:]
         starter = f"{process.system[:12]}/{process.address}"
-        self.mark = replace(stored.mark, starts=start, starter=starter, restarts=restarts)
+        self.mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)

@@ -149,6 +149,7 @@ class Replicated(Item, Generic[D]):
         That takes no multicast, but waits while the node has no lease.  Errors: ``Excluded``.
         """
         await self.service.caught_up()
+        await self.service.until(self.service.doubts.are_none)
         return self.data
 
     async def save_chunks(self) -> Chunks:
@@ -163,18 +164,18 @@ class Replicated(Item, Generic[D]):
     async def load_chunks(self, chunks: AsyncIterator[bytes], changes: Iterable[bytes] = ()) -> None:
         """Make a new copy from a checkpoint and later changes.
 
+        A change that has raised is made again, for what it did until then. If it succeeds this time, its cause has
+        passed; then the copy is made once more, without it.
         Errors: what the data's routines raise, unless a change has raised the first time, too.
         """
-        self.data = self._new()
-        data: Any = self.data
-        self._changes = None if self._changes is None else []
-        if await anext(chunks) == CHECKPOINT:
-            await fed(data.restore, chunks)
-        else:
-            async for change in chunks:
-                self._apply_again(change)
-        async for change in paced(changes):
-            self._apply_again(change)
+        has_checkpoint, changes = await anext(chunks) == CHECKPOINT, list(changes)
+        if has_checkpoint and not changes:
+            await self._replay(chunks, [])
+            return
+        listed = await _listed(chunks)
+        changes = changes if has_checkpoint else listed + changes
+        while succeeded := await self._replay(paced(listed) if has_checkpoint else None, changes):
+            changes = [change for place, change in enumerate(changes) if place not in succeeded]
 
     def chunks(self) -> list[bytes]:
         """``save_chunks``, all at once."""
@@ -201,11 +202,19 @@ class Replicated(Item, Generic[D]):
         await self.service.doubts.settled()
         return result
 
-    def _apply_again(self, change: bytes) -> None:
-        if self._changes is not None:
-            self._changes.append(change)
-        with contextlib.suppress(Exception) if change.startswith(RAISED) else contextlib.nullcontext():
-            self.data.update(decoder_of(self._change)(change[1:]))
+    async def _replay(self, checkpoint: AsyncIterator[bytes] | None, changes: list[bytes]) -> set[int]:
+        """Make a new copy; return the places of the changes that had raised, and have succeeded now."""
+        self.data, succeeded = self._new(), set[int]()
+        data: Any = self.data
+        self._changes = None if self._changes is None else changes
+        if checkpoint:
+            await fed(data.restore, checkpoint)
+        async for place, change in paced(enumerate(changes)):
+            has_raised = change.startswith(RAISED)
+            with contextlib.suppress(Exception) if has_raised or succeeded else contextlib.nullcontext():
+                data.update(decoder_of(self._change)(change[1:]))
+                succeeded.update([place] if has_raised else [])
+        return succeeded
 
     def _read(self, query: Any) -> Any:
         data: Any = self.data

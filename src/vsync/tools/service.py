@@ -143,6 +143,7 @@ class Service(Client):
     # -- As a member ----------------------------------------------------------------------------
 
     async def __aenter__(self) -> Self:
+        self.must_not_be_excluded()
         if hasattr(self, "group"):
             raise Refused(f"expected a new Service to join {self.name!r}; this one has the state of an earlier time")
         await self._block.enter_async_context(self.way_in())

@@ -26,6 +26,9 @@ from vsync.types import Address
 OPEN_SECONDS = 5
 """How long an application waits for a daemon that is started at the same time."""
 LOOK_SECONDS: Final = 0.01
+HUNG_UP: Final = "the daemon has hung up: it has stopped, or has excluded this process; see its log"
+SILENT_SECONDS: Final = 2
+"""A daemon is asked once a second how it is; after so long without an answer, it is not taken to be ready."""
 RENEW_SECONDS: Final = 0.1
 """How often a process asks for the lease of its daemon, while it watches that."""
 
@@ -44,7 +47,8 @@ class Attached:
         """What the daemon has said last: it is asked once a second.  Errors: ``Refused`` before it has been reached."""
         if self._line is None or (about := self._line.about) is None:
             raise Refused(NOT_OPEN)
-        gone = {"ready": False, "waits_for": f"the daemon at {self._path}"} if self._line.ended else {}
+        is_gone = self._line.ended or self._line.is_silent()
+        gone = {"ready": False, "has_majority": False, "waits_for": f"the daemon at {self._path}"} if is_gone else {}
         return replace(about, status=about.status | gone)
 
     async def open(self) -> None:
@@ -119,12 +123,12 @@ class SocketLine:
         self.about: calls.About | None = None
         self.ended = ""
         self.connection = UnixConnection(self._received, calls.Notice)
-        self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or "the daemon has hung up"))
+        self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or HUNG_UP))
         self._hearer: calls.Hearer | None = None
         self._early: list[calls.Notice] = []
         self._congested: tuple[Address, ...] = ()
         self._will_look = False
-        self._is_watched = self._has_expired = False
+        self._is_watched = self._is_checked = self._has_expired = False
         self._daemon_has_lease = True
         self._renewals: deque[float] = deque()  # when each question was asked that has no answer yet
         self._answered = 0
@@ -132,6 +136,7 @@ class SocketLine:
         self._lease_ends = 0.0
         self._waiters = Waiters()
         self._loop = asyncio.get_running_loop()
+        self._about_came = self._loop.time()
 
     async def opens(self) -> bool:
         """Whether the other end answers as a daemon does."""
@@ -163,9 +168,20 @@ class SocketLine:
             await self._waiters.until(lambda: self._answered >= asked or self.ended)
         return self._daemon_has_lease and not self._has_expired
 
+    def is_silent(self) -> bool:
+        """Whether the daemon's answer is overdue."""
+        return self._loop.time() - self._about_came > SILENT_SECONDS
+
+    def check_lease(self) -> None:
+        """Look at the lease, and keep renewing it from now on: the application is likely to ask again."""
+        self._is_checked = True
+        self.watch_lease(True)
+        self._check_lease()
+
     def watch_lease(self, is_watched: bool) -> None:
-        """Begin or stop renewing. Until the first answer, the lease is taken to last for a moment."""
-        if is_watched and not self._is_watched:
+        """Begin or stop renewing. Until the first answer, the lease of a daemon that works lasts for a moment."""
+        is_watched |= self._is_checked
+        if is_watched and not self._is_watched and not self.is_silent():
             self._lease_ends = max(self._lease_ends, self._loop.time() + 5 * RENEW_SECONDS)
         self._is_watched = is_watched and self.version > 1
         if self._is_watched and not self._renewing:
@@ -182,7 +198,7 @@ class SocketLine:
 
     def _received(self, connection: object, notice: calls.Notice) -> None:
         if type(notice) is calls.About:
-            self.about = notice
+            self.about, self._about_came = notice, self._loop.time()
         elif type(notice) is calls.Excluded:
             self.fail(notice.reason)
         elif type(notice) is calls.Lease:

@@ -39,8 +39,7 @@ async def join(process: Process, call: calls.Join, state: Transferable | None, m
     if call.group in process.memberships or call.group in process.joining:
         raise Refused(f"cannot join {call.group!r}: this node is a member already")
     call = replace(call, chunks=bool(state and state.has_chunks and process.line.version > 1))
-    (process.ordered.add if state and state.takes_turns else process.ordered.discard)(call.group)
-    process.joining.add(call.group)
+    process.joining[call.group] = bool(state and state.takes_turns)
     try:
         return await _join_until_loaded(process, call, state, messages, log)
     except asyncio.CancelledError:
@@ -51,7 +50,7 @@ async def join(process: Process, call: calls.Join, state: Transferable | None, m
         await _leave(process, process.memberships.get(call.group))
         raise
     finally:
-        process.joining.remove(call.group)
+        del process.joining[call.group]
 
 
 @contextlib.asynccontextmanager

@@ -129,5 +129,8 @@ class _Tap:
     async def has_lease(self) -> bool:
         return await self.line.has_lease()
 
+    def check_lease(self) -> None:
+        self.line.check_lease()
+
     def watch_lease(self, is_watched: bool) -> None:
         self.line.watch_lease(is_watched)

@@ -46,7 +46,7 @@ class Membership(Stream[Event]):
         self.state: Transferable | None = None
         self.view: View | None = None
         self.owed = 0
-        self.is_leaving = self._is_working = False
+        self.is_leaving = self.takes_turns = self._is_working = False
         self._given = joined.state
         self._receiver = Receiver(joined.group, line, self.note_progress) if joined.donor else None
         self._senders: dict[tuple[int, Address], Sender] = {}  # by view and joiner

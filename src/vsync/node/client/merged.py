@@ -53,9 +53,7 @@ def _next_stream(process: Process) -> Stream[Any] | None:
     streams += [
         each
         for name, each in process.memberships.items()
-        if (each in process.groups or name in process.joining)
-        and name not in process.ordered
-        and not name.startswith(OWN)
+        if (each in process.groups or name in process.joining) and not each.takes_turns and not name.startswith(OWN)
     ]
     first = first_of(streams)
     return first if first.place < math.inf and (first is process.inbox or first in process.groups) else None

@@ -71,10 +71,9 @@ class Process:
         self.ended = ""
         self.has_majority = True
         self.tap: Tap | None = None
-        self.order = Order()  # of the groups whose names are in ``ordered``
-        self.ordered: set[str] = set()
+        self.order = Order()  # of the groups that take turns
         self.memberships: dict[str, Membership] = {}
-        self.joining: set[str] = set()
+        self.joining: dict[str, bool] = {}  # the groups that it is joining, each with whether it takes turns
         self.groups: dict[Membership, Group] = {}  # those that the application has
         self.added: deque[Membership] = deque()  # what others have added it to, until the application asks
         self.inbox: Stream[Message | Unreadable] = Stream()
@@ -336,7 +335,8 @@ class Process:
     def _joined(self, joined: calls.Joined) -> None:
         membership = Membership(joined, self.address, self.line)
         self.memberships[joined.group] = self._groups[joined.address] = membership
-        if joined.id and joined.group in self.ordered:
+        if joined.id and self.joining.get(joined.group):
+            membership.takes_turns = True
             self.order.add(membership)
         if joined.id:
             self._answers[joined.id] = membership
