@@ -149,6 +149,23 @@ def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
     assert not errors
 
 
+@story(worlds=BOTH, unread_seconds_max=3)
+async def test_a_save_that_trickles_does_not_hang(live: Live):
+    """All its chunks fit into one piece, and another member has the state, too."""
+
+    class Trickling(Chunked):
+        async def save(self):
+            for chunk in self:
+                await asyncio.sleep(0.5)
+                yield chunk
+
+    members = []
+    for node in await live.start():
+        members.append(Member(node, log=Trickling([b"x"] * 16)))
+        await until(lambda: all(each.size == len(members) for each in members))
+    assert not any(each.task.done() for each in members)
+
+
 @story(worlds=BOTH)
 async def test_the_next_member_gives_the_state_when_the_donor_fails_midway(live: Live):
     """The joiner begins again, and keeps nothing of the first attempt."""

@@ -66,7 +66,10 @@ class Duties:
         """Act on the present votes and suspicions of the site, and on what the other nodes have announced."""
         if self.driver.ended or not self._views.known:
             return
-        self.leases.review(self.holders.spared())
+        for site in sorted((spared := self.holders.spared()) - self._views.spared):
+            event = "a silent node is spared for a state transfer; see `vsync evict`"
+            self.driver.host.log.warning(event, peer=self.settings.nodes[site.site])
+        self.leases.review(spared)
         self.flow.update()
         for call, notices in [each for each in self._raising if self._is_complete(each[0])]:
             self._raising.remove((call, notices))

@@ -23,6 +23,9 @@ from vsync.node.peers import Peers
 from vsync.node.settings import Settings
 from vsync.types import Address, Group
 
+OVERDUE_MS: Final = 300
+"""After this silence a site is probed, so that the answer is there soon after it is suspected."""
+LOOK_SECONDS: Final = 0.1
 GRACE_SECONDS: Final = 1
 """How long a last holder stays spared when nobody waits for it any more: its next heartbeat may be on its way."""
 
@@ -49,6 +52,7 @@ class Holders:
         self._start = start
         self._probes: dict[Address, Probe] = {}
         self._awaited: dict[str, tuple[float, set[Address]]] = {}  # by group: when who has last waited for its state
+        self._timer: asyncio.TimerHandle | None = None
         self._loop = asyncio.get_running_loop()
 
     def awaiting(self) -> tuple[tuple[str, Address], ...]:
@@ -65,8 +69,10 @@ class Holders:
     def spared(self) -> set[Address]:
         """The suspected sites that this one is not to propose for exclusion."""
         views, detector, now = self._site.views, self._site.detector, self._loop.time()
-        gone, blamed = set(views.suspects), detector.blamed if detector else set()
-        silent = {site for site in views.suspected if site not in blamed and self._peers.said_by(site, self._system)}
+        assert detector is not None
+        overdue = {site for site in detector.records if detector.silence(site) > OVERDUE_MS}
+        gone, silent = overdue.union(views.suspects), overdue.union(views.suspected) - detector.blamed
+        silent = {site for site in silent if self._peers.said_by(site, self._system)}
         last, busy = set[Address](), set[Address]()
         for group, holders, waiting in self._transfers():
             if gone.issuperset(each.at for each in holders):
@@ -79,7 +85,10 @@ class Holders:
             self._probes[site] = Probe(self._start(self._probe(site)), now + self._settings.unread_seconds_max)
         for site in last.intersection(self._probes):
             self._probes[site].ends = max(self._probes[site].ends, now + GRACE_SECONDS)
-        return {site for site, probe in self._probes.items() if not probe.task.done() and now < probe.ends}
+        if self._awaited and not self._timer:
+            self._timer = self._loop.call_later(LOOK_SECONDS, self._look_again)
+        alive = {site for site, probe in self._probes.items() if not probe.task.done() and now < probe.ends}
+        return alive.intersection(views.suspected)
 
     def give_up(self, site: Address) -> bool:
         """Spare a silent site no longer, on an operator's word; return whether it was spared."""
@@ -91,6 +100,11 @@ class Holders:
         """End all probes."""
         for probe in self._probes.values():
             probe.task.cancel()
+
+    def _look_again(self) -> None:
+        self._timer = None
+        if not self._driver.ended:
+            self._driver.host.review()
 
     def _transfers(self) -> Iterator[tuple[Group, list[Address], set[Address]]]:
         """Each group whose state is awaited, with its holders, oldest first, and the processes that wait.
@@ -116,8 +130,5 @@ class Holders:
         address = self._settings.nodes[site.site]
         with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
             await self._peers.network.probe(address, connection)
-            self._driver.host.log.warning(
-                "a silent node is spared for a state transfer; see `vsync evict`", peer=address
-            )
             await connection.ended()
         self._driver.host.review()

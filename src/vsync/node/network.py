@@ -24,7 +24,7 @@ from vsync.node.keys import context_of
 from vsync.node.settings import split
 
 DIAL_SECONDS: Final = 3.0
-PROBE_SECONDS: Final = 1.5
+PROBE_SECONDS: Final = 1.25  # TCP sends a lost SYN again after a second
 UNSENT_BYTES_MAX: Final = 1 << 20
 SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 20
 

@@ -89,6 +89,11 @@ class Membership(Stream[Event]):
         """Whether others wait until it has saved or loaded a state, or has done the work of ``interject``."""
         return self.owed > 0 or self._is_working
 
+    @property
+    def is_in_a_routine(self) -> bool:
+        """Whether such work has begun, so that it is not the reader's fault if nothing is read."""
+        return self._is_working or self._busy is not None
+
     def note_progress(self) -> None:
         """Note that such work has got a step farther."""
         self._steps += 1
@@ -165,7 +170,7 @@ class Membership(Stream[Event]):
             while joiners:
                 if sender := self._senders.get((save.view, joiners[0])):
                     if state.has_chunks and await sender.wants_chunks():
-                        await sender.write(state.save_chunks())
+                        await sender.write(state.save_chunks(), self.note_progress)
                         self._start(sender.finish(confirm))
                     elif not sender.is_over:
                         whole = await state.save_whole() if whole is None else whole

@@ -237,6 +237,8 @@ class Process:
             if seconds >= self.settings.unread_seconds_max:
                 which = repr(stream.name) if isinstance(stream, Membership) else "its inbox or a monitor"
                 reason = f"it has read no event of {which} for {seconds} s, and others had to wait"
+                if isinstance(stream, Membership) and stream.is_in_a_routine:
+                    reason = f"saving or loading the state of {which} has got no farther for {seconds} s"
                 if self.line.version > 1:
                     self.line.take(calls.Stalled(reason))
                 else:

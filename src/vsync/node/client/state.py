@@ -175,11 +175,12 @@ class Sender:
         await self._until(lambda: self._demand)
         return self._demand is not None and self._demand.chunks and not self.is_over
 
-    async def write(self, chunks: Chunks) -> None:
+    async def write(self, chunks: Chunks, on_chunk: Callable[[], None]) -> None:
         """Send these chunks, but for the last piece."""
         time, turn_ends = _timer()
         async with contextlib.aclosing(chunks):
             async for chunk in chunks:
+                on_chunk()
                 if len(chunk) <= self._room:
                     self._packed.append(chunk)
                     self._room -= len(chunk) + CHUNK_BYTES
