@@ -75,7 +75,7 @@ class Leases:
                 self.machine.release(site)
         now_ms = driver.now_ms()
         excludable = frozenset(site for site in unwanted if self.machine.may_exclude(site, now_ms))
-        if (excludable, frozenset(spared)) != (views.excludable, views.spared):
+        if views.may_resume() or (excludable, frozenset(spared)) != (views.excludable, views.spared):
             driver.do(driver.site.restrict(excludable, spared))
 
     def received(self, frame: LeaseFrame) -> None:

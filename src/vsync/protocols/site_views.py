@@ -413,6 +413,11 @@ class SiteViewsMachine:
         """Whether no lease keeps this site from voting these sites out.  Spec: Lease!MayExclude."""
         return self.excludable is None or sites <= self.excludable
 
+    def may_resume(self) -> bool:
+        """Whether a postponed proposal need not wait any more, for instance because a higher ballot has come."""
+        first = dict(reversed(self.postponed))
+        return any(self.may_exclude(self.proposed_out(message)) for message in first.values())
+
     def may_propose(self, view: SiteView) -> bool:
         """Whether nothing delays this proposal. One that has to be completed spares nobody."""
         left_out = self.left_out(view)
