@@ -110,7 +110,7 @@ async def test_an_operator_evicts_a_process_through_any_node(live: Live):
     for wrong, said in (("2.1", "not a process"), ("2.1.9", "no process 2.1.9"), ("2.7.1", "no site 2.7")):
         with pytest.raises(InputError, match=said):
             await evict(live.addresses[0], Address.parse(wrong), network)
-    assert await evict(live.addresses[0], b.group.me, network) == live.addresses[1]
+    assert await evict(live.addresses[0], b.group.me, network) == (live.addresses[1], False)
     with pytest.raises(vsync.Excluded, match="evicted"):
         await b.task
     await until(lambda: a.size == 2)

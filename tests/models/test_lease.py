@@ -1,6 +1,7 @@
 """Leases: the state machine against a model of views, and what an application is told in a partition."""
 
 import asyncio
+import contextlib
 
 import pytest
 from hypothesis import Phase, settings
@@ -8,10 +9,12 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
 import vsync
-from models.live import Live, Member, story, until
+from models.live import Live, Log, Member, story, until
 from vsync import tools
+from vsync.messages import Commitment, Interrogation, Proposal, Propounded
 from vsync.protocols import lease
 from vsync.protocols.lease import DRIFT, LeaseMachine
+from vsync.protocols.site_views import SiteViewsMachine
 from vsync.testing import block, simulate
 from vsync.types import Address, SiteView
 
@@ -99,6 +102,23 @@ def test_the_model_finds_a_planted_bug(owner, name, bug, monkeypatch):
         run_state_machine_as_test(Leasing, settings=settings(max_examples=3000, phases=[Phase.generate]))
 
 
+def test_a_postponed_proposal_holds_back_later_messages_only_while_it_can_be_accepted():
+    """A higher ballot makes it void. No promise has ended, and yet the commitment behind it has to be taken."""
+    one, two, three = SITES
+    view, following = SiteView(id=1, sites=tuple(SITES)), SiteView(id=2, sites=tuple(SITES))
+    site = SiteViewsMachine(two, view)
+    site.restrict(())
+    site.message_received(
+        one, Propounded(views=(view,), proposal=Proposal(ballot=1, view=SiteView(id=2, sites=(one, two))))
+    )
+    site.message_received(one, Commitment(views=(view, following)))
+    assert (site.accepted, site.view, site.unwanted(), site.may_resume()) == (None, view, {three}, False)
+    site.message_received(three, Interrogation(views=(view,), ballot=3))
+    assert site.may_resume()
+    site.restrict(())
+    assert (site.view, site.postponed) == (following, [])
+
+
 def holders_under(fault, **options):
     """Node 1 takes a lock, then the fault strikes. Return who began and ended holding, in order."""
     events = []
@@ -165,6 +185,53 @@ def test_has_majority_follows_the_clock(daemons):
             cluster.pause(1, only="daemon")
 
     assert simulate(main, faults=freeze, daemons=daemons, seconds=6).results[1] == (False, False)
+
+
+@pytest.mark.parametrize("daemons", [False, True])
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("fault", ["outage", "two restart"])
+def test_a_lost_lock_that_nobody_catches_loses_no_state(fault, seed, daemons):
+    """Each member holds a lock, so each block ends, although nobody is excluded."""
+    logs, starts = {}, []
+
+    async def main(node):
+        starts.append(node.number)
+        log = Log(["precious"] if len(starts) <= 3 else [])
+        locks = tools.Semaphores(service := tools.Service(node, "s", state=log))
+        async with service, asyncio.TaskGroup() as tasks, locks.hold(node.address):
+            logs[node.number] = log
+            await tasks.create_task(service.serve())
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        if fault == "outage":
+            cluster.partition([1], [2], [3])
+        else:
+            cluster.crash(2, 3)
+        await asyncio.sleep(1.5)
+        cluster.heal()
+        cluster.start(2, 3)
+        logs.clear()
+
+    simulate(main, seed=seed, faults=faults, daemons=daemons, directories=True, seconds=8)
+    assert logs == {number: ["precious"] for number in (1, 2, 3)}
+    assert starts.count(1) > 1
+
+
+def test_a_holder_may_block_its_loop_at_a_daemon_that_keeps_its_lease():
+    """It could not renew meanwhile, but has lost nothing."""
+
+    async def main(node):
+        locks = tools.Semaphores(service := tools.Service(node, "jobs"))
+        async with service:
+            with contextlib.suppress(tools.LockLost):
+                async with locks.hold("job"):
+                    for seconds in (0.45, 0.7, 2):
+                        block(seconds)
+                        await asyncio.sleep(0.3)
+                return "kept"
+
+    assert set(simulate(main, daemons=True).results.values()) == {"kept"}
 
 
 def test_a_block_that_outlasts_the_lease_without_an_await_does_not_end_well():

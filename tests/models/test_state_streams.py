@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 import vsync
 from models.live import Live, Log, Member, story, until
 from vsync import tools
+from vsync.errors import InputError
 from vsync.node.client import state as client_state
 from vsync.node.orders import evict
 from vsync.node.transfers import PIECE_BYTES, WINDOW
@@ -287,7 +288,10 @@ def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
             status = cluster.nodes[2].status()
             assert status["spared"] == [status["cluster"][0]]
             holder = Address.parse(status["groups"]["g"]["members"][0])
-            await evict(status["address"], holder, Plug(cluster._wires, "an operator"))
+            network = Plug(cluster._wires, "an operator")
+            with pytest.raises(InputError, match="no group has a member"):
+                await evict(status["address"], holder.at.process(99), network)
+            assert await evict(status["address"], holder, network) == (status["cluster"][0], True)
         else:
             cluster.crash(1, power=False)
         await asyncio.sleep(8)

@@ -1,6 +1,6 @@
 """`vsync evict ADDRESS PROCESS`: excludes a process from all its groups.
 
-JSON: `process`, and the address of its `node`.
+JSON: `process`, the address of its `node`, and `with_node`: whether that was excluded, too.
 """
 
 import argparse
@@ -30,6 +30,8 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     process = Address.parse(arguments.process)
-    node = asyncio.run(evict(arguments.address, process, Network(arguments.key)))
-    terminal.show(Text(f"{process} at {node} is evicted."))
-    return Outcome(exit=Exit.HOLDS, fields={"process": str(process), "node": node})
+    node, with_node = asyncio.run(evict(arguments.address, process, Network(arguments.key)))
+    terminal.show(
+        Text(f"{process} at {node} is evicted" + (", with its whole node, which hangs." if with_node else "."))
+    )
+    return Outcome(exit=Exit.HOLDS, fields={"process": str(process), "node": node, "with_node": with_node})

@@ -19,10 +19,11 @@ RESTART_SECONDS: Final = 10
 POLL_SECONDS: Final = 0.1
 
 
-async def evict(address: str, process: Address, network: Network) -> str:
-    """Exclude a process from all its groups, and return the address of its node. ``address`` is that of any node.
+async def evict(address: str, process: Address, network: Network) -> tuple[str, bool]:
+    """Exclude a process from all its groups, by way of the node at ``address``.
 
-    If that whole node hangs, and is spared for a state transfer, the others exclude it with all its processes.
+    If its whole node hangs, and is spared for a state transfer, the others exclude that with all its processes.
+    Returns the address of its node, and whether that is so.
     Errors: ``InputError`` if there is no such process, or its node does not answer.
     """
     if process.kind is not Kind.PROCESS:
@@ -31,13 +32,15 @@ async def evict(address: str, process: Address, network: Network) -> str:
     if (host := status["sites"].get(str(process.at))) is None:
         raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
     if host in status["spared"]:  # it hangs as a whole, and cannot be asked
+        if not any(str(process) in view["members"] for view in status["groups"].values()):
+            raise InputError(f"no group has a member {process}, so nothing was evicted: see `vsync status {address}`")
         for other in sorted(set(status["sites"].values()).difference(status["suspected"])):
             await answer_of(other, network, Evict(process))
-        return str(host)
+        return str(host), True
     await _status(host, network)
     if refusal := (await answer_of(host, network, Evict(process))).refusal:
         raise InputError(f"{host} has evicted nothing, since {refusal}: see `vsync status {host}`")
-    return str(host)
+    return str(host), False
 
 
 @frozen

@@ -6,6 +6,7 @@ from vsync.tools.client import Client
 from vsync.tools.clocks import Clock, Reading, Sensors
 from vsync.tools.cohorts import coordinated, external
 from vsync.tools.configuration import Configuration
+from vsync.tools.departure import LockLost
 from vsync.tools.envelopes import Answer
 from vsync.tools.launcher import Launcher, launch
 from vsync.tools.migration import Migration
@@ -16,7 +17,7 @@ from vsync.tools.recovery import Recovery, force_recovery
 from vsync.tools.replicated import Item, Replicated
 from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered
 from vsync.tools.request import Request
-from vsync.tools.semaphores import Abandoned, Deadlock, LockLost, Semaphores
+from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
 from vsync.tools.service import Service
 from vsync.tools.transactions import Store, Transaction
 

@@ -15,7 +15,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import deque
+import heapq
+from collections import OrderedDict, deque
 from collections.abc import Awaitable, Callable
 from functools import partial
 from itertools import count
@@ -56,10 +57,10 @@ class Doubts:
         self._first_view = 0
         self._numbers = count(1)
         self._latest = 0
-        self._open: dict[int, tuple[Priority, asyncio.Task[None]]] = {}
+        self._open: OrderedDict[int, tuple[Priority, asyncio.Task[None]]] = OrderedDict()  # so by priority, too
         self._raised: dict[str, set[Address]] = {}  # the updates that have raised here, with who may still ask
         self._held: deque[tuple[int, Route, object]] = deque()  # answers, each with the last doubt before it
-        self._questions: list[Request[Question]] = []
+        self._deferred: list[tuple[Priority, int, Request[Question]]] = []  # a heap
 
     def view_changed(self) -> None:
         """Note the next view of the group."""
@@ -85,8 +86,12 @@ class Doubts:
     def asked(self, request: Request[Question]) -> None:
         """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
         request.post = self._service.caller.process.post  # this answer waits for earlier doubts only
+        id, view, place = request.body
+        if id in self._raised or view < self._first_view or request.sender == self._service.me:
+            self._has_asked(id, request.sender)
+            return
         request.defer()
-        self._questions.append(request)
+        heapq.heappush(self._deferred, ((place, request.sender), request.ask.number, request))
         self._answer_questions()
 
     def post(self, route: Route, answer: object) -> None:
@@ -145,19 +150,13 @@ class Doubts:
         self._service.waiters.wake()
 
     def _answer_questions(self) -> None:
-        first = min((priority for priority, _ in self._open.values()), default=None)
-        questions, self._questions = self._questions, []
-        for request in questions:
-            id, view, place = request.body
-            if id in self._raised or view < self._first_view or request.sender == self._service.me:
-                self._has_asked(id, request.sender)
-                request.pass_over()
-            elif first is not None and first < (place, request.sender):
-                self._questions.append(request)
-            else:
-                self._place = max(self._place, place)
-                request.rank = 0  # a successor that has no place yet has a copy, too
-                request.finish(True)
+        """Say that their updates have succeeded here to the askers whose doubts come before all of this member's."""
+        first = next(iter(self._open.values()))[0] if self._open else None
+        while self._deferred and (first is None or self._deferred[0][0] < first):
+            (place, _), _, request = heapq.heappop(self._deferred)
+            self._place = max(self._place, place)
+            request.rank = 0  # a successor that has no place yet has a copy, too
+            request.finish(True)
 
     def _has_asked(self, id: str, member: Address) -> None:
         if id in self._raised:

@@ -138,7 +138,7 @@ class Recovery:
         self._replies: list[Callable[[], None]] = []
         self._written: Mark | None = None
         self._raised = 0  # the watermark of the view, as far as this member has raised it
-        service.way_in = self._member
+        service.way_in, service.is_logged = self._member, True
         service.states["recovery"] = Kept(self, "mark", Mark)
         service.on_view(self._view_changed)
         service.entry(self._logged, name=LOGGED)

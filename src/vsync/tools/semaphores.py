@@ -24,6 +24,7 @@ from msgspec import Struct, field
 from vsync.node import Excluded, Refused
 from vsync.node.watermarks import TOKENS
 from vsync.tools.beside import beside
+from vsync.tools.departure import LockLost
 from vsync.tools.request import Request
 from vsync.tools.service import Kept, Service
 from vsync.types import Address
@@ -31,13 +32,6 @@ from vsync.types import Address
 TOKENS_AT_ONCE: Final = 1 << 16
 
 H = TypeVar("H", bound=Hashable)
-
-
-class LockLost(Excluded):
-    """The holder of a semaphore can no longer be sure of it: its node has lost its lease, or its service has ended.
-
-    If it is not caught, ``vsync.run`` starts the application again, as after any ``Excluded``.
-    """
 
 
 class Deadlock(Refused):
@@ -158,6 +152,7 @@ class Semaphores:
         service.beginnings.append(self._count_on_from_watermark)
         self._send_p = service.among_members("P", self._p, "uniform")
         self._send_v = service.among_members("V", self._v)
+        service.expendable.add("semaphores")
         service.states["semaphores"] = Kept(self, "machine", SemaphoresMachine)
         service.on_view(lambda view: self._tell(self.machine.fail(service.group.view.members)))
 

@@ -29,6 +29,7 @@ from vsync.node.waiters import Waiters
 from vsync.tools.beside import Work, beside
 from vsync.tools.caller import Caller, Watch
 from vsync.tools.client import SIGNAL, Client
+from vsync.tools.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.divergence import OUTCOME, Doubts
 from vsync.tools.entries import SECONDS, Entries, Entry, Routine, body_of
 from vsync.tools.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
@@ -61,6 +62,8 @@ class Service(Client):
         self.doubts = Doubts(self)
         self.entries = Entries(self.log, self.doubts.updated)
         self.states: dict[str, State] = {} if state is None else {"the application": state}
+        self.expendable: set[str] = set()  # the states that mean nothing once all members have left
+        self.is_logged = False
         self.chores: list[Work] = []  # they run while it is a member
         self.warm_ups: list[Work] = []  # a successor waits for them before it takes its place
         self.beginnings: list[Work] = []  # they run before the first event, if no member has given it a state
@@ -75,6 +78,8 @@ class Service(Client):
         self._exclusion = ""  # why it is no member any more, although its process runs
         self.entry(lambda request: None if request.body else self.entries.required, name=ENTRIES)
         self.entry(self.doubts.asked, name=OUTCOME)
+        self._departure = Departure(self)
+        self.entry(self._departure.asked, name=STAYS)
 
     # -- Before it joins ------------------------------------------------------------------------
 
@@ -260,7 +265,12 @@ class Service(Client):
                     await beginning()
                 self._take(await anext(self.group))
                 async with beside(self._read, lambda: self.until(lambda: False), *self.chores):
-                    yield
+                    try:
+                        yield
+                    except Exception as error:
+                        if is_lock_loss(error) and not self.is_logged and self.states.keys() - self.expendable:
+                            await self._departure.wait_for_another_holder()
+                        raise
             finally:
                 self.is_open = False
                 self.group.process.end_turns(self.name)

@@ -133,7 +133,7 @@ class SocketLine:
         self._renewals: deque[float] = deque()  # when each question was asked that has no answer yet
         self._answered = 0
         self._renewing: asyncio.TimerHandle | None = None
-        self._lease_ends = 0.0
+        self._lease_ends = self._checked_at = self._grace_ends = 0.0
         self._waiters = Waiters()
         self._loop = asyncio.get_running_loop()
         self._about_came = self._loop.time()
@@ -176,13 +176,15 @@ class SocketLine:
         """Look at the lease, and keep renewing it from now on: the application is likely to ask again."""
         self._is_checked = True
         self.watch_lease(True)
-        self._check_lease()
+        self._check_lease(allows_grace=False)
 
     def watch_lease(self, is_watched: bool) -> None:
         """Begin or stop renewing. Until the first answer, the lease of a daemon that works lasts for a moment."""
         is_watched |= self._is_checked
         if is_watched and not self._is_watched and not self.is_silent():
             self._lease_ends = max(self._lease_ends, self._loop.time() + 5 * RENEW_SECONDS)
+        if not self._is_watched:
+            self._checked_at = self._loop.time()
         self._is_watched = is_watched and self.version > 1
         if self._is_watched and not self._renewing:
             self._renew()
@@ -241,14 +243,19 @@ class SocketLine:
         self._renewing = None
         self._check_lease()
         if self._is_watched and not self.ended:
-            if not self._renewals:
+            if not self._renewals or self._loop.time() < self._grace_ends:
                 self._ask_for_lease()
-            left = self._lease_ends - self._loop.time()
+            left = max(self._lease_ends, self._grace_ends) - self._loop.time()
             self._renewing = self._loop.call_later(left if 0 < left < RENEW_SECONDS else RENEW_SECONDS, self._renew)
 
-    def _check_lease(self) -> None:
-        has_expired = self._is_watched and self._loop.time() >= self._lease_ends
-        if has_expired != self._has_expired and self._hearer:
+    def _check_lease(self, *, allows_grace: bool = True) -> None:
+        """A process whose own loop was blocked could not renew. It asks first: a daemon tells of each loss anyway."""
+        now = self._loop.time()
+        if allows_grace and now - self._checked_at > 3 * RENEW_SECONDS and not self._has_expired:
+            self._grace_ends = now + RENEW_SECONDS / 2
+        self._checked_at = now
+        has_expired = self._is_watched and now >= max(self._lease_ends, self._grace_ends)
+        if has_expired != self._has_expired and self._hearer and not self.ended:
             self._has_expired = has_expired
             self._hearer.told(calls.Majority(self._daemon_has_lease and not has_expired))
 
