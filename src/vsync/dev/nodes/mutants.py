@@ -143,7 +143,7 @@ def one_window_for_all_groups(plant: Planting) -> None:
     plant.setattr(FlowControl, "withholds_acknowledgements", lambda self: bool(self.local))
 
 
-@_mutant("One hung process stops others", "TimelyExclusion|exclusion of hung processes")
+@_mutant("One hung process stops others", "TimelyExclusion|eviction of hung processes")
 def watches_only_slow_readers(plant: Planting) -> None:
     """A daemon does not notice that an idle process hangs."""
     plant.setattr(Guest, "_may_hang", lambda *_: False)
