@@ -35,8 +35,8 @@ from vsync.traces.format import STANDARD_STREAM, Header, open_trace
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
-    "Run the protocols once in a simulator, with crashes, joins and wrong suspicions. The run is checked, and written "
-    "as a trace."
+    "Run the protocols once in a simulator, with faults. The run is checked and written as a trace; "
+    "`vsync check --spec` has TLC check it too."
 )
 EXAMPLES = ("vsync simulate --seed 7", "vsync simulate --seed 7 --sites 6 --loss 20 -o lossy.jsonl")
 TRACE = Path("run.jsonl")
