@@ -37,7 +37,8 @@ from vsync.testing.cluster import joined_by_run
 
 ROUND_FAULTS: Final = 25
 RECOVERY_SECONDS: Final = 30
-GAP_SECONDS_MAX: Final = 3.0
+GAP_SECONDS_MAX: Final = 3.85
+"""Three seconds to notice a failure and agree on it; and the lease of the excluded node, which may have to run out."""
 TOTAL_FAILURE: Final = "all killed"
 KINDS: Final = (
     "SIGKILL",
