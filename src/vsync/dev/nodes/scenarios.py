@@ -15,8 +15,9 @@ from typing import Final
 
 from vsync.dev.nodes.faults import Faults, Link
 from vsync.dev.nodes.premises import RECOVERY_SECONDS
-from vsync.dev.nodes.progress import now
+from vsync.dev.nodes.progress import now, within
 from vsync.node import Excluded, Group, Node, Refused
+from vsync.node.network import DIAL_SECONDS
 from vsync.protocols.failure_detector import Pace
 from vsync.testing.virtual_loop import block
 
@@ -277,9 +278,18 @@ class Scenarios:
             sites = self.cluster.sites[witness].status()["sites"]
             return {site for site in sites if int(site.partition(".")[0]) in suspects}
 
+        def problem() -> str:
+            return f"the nodes {list(suspects)} are all still in the view of node {witness}" if before <= seen() else ""
+
         before = seen()
-        stay = f"the nodes {list(suspects)} are all still in the view of node {witness}"
-        await self.progress.expect("TimelyExclusion", lambda: stay if before <= seen() else "", seconds)
+        if await within(seconds, problem) and not self._is_probed(suspects):
+            self.progress.check("TimelyExclusion", f"after {seconds:g} s of waiting, {problem()}")
+        await self.progress.expect("TimelyExclusion", problem, DIAL_SECONDS)
+
+    def _is_probed(self, numbers: Collection[int]) -> bool:
+        """Whether one of these nodes is spared for a state transfer, until it shows whether its host answers."""
+        drivers = (site.lives.driver for site in self.cluster.sites.values())
+        return any(site.site in numbers for driver in drivers if driver for site in driver.site.views.spared)
 
     def _join(self, number: int, name: str, state: State | None = None) -> Member:
         self._members.append(Member(self.faults, number, name, state))
