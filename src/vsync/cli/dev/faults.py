@@ -29,7 +29,7 @@ from vsync.errors import EngineError
 
 DESCRIPTION = (
     "Run three nodes as processes of this host, with workloads on the tools, and kill or stop one, two or all of them. "
-    "The others must continue within 3 s, all must have the same state, their traces must keep every guarantee, and "
+    "The others must soon continue, all must have the same state, their traces must keep every guarantee, and "
     "the client histories must pass their checks."
 )
 
