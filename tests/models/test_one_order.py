@@ -82,3 +82,6 @@ async def test_services_are_dispatched_in_one_order_even_while_one_loads(live: L
             tasks.append(asyncio.create_task(member(two)))
     await until(lambda: [len(book) for book in books] == [100, 100])
     assert books == [[[number, number] for number in range(1, 101)]] * 2
+    for task in tasks:
+        task.cancel()
+    await asyncio.wait(tasks)

@@ -48,7 +48,7 @@ def test_an_unknown_command_is_told_with_the_nearest(vsync: Spoken) -> None:
     assert vsync("chekc", "x") == 2
     assert vsync.err == "vsync: expected a command, came 'chekc': did you mean check?\n"
     assert vsync("dance") == 2
-    assert "choose from demo, key, node, status, go-on, check, import" in vsync.err
+    assert "choose from demo, key, node, status, go-on, evict, force-recovery, check, import" in vsync.err
     assert vsync("check", "--dance", "x") == 2
     assert vsync("models", "--cores", "0") == 2
     assert "expected a number of at least 1 for --cores, came '0'" in vsync.err

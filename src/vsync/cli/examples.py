@@ -20,7 +20,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import examples_directory, traces_directory
-from vsync.traces.writer import write_whole
+from vsync.traces.writer import whole_file
 
 DESCRIPTION = (
     "Write sample traces, stories and a small application with its test into a folder. README.md there says what to "
@@ -38,9 +38,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     directory: Path = arguments.directory
     missing = _missing(directory)
-    for name, text in missing.items():
+    for name, content in missing.items():
         (directory / name).parent.mkdir(parents=True, exist_ok=True)
-        write_whole(directory / name, text.decode("utf-8"))
+        with whole_file(directory / name) as aside:
+            aside.write_bytes(content)
     terminal.show(Text(f"{counted(len(missing), 'file')} written to {directory.resolve()}", style="green"))
     terminal.show(Text(), _next(directory, terminal.columns))
     return Outcome(exit=Exit.HOLDS, fields={"directory": str(directory), "written": list(missing)})
