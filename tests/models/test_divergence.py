@@ -164,6 +164,24 @@ def test_current_never_returns_a_copy_in_doubt(seed):
     run(script, lambda node, value: value == 2 or (node, value) == (3, 3), daemons=True, seed=seed)
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_a_donor_in_doubt_does_not_wait_for_a_member_that_has_rejoined(seed):
+    """The donor asks when member 3 is back under the same address, and waits for the donor's state."""
+
+    async def script(item, items, cluster):
+        cluster.pause(1, only="application")
+        await item.send(1)
+        await item.send(2)
+        await asyncio.sleep(1)
+        cluster.resume(1)
+        async with asyncio.timeout(5):
+            await item.update(3)
+
+    copies, starts = run(script, lambda node, value: value == 2 or (node, value) == (3, 1), daemons=True, seed=seed)
+    assert copies == [[1, 3]] * 3
+    assert starts == {1: 1, 2: 1, 3: 2}
+
+
 def test_different_results_are_reported(caplog):
     """Nobody can tell which copy is right."""
 

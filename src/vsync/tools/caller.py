@@ -108,6 +108,13 @@ class Caller:
             raise Excluded(self.process.ended)
         return call.result(f"{entry!r} of {watch.name!r}")
 
+    def narrow(self) -> None:
+        """Let the calls wait no more for members that have been taken out of their ``among``."""
+        for _, call, over in self._calls.values():
+            call.narrow()
+            if call.is_over:
+                over.set()
+
     # -- For the process ------------------------------------------------------------------------
 
     def takes(self, sender: Address, body: bytes) -> bool:

@@ -20,7 +20,7 @@ from collections import OrderedDict, deque
 from collections.abc import Awaitable, Callable
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from vsync.node import Excluded
 from vsync.node.client.outbox import Route
@@ -44,6 +44,12 @@ Question = tuple[str, int, Place]
 """The id of an update, the view in which it came, and the place of the asker's doubt."""
 
 
+class _Doubt(NamedTuple):
+    priority: Priority
+    witnesses: set[Address]  # the other members that got the update, and have not left since
+    asking: asyncio.Task[None]
+
+
 class Doubts:
     """The doubts of one member of a service. They are numbered in the order in which they arise."""
 
@@ -57,18 +63,26 @@ class Doubts:
         self._first_view = 0
         self._numbers = count(1)
         self._latest = 0
-        self._open: OrderedDict[int, tuple[Priority, asyncio.Task[None]]] = OrderedDict()  # so by priority, too
+        self._open: OrderedDict[int, _Doubt] = OrderedDict()  # so by priority, too
         self._raised: dict[str, set[Address]] = {}  # the updates that have raised here, with who may still ask
         self._held: deque[tuple[int, Route, object]] = deque()  # answers, each with the last doubt before it
         self._deferred: list[tuple[Priority, int, Request[Question]]] = []  # a heap
 
     def view_changed(self) -> None:
-        """Note the next view of the group."""
+        """Note the next view of the group.
+
+        A member that has left is no witness, even if it is back under the same address by the time of the question: it
+        may be waiting for the asker's state.  Spec: Replicas!Gets.
+        """
         view = self._service.group.view
         self._first_view = self._first_view or view.number
         self._place = max(self._place, (view.number, 0))
         asking = {id: members.intersection(view.members) for id, members in self._raised.items()}
         self._raised = {id: members for id, members in asking.items() if members}
+        if self._open:
+            for doubt in self._open.values():
+                doubt.witnesses.intersection_update(view.members)
+            self._service.caller.narrow()
 
     def updated(self, request: Request[Any], has_raised: bool) -> None:
         """Note an update; if it has raised, ask the others.  Spec: Replicas!Apply."""
@@ -81,7 +95,7 @@ class Doubts:
             self._latest = number = next(self._numbers)
             question = request.id, service.group.view.number, self._place
             asking = asyncio.create_task(self._ask(number, request.entry, question, others))
-            self._open[number] = (self._place, service.me), asking
+            self._open[number] = _Doubt((self._place, service.me), others, asking)
 
     def asked(self, request: Request[Question]) -> None:
         """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
@@ -118,8 +132,8 @@ class Doubts:
 
     def close(self) -> None:
         """Ask no more: the member leaves. Its open doubts are never settled."""
-        for _, asking in self._open.values():
-            asking.cancel()
+        for doubt in self._open.values():
+            doubt.asking.cancel()
 
     def _is_settled(self, number: int) -> bool:
         return next(iter(self._open), number + 1) > number
@@ -151,7 +165,7 @@ class Doubts:
 
     def _answer_questions(self) -> None:
         """Say that their updates have succeeded here to the askers whose doubts come before all of this member's."""
-        first = next(iter(self._open.values()))[0] if self._open else None
+        first = next(iter(self._open.values())).priority if self._open else None
         while self._deferred and (first is None or self._deferred[0][0] < first):
             (place, _), _, request = heapq.heappop(self._deferred)
             self._place = max(self._place, place)

@@ -103,6 +103,12 @@ class CallMachine:
         if self._was_awaited(member):
             self.replies.failed.append(member)
 
+    def narrow(self) -> None:
+        """Wait no more for those that have been taken out of ``among``."""
+        for member in self.replies.members:
+            if self._among is not None and member not in self._among:
+                self.gone(member)
+
     def result(self, name: str) -> Replies[Any]:
         """The replies, when the call of this entry is over.  Errors: ``EntryFailed``, ``Unanswered``."""
         replies = self.replies
