@@ -1,6 +1,7 @@
 """`vsync examples` writes the files that the pages need, keeps existing ones, and its commands work."""
 
 import re
+import runpy
 import shlex
 import subprocess
 import sys
@@ -10,6 +11,7 @@ import pytest
 from command_line import Spoken
 
 import vsync as package
+from vsync.testing import SimulatedGroup
 
 ROOT = Path(__file__).parents[2]
 PAGES = ["README.md", "src/vsync/examples/README.md", "traces/README.md", "traces/scenarios/README.md"]
@@ -92,3 +94,16 @@ def test_the_worked_applications_hold_and_their_mistakes_are_found(folder: Path)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_worked.py"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert "3 passed, 3 xfailed" in done.stdout, done.stdout
+
+
+def test_the_lock_table_ignores_a_request_that_comes_after_its_sender_has_left(folder: Path) -> None:
+    """No later view would free that lock. The search of the worked applications meets this run only now and then."""
+    locks = runpy.run_path("locks.py")["Locks"]
+    group = SimulatedGroup(locks)
+    _, leaver, stayer = group.members()
+    group.leave(leaver)
+    group.call(leaver, locks.request("printer", True))
+    group.settle()
+    group.call(stayer, locks.request("printer", True))
+    group.settle()
+    assert [each.queues for each in group.replicas().values()] == [{"printer": [str(stayer)]}] * 2

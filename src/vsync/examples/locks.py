@@ -11,6 +11,7 @@ class Locks(Application):
     def __init__(self, process: Address) -> None:
         super().__init__(process)
         self.queues: dict[str, list[str]] = {}
+        self.members: tuple[Address, ...] = ()
 
     @staticmethod
     def request(lock: str, wants: bool) -> Call:
@@ -19,6 +20,8 @@ class Locks(Application):
 
     def delivered(self, sender: Address, message: SymbolTable) -> None:
         queue = self.queues.setdefault(message["lock"], [])
+        if sender not in self.members:
+            return  # it has left meanwhile, so no later view would free its lock
         if message["wants"] and str(sender) not in queue:
             queue.append(str(sender))
         elif not message["wants"] and str(sender) in queue:
@@ -26,6 +29,7 @@ class Locks(Application):
 
     def installed(self, view: View) -> None:
         """All members see a failure at the same point, so each frees the locks by itself."""
+        self.members = view.members
         for queue in self.queues.values():
             queue[:] = [name for name in queue if name in map(str, view.members)]
 
@@ -40,4 +44,4 @@ class ForgetfulLocks(Locks):
     """All copies agree, on a holder that is gone."""
 
     def installed(self, view: View) -> None:
-        pass
+        self.members = view.members
