@@ -160,7 +160,7 @@ def run_again(traces: Iterable[Path], exercised: Exercised, reached: Reached) ->
 
 
 def take_recorded(explained: Explained, exercised: Exercised, reached: Reached) -> None:
-    """Count the actions of the traces that TLC judges besides the golden ones; repeat those that begin with a move.
+    """Count the actions of the traces that TLC checks besides the golden ones; repeat those that begin with a move.
 
     Also repeat the runs that an earlier release has recorded.
     """

@@ -109,7 +109,7 @@ class Stream(Generic[E]):
         self._decode, self._decode_all = decoder_of(messages), decoder_of(list[messages])
 
     def put(self, item: Any, place: int) -> None:
-        """Add a parcel, or something else, which has this place among all that came to the process."""
+        """Add a batch of messages or another event; ``place`` is its position in the delivery order of the process."""
         count, size = 1, EVENT_BYTES
         if type(item) is Messages:
             count = count_of(item.bodies)
