@@ -1,1 +1,1 @@
-"""State machines that search for runs that break a guarantee, one for each module; and their mutants."""
+"""Hypothesis state machines and simulated runs. The folders mirror the packages of vsync."""

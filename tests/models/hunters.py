@@ -5,15 +5,15 @@ Spec: none.
 
 from __future__ import annotations
 
-from models.hunt import Kill, hunted
-from models.search import Search
-from models.test_cbcast import CbcastSearch
-from models.test_failure_detector import FailureDetectorSearch
-from models.test_link import LinkSearch
-from models.test_ordering import FewKinds, OrderingSearch
-from models.test_site_views import SiteViewsSearch
-from models.test_state_transfer import StateTransferSearch
-from models.test_system import SystemSearch
+from models.protocols.test_cbcast import CbcastSearch
+from models.protocols.test_failure_detector import FailureDetectorSearch
+from models.protocols.test_gbcast import FewKinds, OrderingSearch
+from models.protocols.test_link import LinkSearch
+from models.protocols.test_site_views import SiteViewsSearch
+from models.protocols.test_state_transfer import StateTransferSearch
+from models.site.test_site import SystemSearch
+from support.mutant_search import Kill, hunted
+from support.state_machine import Search
 from vsync.dev.mutants.planting import Mutant
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.

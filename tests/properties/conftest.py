@@ -1,7 +1,8 @@
 """Fixtures for the tests of several commands."""
 
 import pytest
-from command_line import Spoken
+
+from support.command_line import Spoken
 
 
 @pytest.fixture

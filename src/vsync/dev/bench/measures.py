@@ -165,7 +165,7 @@ def hypothesis_steps(examples: int) -> Rate:
 
     Raises EngineError if the tests or Hypothesis are missing.
     """
-    search: Any = state_machines.module("test_cbcast").CbcastSearch
+    search: Any = state_machines.module("protocols.test_cbcast").CbcastSearch
     hypothesis = importlib.import_module("hypothesis")
     run = importlib.import_module("hypothesis.stateful").run_state_machine_as_test
     steps = count()

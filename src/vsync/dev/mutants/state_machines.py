@@ -20,6 +20,7 @@ from vsync.errors import EngineError
 from vsync.locate import how_to_install, tests_directory
 
 PACKAGE: Final = "models"
+SUPPORT: Final = "support"
 NEEDED: Final = ("hypothesis", "pytest")
 
 
@@ -67,7 +68,8 @@ def module(name: str) -> Any:
         reason = missing()
         if reason:
             raise EngineError(f"expected the state machines of the tests, but {reason}")
-        _load_package()
+        for package in (SUPPORT, PACKAGE):
+            _load_package(package)
     return importlib.import_module(f"{PACKAGE}.{name}")
 
 
@@ -77,13 +79,13 @@ def _loaded() -> bool:
     return any((Path(folder) / "hunters.py").is_file() for folder in folders)
 
 
-def _load_package() -> None:
-    """Loads the package by its path, as the working directory may hold another one of this name."""
-    start = tests_directory() / PACKAGE / "__init__.py"
-    found = importlib.util.spec_from_file_location(PACKAGE, start, submodule_search_locations=[str(start.parent)])
+def _load_package(name: str) -> None:
+    """Loads a package of the tests by its path, as the working directory may hold another one of this name."""
+    start = tests_directory() / name / "__init__.py"
+    found = importlib.util.spec_from_file_location(name, start, submodule_search_locations=[str(start.parent)])
     assert found is not None, f"{start} is a module"
     assert found.loader is not None, f"{start} can be loaded"
-    for loaded in [each for each in sys.modules if each.partition(".")[0] == PACKAGE]:
+    for loaded in [each for each in sys.modules if each.partition(".")[0] == name]:
         del sys.modules[loaded]
-    sys.modules[PACKAGE] = importlib.util.module_from_spec(found)
-    found.loader.exec_module(sys.modules[PACKAGE])
+    sys.modules[name] = importlib.util.module_from_spec(found)
+    found.loader.exec_module(sys.modules[name])

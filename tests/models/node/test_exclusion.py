@@ -1,0 +1,133 @@
+"""Nothing outlives its membership, and no identifier comes twice."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, story
+from vsync import tools
+from vsync.testing import simulate
+
+
+class Register:
+    value = 0
+
+    def update(self, value: int) -> None:
+        self.value = value
+
+    def read(self, query: None) -> int:
+        return self.value
+
+
+@story(worlds=("virtual", "virtual daemons"))
+async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
+    """The node has long since started another process, which is a member again."""
+    node, *_ = await live.start()
+
+    def build():
+        service = tools.Service(node, "s")
+        service.entry(lambda request: 1, name="one")
+        made = tools.Replicated(service, "r", Register), tools.Store(service, "t", int), tools.Semaphores(service)
+        return service, *made, tools.Board(service, "b"), tools.Configuration(service, "c", int, 0)
+
+    async def member():
+        async with service, node.join("g") as groups["g"]:
+            await asyncio.Event().wait()
+
+    service, item, store, locks, board, mode = build()
+    groups, task = {}, asyncio.create_task(member())
+    await asyncio.sleep(1)
+    group, commit = groups["g"], contextlib.AsyncExitStack()
+    transaction = await commit.enter_async_context(store.transaction())
+    await transaction.put("key", 1)
+    await locks.acquire("lock")
+    live.cut(1)
+    await asyncio.sleep(3)
+    live.cuts.clear()
+    with pytest.raises(vsync.Excluded):
+        await task
+    await node.begin_anew()
+    again, _, new_store, *_ = build()
+
+    async def release():
+        locks.release("lock")
+
+    async with again:
+        for call in (
+            lambda: service.call("one"),
+            lambda: service.send("one"),
+            lambda: service.until(lambda: True),
+            lambda: item.update(1),
+            lambda: item.send(1),
+            item.read,
+            lambda: item.read(linearizable=True),
+            item.current,
+            service.serve,
+            lambda: transaction.get("key"),
+            lambda: transaction.nested().__aenter__(),
+            commit.aclose,
+            lambda: store.transaction().__aenter__(),
+            lambda: locks.acquire("other"),
+            lambda: locks.hold("other").__aenter__(),
+            release,
+            lambda: board.post("topic", 1),
+            board.read,
+            lambda: mode.set(1),
+            lambda: group.abcast(1),
+            lambda: group.configure("key", "value"),
+            lambda: anext(group),
+            group.flush,
+            group.leave,
+            group.kill,
+        ):
+            with pytest.raises(vsync.Excluded):
+                await call()
+        assert not new_store.table.data.values
+
+
+@story(worlds=("virtual",))
+async def test_a_transaction_does_not_commit_through_a_later_membership(live: Live):
+    """Its process has left, and joined again."""
+    node, *_ = await live.start()
+    old, new = (tools.Store(tools.Service(node, "s"), "t", int) for _ in range(2))
+    async with old.service:
+        commit = contextlib.AsyncExitStack()
+        await (await commit.enter_async_context(old.transaction())).put("key", 1)
+    async with new.service:
+        with pytest.raises(vsync.Refused, match="member"):
+            await commit.aclose()
+        await asyncio.sleep(1)
+        assert not new.table.data.values
+
+
+@pytest.mark.parametrize("directories", [True, False])
+def test_tokens_grow_and_ids_differ_across_restarts(directories):
+    """With data directories, even if each next holder's wall clock is a day behind."""
+    tokens, ids, turn = [], [], [1]
+
+    async def main(node):
+        while node.number != turn[0]:
+            await asyncio.sleep(0.1)
+        locks = tools.Semaphores(service := tools.Service(node, "s"))
+        service.entry(lambda request: request.id, name="id")
+        async with service:
+            ids.append(await service.call("id"))
+            async with locks.hold("job") as token:
+                tokens.append(token)
+                await service.serve()
+
+    async def faults(cluster):
+        for days, (victims, holder) in enumerate([((1,), 2), ((1, 2, 3), 1), ((1, 2, 3), 1)], 1):
+            await asyncio.sleep(3)
+            cluster.crash(*victims)
+            if directories or len(victims) == 1:
+                cluster.skew_clock(holder, -86_400 * days)
+            turn[0] = holder
+            cluster.start(*victims)
+        await asyncio.sleep(3)
+
+    simulate(main, faults=faults, directories=directories, seconds=13)
+    assert len(tokens) == len(set(ids)) == 4
+    assert tokens == sorted(set(tokens))

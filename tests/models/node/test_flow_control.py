@@ -1,0 +1,117 @@
+"""One process that is slow, or hangs, holds up only those who send to it."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, Member, story, until
+from vsync import tools
+from vsync.errors import InputError
+from vsync.node.orders import evict
+from vsync.testing import simulate
+from vsync.types import Address
+
+
+@story(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
+async def test_backpressure_is_per_destination(live: Live):
+    """The same two processes share both groups. Only the multicasts to the one that is not read wait."""
+    one, two, _ = await live.start()
+    logs = [Member(one, "logs"), Member(two, "logs", react=lambda group, event: is_reading.wait())]
+    orders = [Member(one, "orders"), Member(two, "orders")]
+    (is_reading := asyncio.Event()).set()
+    await until(lambda: all(each.size == 2 for each in (*logs, *orders)))
+    is_reading.clear()
+
+    async def flood():
+        for _ in range(1000):
+            await logs[0].group.abcast("x" * 10_000)
+
+    flooding = asyncio.create_task(flood())
+    await asyncio.sleep(3)
+    assert 10 < len(logs[0].log) < 400
+    for number in range(200):
+        await orders[0].group.abcast("y" * 20_000 if number else "", uniform=True)
+    await until(lambda: len(orders[1].log) == 200, seconds=2)
+    assert not flooding.done()
+    is_reading.set()
+    await until(lambda: len(logs[1].log) == 1000)
+
+
+@pytest.mark.parametrize("routine", ["restore", "checkpoint"])
+@pytest.mark.parametrize("size", [10, 10_000_000])
+def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(routine, size):
+    """They take turns with it, so its process is excluded, or loads again."""
+    hangs, updated = [routine], []
+
+    async def main(node):
+        async def hang(name):
+            if node.number == 3 and name in hangs:
+                hangs.clear()
+                await asyncio.Event().wait()
+
+        class Data:
+            def update(self, change):
+                pass
+
+            async def checkpoint(self):
+                await hang("checkpoint" if b.is_open else "")
+                return [bytes(size)]
+
+            async def restore(self, chunks):
+                await hang("restore")
+
+        a, b = tools.Service(node, "a"), tools.Service(node, "b")
+        item = tools.Replicated(a, "item", lambda: type("Plain", (), {"update": Data.update})())
+        tools.Replicated(b, "item", Data)
+        tools.Recovery(b)
+        async with a:
+            if node.number == 1:
+                asyncio.create_task(update_later(item))  # noqa: RUF006
+            async with b:
+                await b.serve()
+
+    async def update_later(item):
+        await until(lambda: not hangs)
+        await item.update(1)
+        updated.append(asyncio.get_running_loop().time())
+
+    simulate(main, directories=True, unread_seconds_max=3, seconds=10)
+    assert 3 < updated[0] < 8
+
+
+def test_a_stopped_member_at_a_daemon_is_excluded_in_time():
+    """It has nothing to read, so only its silence shows it. Its lock passes on."""
+    took = []
+
+    async def main(node):
+        locks = tools.Semaphores(service := tools.Service(node, "jobs"))
+        async with service:
+            await asyncio.sleep(node.number / 10)
+            async with locks.hold("job"):
+                took.append(asyncio.get_running_loop().time())
+                await service.serve()
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        cluster.pause(1, only="application")
+        await asyncio.sleep(8)
+
+    simulate(main, faults=faults, daemons=True, unread_seconds_max=4, seconds=10)
+    assert len(took) == 2
+    assert 1 + 3 < took[1] < 1 + 7
+
+
+@story(worlds=("virtual", "virtual daemons"))
+async def test_an_operator_evicts_a_process_through_any_node(live: Live):
+    """Its node stays, and a wrong address changes nothing."""
+    a, b, _ = await live.members()
+    network = live.plug("an operator")
+    for wrong, said in (("2.1", "not a process"), ("2.1.9", "no process 2.1.9"), ("2.7.1", "no site 2.7")):
+        with pytest.raises(InputError, match=said):
+            await evict(live.addresses[0], Address.parse(wrong), network)
+    assert await evict(live.addresses[0], b.group.me, network) == (live.addresses[1], False)
+    with pytest.raises(vsync.Excluded, match="evicted"):
+        await b.task
+    await until(lambda: a.size == 2)
+    assert live.lives(1).status()["view"] == 1

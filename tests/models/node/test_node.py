@@ -1,0 +1,417 @@
+"""The calls of an application on a node; readers that are slow; and applications under the simulator."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+
+import msgspec
+import pytest
+
+import vsync
+from support.node_clusters import EMBEDDED, Live, Log, Member, story, until
+from vsync.check.judge import GuaranteeViolated
+from vsync.dev.mutants.catalogue import CODE
+from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
+from vsync.node.running import served
+from vsync.testing import crashes, simulate
+from vsync.types import Address
+
+VIRTUAL = ("virtual",)
+BOTH_WAYS = ("virtual", "virtual daemons")
+
+
+class Sold(msgspec.Struct):
+    car: int
+
+
+@story()
+async def test_messages_have_their_type_and_a_wrong_one_stops_nobody(live: Live) -> None:
+    """A client that is no member sends all kinds."""
+    one, two, _ = await live.start()
+    async with one.join("g", messages=Sold) as group:
+        assert await anext(group) == vsync.View((group.me,), 0, 1)
+        while not await two.lookup("g"):
+            await asyncio.sleep(0.01)
+        await two.cbcast("g", "no car")
+        await two.abcast(["g"], Sold(1), uniform=True)
+        await two.gbcast(["g", group.me], Sold(2))
+        await two.flush()
+        wrong, *right = [await anext(group) for _ in range(3)]
+        assert "Expected `object`, got `str`" in wrong.reason
+        assert [each.body for each in (*right, await one.receive(Sold))] == [Sold(1), Sold(2), Sold(2)]
+        assert one.address_of(wrong.sender) == two.address
+
+
+@story()
+async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
+    """And the next call works."""
+    one, two, _ = await live.start()
+    async with one.join("g", credentials="secret") as group:
+        for call, cause in [
+            (two.join("g").__aenter__, "wrong credentials"),
+            (two.join("h", create=False).__aenter__, "no such group"),
+            (two.join("g", credentials="secret", state=Log()).__aenter__, "founder keeps no state"),
+            (one.join("g").__aenter__, "member already"),
+            (one.join(5).__aenter__, "Expected `str`"),
+            (one.join("h", state={}).__aenter__, "save"),
+            (lambda: group.abcast(object()), "cannot be sent"),
+            (lambda: group.abcast(bytes(2 << 20)), "at most 1048512 bytes"),
+            (lambda: group.configure("key", 5), "Expected `str`"),
+            (lambda: one.cbcast("nowhere", 1), "no group 'nowhere'"),
+            (lambda: one.cbcast([5], 1), "Expected `Address`"),
+        ]:
+            with pytest.raises(vsync.Refused, match=cause):
+                await call()
+        await group.abcast(b"on")
+        await group.leave()
+        assert [event async for event in group if isinstance(event, vsync.Message)] == [vsync.Message(b"on", group.me)]
+        with pytest.raises(vsync.Refused, match="has left"):
+            await group.configure("key", "value")
+
+
+@story()
+async def test_a_joiner_has_the_configuration_of_its_first_view(live: Live) -> None:
+    """What is set while it waits for its state comes as an event, and not before."""
+    one, two, _ = await live.start()
+    seen = []
+
+    async def react(group, event) -> None:
+        seen.append((type(event), dict(group.configuration)))
+
+    async with one.join("g", state=Log()) as group:
+        await group.configure("mode", "old")
+        joiner = Member(two, react=react)
+        await until(lambda: group.behind == 4)
+        await group.configure("mode", "new")
+        while await anext(group) != vsync.Configured("mode", "new"):
+            pass
+        await until(lambda: len(joiner.events) == 2)
+        assert seen == [(vsync.View, {"mode": "old"}), (vsync.Configured, {"mode": "new"})]
+
+
+@story()
+async def test_a_monitor_tells_who_joins_leaves_and_fails(live: Live) -> None:
+    """The last one is killed with its group, and can join anew."""
+    (a,) = await live.members(1)
+    await until(lambda: live.nodes[3].status()["groups"])
+    async with live.nodes[3].monitor("g") as events:
+        async with live.nodes[2].join("g"):
+            pass
+        with pytest.raises(vsync.Excluded, match="'g' was killed"):
+            await a.group.kill()
+        assert [type(await anext(events)) for _ in range(3)] == [ProcessJoined, ProcessLeft, ProcessFailed]
+    again = Member(live.nodes[1])
+    await until(lambda: again.size == 1)
+
+
+@story()
+async def test_a_large_state_comes_although_its_connection_breaks(live: Live) -> None:
+    """The joiner joins again, and gets it from the start."""
+    one, two, _ = await live.start()
+    a = Member(one, log=Log(["x" * 10_000_000]))
+    await until(lambda: a.size)
+    b, duties = Member(two), live.lives(1).duties
+    while not any(upload._sent for upload in duties.uploads.values()):
+        await asyncio.sleep(0)
+    live.lives(1).peers.close()
+    await until(lambda: b.size)
+    assert b.log == a.log
+    assert [len(view.members) for view in a.events] == [1, 2, 1, 2]
+
+
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
+async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(live: Live) -> None:
+    """What waits for it is bounded, and its node stays in the cluster."""
+    a, _, slow = await live.members()
+    slow.react = lambda group, event: asyncio.sleep(0.05)
+
+    async def flood() -> None:
+        for _ in range(1000):
+            await a.group.abcast("x" * 10_000)
+
+    flooding = asyncio.create_task(flood())
+    await asyncio.sleep(20)
+    assert a.size == 3
+    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 370  # 1 MiB unread, 2 MiB not stable, and two parcels
+    slow.react = lambda group, event: asyncio.sleep(15)
+    await until(lambda: live.nodes[3].status()["slows_senders"])
+    await flooding
+    assert a.size == 2
+    with pytest.raises(vsync.Excluded, match="read no event of 'g' for 5 s"):
+        await slow.task
+    assert live.nodes[3].status()["view"] == 1
+
+
+@story(worlds=BOTH_WAYS, unread_seconds_max=5)
+async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: Live) -> None:
+    """It is excluded, and the next one gives the state."""
+    a, b = await live.members(2)
+    a.react = lambda group, event: asyncio.Event().wait()
+    await b.group.abcast(1)
+    await until(lambda: a.log)
+    c = Member(live.nodes[3])
+    await until(lambda: c.size == 2)
+    assert c.log == [1]
+
+
+@story(worlds=BOTH_WAYS)
+async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live) -> None:
+    """A process cannot leave while it waits. Both get their states from the third node."""
+    one, two, three = await live.start()
+    founders = [Member(one, "a", Log("a")), Member(two, "b", Log("b"))]
+    await until(lambda: all(each.size for each in founders))
+    others = [Member(three, name) for name in "ab"]
+    await until(lambda: all(each.size == 2 for each in (*founders, *others)))
+    for each in founders:
+        each.react = lambda group, event: asyncio.Event().wait()
+        await each.group.abcast("stop")
+    joiners = [Member(two, "a"), Member(one, "b")]
+    await asyncio.sleep(1)
+    for each in founders:
+        each.task.cancel()
+    await until(lambda: all(each.size for each in joiners), seconds=10)
+    assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
+
+
+@story(5, worlds=BOTH_WAYS)
+async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
+    """That is the one of the oldest; who may not found the group gets an error."""
+    first, *others, last = await live.start()
+    async with first.join("g", state=Log()):
+        joiners = [Member(node, log=Log([node.number])) for node in others]
+        await asyncio.sleep(1)
+        careful = asyncio.create_task(last.join("g", state=Log(), create=False).__aenter__())
+        await asyncio.sleep(1)
+        live.crash(1)
+    await until(lambda: all(each.size for each in joiners))
+    assert joiners[0].log == joiners[1].log == joiners[2].log != []
+    with pytest.raises(vsync.StateLost):
+        await careful
+
+
+@story(worlds=BOTH_WAYS)
+async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
+    """It may not have applied the event that it has read last."""
+    one, two, three = await live.start()
+    async with one.join("g", state=Log()) as group:
+        b = Member(two)
+        while len((await anext(group)).members) < 2:
+            pass
+        await group.abcast(1)
+        await anext(group)
+        c = Member(three)
+        await until(lambda: group.behind)
+    await until(lambda: c.size)
+    assert c.log == b.log == [1]
+
+
+@story(worlds=BOTH_WAYS)
+async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None:
+    """That is so although another task has begun to use the node anew."""
+    a, _ = await live.members(2)
+    client = live.nodes[3]
+    await asyncio.sleep(0.1)
+    live.cut(3)
+    await client.abcast("g", "first")
+    await asyncio.sleep(3)
+    live.wires.cut.clear()
+    await asyncio.sleep(3)
+    await client.ready()
+    with pytest.raises(vsync.Excluded):
+        await client.flush()
+    await client.abcast("g", "second")
+    await until(lambda: a.log == ["second"])
+
+
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
+    """Those who send to the group have to wait. The other groups of the joiner go on."""
+    a, b = await live.members(2)
+    async with live.nodes[3].join("h", state=Log()) as founder:
+        joiner = Member(live.nodes[2], "h")
+        await asyncio.sleep(1)
+
+        async def flood() -> None:
+            for _ in range(1000):
+                sent.append(await live.nodes[1].cbcast("h", "x" * 10_000))
+
+        sent = []
+        flooding = asyncio.create_task(flood())
+        await asyncio.sleep(3)
+        assert 10 < len(sent) < 400
+        await a.group.abcast(1)
+        await until(lambda: b.log == [1], seconds=1)
+        while len(sent) < 1000 or len(joiner.log) < 1000:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(anext(founder), 0.1)
+        await flooding
+    assert live.lives(2).counts["exclusions"] == 0
+
+
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None:
+    """The reader is slow, and the last messages have to wait for longer than a second."""
+    slow, _ = await live.members(2)
+    slow.react = lambda group, event: asyncio.sleep(0.1)
+    client = live.nodes.pop(3)
+    await asyncio.sleep(0.1)
+    for _ in range(200):
+        await client.cbcast("g", "x" * 10_000)
+    await client.__aexit__(None, None, None)
+    await until(lambda: len(slow.log) == 200)
+
+
+@story(worlds=EMBEDDED)
+async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
+    """The last but one stays, for the last needs it for its majority."""
+
+    async def script(node: vsync.Node) -> int:
+        await asyncio.sleep(0.5 * node.number)
+        async with node.join("g") as group:
+            await group.abcast(1)
+            await group.flush()
+        return node.number
+
+    assert await asyncio.gather(*(served(script, live.node(number)) for number in (1, 2, 3))) == [1, 2, 3]
+
+
+@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
+    """``asyncio.wait_for`` does. The reader gets room all the same when it multicasts, and may send addresses."""
+    one, *_ = await live.start()
+    async with one.join("g", messages=tuple[Address, str]) as group:
+        await asyncio.create_task(anext(group))
+        for _ in range(20):
+            await group.abcast((group.me, "x" * 10_000))
+            await asyncio.sleep(0.02)
+        assert str((await anext(group)).body[0]) == str(group.me)
+
+
+@story()
+async def test_a_member_adds_a_process_and_a_client_kills_the_group(live: Live) -> None:
+    """The one needs no credentials, the other does."""
+    one, two, three = await live.start()
+    async with one.join("g", credentials="secret") as group:
+        await group.configure("mode", "on")
+        await group.add(await two.ready())
+        with pytest.raises(vsync.Refused, match="member already"):
+            await group.add(await two.ready())
+        await group.abcast(Sold(1))
+        async with two.added(Sold) as same:
+            assert (same.name, same.view.rank, same.configuration) == ("g", 1, {"mode": "on"})
+            assert [await anext(same) for _ in range(2)][1].body == Sold(1)
+            with pytest.raises(vsync.Refused, match="wrong credentials"):
+                await three.kill("g")
+            await three.kill("g", credentials="secret")
+            with pytest.raises(vsync.Excluded):
+                await anext(same)
+
+
+@story(machines="a,a,b")
+async def test_bodies_in_one_parcel_are_read_one_by_one(live: Live) -> None:
+    """A wrong one spoils no other. All nodes know on which machine the sender is."""
+    one, two, three = await live.start()
+    async with two.join("g", messages=int) as group:
+        for body in (1, "two", *range(3, 40)):
+            await group.cbcast(body)
+        _, first, wrong, *rest = [await anext(group) for _ in range(40)]
+        assert type(wrong) is vsync.Unreadable
+        assert [each.body for each in (first, *rest)] == [1, *range(3, 40)]
+        assert [one.machine_of(each) for each in (group.me, await three.ready())] == ["a", "b"]
+
+
+@story(4, worlds=BOTH_WAYS)
+async def test_who_joins_with_others_gives_them_its_state(live: Live) -> None:
+    """The founder leaves without saving, so the oldest joiner is asked before it knows that it has joined."""
+    first, *others = await live.start()
+    for name in "abcd":
+        async with first.join(name, state=Log()) as group:
+            await asyncio.sleep(1)
+            await group.gbcast(0)
+            await asyncio.sleep(0.001)
+            joiners = [Member(node, name) for node in others]
+            await asyncio.sleep(1)
+        await until(lambda joiners=joiners: all(each.size == 3 for each in joiners))
+
+
+@story(worlds=BOTH_WAYS)
+async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) -> None:
+    """The leave is behind a call that needs the joiner."""
+    one, two, _ = await live.start()
+    async with one.join("h") as other, two.join("h"):
+        async with one.join("g", state=Log()):
+            joiner = Member(two)
+            await asyncio.sleep(1)
+            await other.abcast(1)
+            configuring = asyncio.create_task(other.configure("key", "value"))
+            await asyncio.sleep(0.1)
+        await until(lambda: configuring.done() and joiner.size)
+
+
+@story(1)
+async def test_one_node_is_a_cluster(live: Live) -> None:
+    """It needs nobody."""
+    (a,) = await live.members()
+    await a.group.abcast(1)
+    await until(lambda: a.log == [1])
+
+
+def counting(logs: dict[int, Log], kind: str = "abcast"):
+    """An application whose members multicast for ten seconds; ``logs`` has the last state of each node."""
+
+    async def main(node: vsync.Node) -> None:
+        async def count() -> None:
+            while (now := asyncio.get_running_loop().time()) < 10:
+                await getattr(group, kind)([node.number, now])
+                await asyncio.sleep(0.1 - now % 0.1)
+
+        logs[node.number] = log = Log()
+        async with node.join("g", state=log) as group, asyncio.TaskGroup() as tasks:
+            tasks.create_task(count())
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    log.append(event.body)
+
+    return main
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
+    """Nodes crash, lose power and are cut off; the application starts again where it was excluded."""
+    logs = {}
+    run = simulate(counting(logs), nodes=3 + 2 * (seed % 2), seed=seed, faults=crashes(4, cuts=True), seconds=40)
+    assert all(log == logs[1] for log in logs.values())
+    assert len(logs[1]) > 100
+    assert run.judgements[0].counts.crashes > len(logs)
+
+
+def test_a_seed_gives_the_same_run_byte_for_byte() -> None:
+    """And another seed another."""
+    one, again, other = (simulate(counting({}), seed=seed, faults=crashes(2), seconds=20) for seed in (1, 1, 2))
+    assert one.traces == again.traces != other.traces
+
+
+def test_the_simulator_finds_mistakes() -> None:
+    """Those of the application, with the seed and the node; and those of the protocols."""
+    logs = {}
+    simulate(counting(logs, "cbcast"), seconds=11)
+    assert logs[1] != logs[2]
+
+    async def failing(node: vsync.Node) -> None:
+        assert node.number != 2
+
+    with pytest.raises(AssertionError, match=r"(?s)at node 2.*seed=7"):
+        simulate(failing, seed=7)
+    with CODE["tells_a_view_twice"].applied(), pytest.raises(GuaranteeViolated, match="LocalMonotonicity"):
+        simulate(counting({}), seconds=1)
+
+
+def test_a_simulation_ends_when_all_have_returned() -> None:
+    """It gives their results."""
+
+    async def main(node: vsync.Node) -> int:
+        await asyncio.sleep(node.number)
+        return 10 * node.number
+
+    assert simulate(main, seconds=10**9).results == {1: 10, 2: 20, 3: 30}

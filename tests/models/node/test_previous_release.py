@@ -1,0 +1,127 @@
+"""Release a663a14: its files open, and its nodes work in one cluster with these."""
+
+import asyncio
+import gzip
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from models.node.a663a14 import shop
+from support.node_clusters import Live, Log, Member, story, until
+from support.paths import ROOT
+from vsync.node.local import PYTHON, LocalCluster
+from vsync.node.peers import Peers
+from vsync.testing import replay, simulate
+
+FILES = Path(shop.__file__).parent
+
+
+def test_its_data_directory_and_its_log_open(tmp_path):
+    """They have one sale."""
+    for packed in FILES.glob("*.sqlite.gz"):
+        (tmp_path / packed.stem).write_bytes(gzip.decompress(packed.read_bytes()))
+    for expected in ((200, 8), (300, 7)):
+        assert simulate(shop.sell, nodes=1, directory=tmp_path).results[1] == expected
+
+
+def test_its_journal_replays():
+    """The application has joined with the state, and has taken a lock."""
+    assert replay(lambda node: shop.sell(node, logged=False), FILES / "shop.journal.gz") == (200, 8)
+
+
+def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
+    """The state is in memory only, so each release has to give it to the other."""
+    command = ["git", "archive", "a663a14", "src"]
+    archive = shutil.which("git") and subprocess.run(command, cwd=ROOT, capture_output=True)
+    if not archive or archive.returncode:
+        pytest.skip("needs git, and a clone with the history")
+    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
+    start_old = f"import runpy, sys; sys.path.insert(0, {str(tmp_path / 'src')!r}); "
+    start_old += f"runpy.run_path({shop.__file__!r}, run_name='__main__')"
+    old, new = [sys.executable, "-u", "-c", start_old], [*PYTHON, shop.__file__]
+
+    async def run():
+        async def sees_all(number):
+            while (line := await cluster.line()) != (number, "3 42"):
+                assert line[1].endswith(" 42") or not had_sold, line
+
+        async with LocalCluster((), 3) as cluster, asyncio.timeout(120):
+            cluster.commands, had_sold = dict.fromkeys(cluster.addresses, old), False
+            await cluster.start()
+            for number in cluster.addresses:
+                await sees_all(number)
+            had_sold = True
+            for number, command in ((1, new), (2, new), (3, new), (1, old)):
+                await cluster.kill(number)
+                while (await cluster.line())[1] != "2 42":
+                    pass
+                cluster.commands[number] = command
+                await cluster.start(number)
+                await sees_all(number)
+
+    asyncio.run(run())
+
+
+@pytest.fixture
+def mixed(monkeypatch):
+    """All nodes act as they do while one of that release is in the view."""
+    monkeypatch.setattr(Peers, "any_is_old", lambda self, sites: True)
+
+
+@pytest.mark.usefixtures("mixed")
+@story()
+async def test_a_whole_state_comes_although_its_connection_breaks(live: Live):
+    """The joiner asks for the rest."""
+    one, two, _ = await live.start()
+    a = Member(one, log=Log(["x" * 5_000_000]))
+    await until(lambda: a.size)
+    await two.ready()
+    site, blocks = live.lives(2).driver.site, []
+    received = site.bulk_received
+
+    def breaking(block):
+        blocks.append(block.number)
+        if len(blocks) == 3:
+            live.lives(2).peers.close()
+        return received(block)
+
+    site.bulk_received = breaking
+    b = Member(two)
+    await until(lambda: b.size)
+    assert b.log == a.log
+    assert len(blocks) > 3
+
+
+@pytest.mark.usefixtures("mixed")
+@story(worlds=("virtual",), trace="", unread_bytes_max=100_000)
+async def test_a_sender_that_knows_no_backpressure_is_slowed_down_all_the_same(live: Live):
+    """The site of the slow reader stops acknowledging."""
+    a, b = await live.members(2)
+    live.lives(1).duties.flow.update = lambda: None
+    b.react = lambda group, event: asyncio.Event().wait()
+
+    async def flood():
+        for _ in range(1000):
+            await a.group.abcast("x" * 10_000)
+
+    flooding = asyncio.create_task(flood())
+    await asyncio.sleep(5)
+    assert 10 < len(a.log) < 400
+    flooding.cancel()
+
+
+@pytest.mark.usefixtures("mixed")
+@story(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
+async def test_what_waits_behind_a_whole_state_is_bounded(live: Live):
+    """The joiner is excluded when too much has come meanwhile."""
+    a, b = await live.members(2)
+    async with live.nodes[3].join("h", state=Log()):
+        joiner = Member(live.nodes[2], "h")
+        await asyncio.sleep(1)
+        for _ in range(50):
+            await a.group.abcast("x" * 10_000)
+        await until(lambda: joiner.task.done() and b.task.done(), seconds=3)
+    assert "while it waited for a state" in str(b.task.exception())

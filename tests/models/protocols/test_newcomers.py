@@ -1,0 +1,180 @@
+"""A process that joins a group is told of it when an older member has installed the view with it, and welcomes it.
+
+Spec: Groups (``unwelcomed``, ``waiting``).
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from support.drivers import settle
+from vsync.effects import MulticastToSites, NeverJoined
+from vsync.messages import AddMember, CreateGroup, FailProcess, LeaveGroup, ProcessMessage, Welcome, WelcomeLeft
+from vsync.protocols.groups import GroupsMachine
+from vsync.protocols.state_transfer import Limits
+from vsync.requests import Changing, Multicasting
+from vsync.sim import moves
+from vsync.sim.world import Line, World
+from vsync.symbol_table import as_message
+from vsync.types import Address, Kind, MessageId, View
+
+ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
+A, B, C = ONE.process(1), TWO.process(1), THREE.process(1)
+G, H = Address(1, 1, 1, Kind.GROUP), Address(3, 1, 1, Kind.GROUP)
+
+
+LEAVES = Changing(process=B, change=LeaveGroup(group=G, process=B))
+
+
+def at_once(kind: str, to: frozenset[Address]) -> bool:
+    return True
+
+
+class Run:
+    """A founds g, C founds h, and B asks to join g; ``events`` has what the processes see."""
+
+    def __init__(self) -> None:
+        self.events: list[Line] = []
+        self.world = World(recording=False, on_line=self.events.append, limits=Limits(bulk_bytes_min=0))
+        self.world.make(moves.Found(sites=(ONE, TWO, THREE)))
+        for process in (A, B, C):
+            self.world.make(moves.StartProcess(process=process))
+        for process, name in ((A, "g"), (C, "h")):
+            self.world.make(moves.JoinGroup(process=process, name=name))
+            settle(self.world)
+
+    def seen_by(self, process: Address) -> list[str]:
+        """What a process has seen, in short."""
+        return [
+            f"{line['event']} {line.get('message', line.get('group', ''))}".strip()
+            for line in self.events
+            if line.get("process") == str(process) and line["event"] in ("install", "deliver", "leave")
+        ]
+
+    def join_without_a_welcome(self, process: Address) -> None:
+        """Let a process join g, up to the moment in which its site waits for the welcome."""
+        self.world.make(moves.JoinGroup(process=process, name="g"))
+        while (G, process) not in self.world.sites[process.at].groups.newcomers.unwelcomed:
+            assert settle(self.world, rounds=1)
+
+    def lose_site_one(self) -> None:
+        """Let the first site crash, with all that is under way from it."""
+        lost = tuple((site, self.world.network.waiting(ONE, site)) for site in (TWO, THREE))
+        self.world.make(moves.CrashSite(site=ONE, lost=tuple(each for each in lost if each[1])))
+        for site in (TWO, THREE):
+            self.world.make(moves.Suspect(site=site, suspected=ONE))
+        settle(self.world)
+
+
+@pytest.fixture
+def run() -> Run:
+    return Run()
+
+
+def test_an_older_member_installs_the_view_first(run: Run) -> None:
+    """The newcomer sees its first view after the member that was there before it."""
+    run.events.clear()
+    run.world.make(moves.JoinGroup(process=B, name="g"))
+    settle(run.world)
+    installs = [line["process"] for line in run.events if line["event"] == "install"]
+    assert installs == [str(A), str(B)]
+
+
+def test_a_newcomer_without_a_welcome_has_never_been_in_the_group(run: Run) -> None:
+    """If all older members fail, the newcomer founds the group anew, and sees nothing of the one that is gone."""
+    run.join_without_a_welcome(B)
+    run.lose_site_one()
+    group = run.world.sites[TWO].groups.lookup("g")
+    assert group is not None
+    assert (group.address.site, group.view.members) == (TWO.site, (B,))
+    assert run.seen_by(B) == [f"install {group.address}"]
+
+
+def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> None:
+    """Of the messages that wait, it gets those that name it, or another group of its own."""
+    run.world.make(moves.JoinGroup(process=B, name="h"))
+    settle(run.world)
+    run.join_without_a_welcome(B)
+    for to in ((G,), (G, B), (G, H)):
+        run.world.make(moves.Multicast(process=C, to=to, payload="x"))
+    run.lose_site_one()
+    assert [seen for seen in run.seen_by(B) if seen.startswith("deliver")] == [f"deliver {C}:2", f"deliver {C}:3"]
+
+
+def machine(who: Address, *members: Address) -> GroupsMachine:
+    """The groups of one of three sites: A has founded g, and these have joined; nobody has welcomed the last."""
+    groups = GroupsMachine(who, recording=False)
+    groups.found(View(id=1, members=(ONE, TWO, THREE)))
+    groups.start(who.process(1))
+    groups.apply_changes((CreateGroup(group=G, name="g", credentials="", process=A),))
+    for process in members:
+        groups.receive_welcome(tuple(groups.newcomers.unwelcomed))
+        groups.apply_changes((AddMember(group=G, process=process),))
+    return groups
+
+
+def test_a_killed_newcomer_without_a_welcome_is_told_nothing_of_the_group() -> None:
+    """What came to it as a member is taken back, although it has to stop."""
+    groups = machine(TWO, B)
+    message = ProcessMessage(id=MessageId(C, 1), kind="cbcast", to=(G,), payload=as_message("x"))
+    groups.deliver(message)
+    groups.kill(G)
+    effects = groups.apply_changes((FailProcess(process=A),))
+    assert NeverJoined(process=B, group=G, lost=frozenset({message.id})) in effects
+
+
+def test_a_site_whose_member_leaves_does_not_wait_for_its_turn() -> None:
+    """Else it could never leave, if others join again and again."""
+    groups = machine(TWO, B, C)
+    assert groups.take_up(may_begin=at_once) is None, "it is the turn of the oldest member's site"
+    groups.request(LEAVES)
+    welcome, leave = (groups.take_up(may_begin=at_once) for _ in range(2))
+    assert [each.content for each in welcome if isinstance(each, MulticastToSites)] == [Welcome(newcomers=((G, C),))]
+    assert leave == []
+    assert groups.changes == [LEAVES.change]
+
+
+def test_nothing_overtakes_a_leave_that_waits_for_a_welcome() -> None:
+    """The requests of a process are carried out in order."""
+    groups = machine(TWO, B, C)
+    groups.request(LEAVES)
+    groups.request(Multicasting(process=B, to=(G,), kind="cbcast", payload=as_message("x"), cached=()))
+    assert groups.next_request() is None
+
+
+def test_a_member_may_take_in_its_successor_and_leave(run: Run) -> None:
+    """The member that leaves has welcomed the other before, and so the group goes on."""
+    run.world.make(moves.AddMember(process=A, other=B, group=G))
+    run.world.make(moves.LeaveGroup(process=A, group=G))
+    settle(run.world)
+    assert run.world.sites[TWO].groups.directory[G].view.members == (B,)
+    assert run.seen_by(B) == [f"install {G}", f"install {G}"]
+
+
+def test_the_next_oldest_welcomes_if_the_oldest_has_to_wait(run: Run) -> None:
+    """A member that waits for the state of another group holds up nobody who joins this one."""
+    run.world.make(moves.JoinGroup(process=B, name="g"))
+    settle(run.world)
+    run.world.make(moves.JoinGroup(process=A, name="h", with_state=True))
+    settle(run.world)
+    assert A in run.world.sites[ONE].transfers.waiting(), "the state of h goes through a channel that stands still"
+    sent = []
+    for site in (ONE, TWO):
+        groups = run.world.sites[site].groups
+        groups.take_up = _noting(groups.take_up, site, sent)
+    run.world.make(moves.JoinGroup(process=C, name="g"))
+    settle(run.world)
+    assert run.seen_by(C)[-1] == f"install {G}"
+    assert sent == [(ONE, WelcomeLeft), (TWO, Welcome)]
+
+
+def _noting(take_up, site, sent):
+    """The same, which also notes what is said about welcomes."""
+
+    def noting(**arguments):
+        effects = take_up(**arguments)
+        contents = [each.content for each in effects or () if isinstance(each, MulticastToSites)]
+        sent.extend((site, type(each)) for each in contents if isinstance(each, Welcome | WelcomeLeft))
+        return effects
+
+    return noting

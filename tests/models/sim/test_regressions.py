@@ -1,0 +1,32 @@
+"""Runs that once failed, stored as moves: they must hold.
+
+A file of ``found`` is a trace with nothing in it but the header and the moves.  The state machines write such
+traces when they fail; what is kept is the shortest run.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from support.recording import WatchedWorld
+from vsync.sim.moves import move_from_json
+from vsync.traces.format import Moved, open_trace
+
+FOUND = sorted(Path(__file__).with_name("found").glob("*.jsonl"))
+
+
+@pytest.mark.parametrize("path", FOUND, ids=lambda path: path.stem)
+def test_a_run_that_once_failed_holds(path: Path) -> None:
+    """Every guarantee and every rule of the witness holds, move by move."""
+    world = WatchedWorld()
+    with open_trace(path) as trace:
+        moves = [{**event.fields, "move": event.move} for event in trace if isinstance(event, Moved)]
+    for move in moves:
+        world.make(move_from_json(move))
+
+
+def test_there_are_runs_that_once_failed() -> None:
+    """The directory with the runs exists and is not empty."""
+    assert FOUND

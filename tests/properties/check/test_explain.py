@@ -1,0 +1,311 @@
+"""Explanations have enough events to break the guarantee, none too many, and are true of the whole trace."""
+
+import json
+import re
+from collections.abc import Sequence
+from itertools import combinations
+from pathlib import Path
+
+import pytest
+import z3
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from support.planted_violations import PLANTED, long_run
+from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
+from vsync.check.explain import Explanation, contradicting, explanation, explanations
+from vsync.check.judge import Judge, judge_events, judge_file
+from vsync.check.judgement import Status
+from vsync.check.minimise import Breaks, minimised, write_minimised
+from vsync.check.orders import abcasts_together, contradiction, delivering, merging, uniform_deliveries
+from vsync.check.properties import GUARANTEES, Violation
+from vsync.cli import main
+from vsync.locate import traces_directory
+from vsync.traces.format import Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
+from vsync.traces.groups import named_groups
+from vsync.traces.merge import merge
+from vsync.traces.record import Record, record_of
+
+BAD = sorted((traces_directory() / "bad").rglob("*.jsonl"))
+FOREIGN = traces_directory() / "foreign" / "one_delivery_moved_across_a_view.jsonl"
+EVENTS_MAX = 10
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory: pytest.TempPathFactory) -> Record:
+    """An accepted run of over a thousand events."""
+    record = long_run(tmp_path_factory.mktemp("run") / "run.jsonl")
+    assert len(record.events) > 1000
+    assert judge_events(record.events).accepted
+    return record
+
+
+# ------------------------------------------------------------------------------------------ what the judge says
+
+
+def broken(events: Sequence[ServiceEvent], violation: Violation) -> bool:
+    """Whether these events alone break the guarantee of a violation."""
+    judge = Judge(guarantees=(violation.guarantee,), groups=named_groups(events))
+    return any(v.group == violation.group for event in merge(events) for v in judge.observe(event))
+
+
+def turns(events: Sequence[ServiceEvent], group: str) -> dict[int, int | None]:
+    """Returns, for each event by line, the line on which its process entered its view; None without a view."""
+    last: dict[str, int | None] = {}
+    found: dict[int, int | None] = {}
+    for event in events:
+        found[event.line] = last.get(event.process)
+        if isinstance(event, Installed | Left) and event.group == group:
+            last[event.process] = event.line if isinstance(event, Installed) else None
+    return found
+
+
+def true_of(record: Record, part: Sequence[ServiceEvent], violation: Violation, whole: dict[int, int | None]) -> bool:
+    """Whether each of these events is in the same view, and about the same message, as in the trace.
+
+    `whole` are the turns of the trace.
+    """
+    needs, here = GUARANTEES[violation.guarantee].needs, turns(part, violation.group)
+    multicast = {(event.group, event.message) for event in part if isinstance(event, Multicasted)}
+    for event in part:
+        moved = here[event.line] != whole[event.line]
+        if isinstance(event, Delivered | ToldSafe) and "install" in needs and moved:
+            return False
+        if isinstance(event, Multicasted) and {"install", "multicast"} <= set(needs) and moved:
+            return False
+        if isinstance(event, Installed) and moved and here[event.line] is not None:
+            return False
+        key = (event.group, event.message) if isinstance(event, Delivered) else None
+        if key and "multicast" in needs and key in record.multicasts and key not in multicast:
+            return False
+    return True
+
+
+def assert_smallest(record: Record, lines: Sequence[int], violation: Violation) -> None:
+    """Check that the events on these lines break the guarantee, and that no honest part of them does.
+
+    A circle of more than two processes needs up to six events of each: installs, a multicast, two deliveries. A circle
+    of failures needs up to eight, with those of the failed. Only the parts that lack one or two events are tried.
+    """
+    events, whole = record.only(lines), turns(record.events, violation.group)
+    each = 8 if violation.guarantee == "FailureOrder" else 6
+    of_circle = each * len({event.process for event in events if isinstance(event, Delivered | Multicasted)})
+    assert len(events) <= max(EVENTS_MAX, of_circle)
+    assert broken(events, violation)
+    sizes = range(1, len(events)) if len(events) <= EVENTS_MAX else (len(events) - 2, len(events) - 1)
+    for size in sizes:
+        for part in combinations(events, size):
+            assert not (true_of(record, part, violation, whole) and broken(part, violation)), [e.line for e in part]
+
+
+@pytest.mark.parametrize("guarantee", GUARANTEES)
+def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
+    """Each bad trace is explained by at most ten events, which suffice and are all needed."""
+    count = 0
+    for path in BAD:
+        _, record = record_of(path)
+        for violation in judge_file(path).violations:
+            if violation.guarantee == guarantee:
+                count += 1
+                found = explanation(record, violation)
+                assert found.because, "the argument has the shape of the guarantee, and is not the judge's sentence"
+                told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
+                assert told, "the argument names lines"
+                assert_smallest(record, found.lines, violation)
+    assert count >= 2
+
+
+@pytest.mark.parametrize("guarantee", PLANTED)
+def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp_path: Path) -> None:
+    """One violation among over a thousand events is found, explained by at most ten events, and minimised."""
+    record = Record(PLANTED[guarantee](run))
+    violation = next(v for v in judge_events(record.events).violations if v.guarantee == guarantee)
+    found = explanation(record, violation)
+    assert found.because
+    assert_smallest(record, found.lines, violation)
+    small = minimised(record, violation, found.lines)
+    header, _ = record_of(BAD[0])
+    files = [tmp_path / "one.jsonl", tmp_path / "two.jsonl"]
+    for file in files:
+        write_minimised(file, header, record, small, guarantee)
+    assert files[0].read_bytes() == files[1].read_bytes()
+    judgement = judge_file(files[0])
+    assert guarantee in {v.guarantee for v in judgement.violations}
+    whole = {name for _, name in judge_events(record.events).first_events}
+    assert {name for _, name in judgement.first_events} <= whole
+    assert len(small) <= 3 * EVENTS_MAX
+
+
+def test_a_shorter_chain_is_preferred() -> None:
+    """The explanation has the shortest chain from a cause to its effect."""
+    _, record = record_of(traces_directory() / "bad" / "causal" / "third_of_a_chain_first.jsonl")
+    violation = judge_events(record.events).violations[0]
+    assert len(contradicting(record, violation)) == 5
+
+
+# -------------------------------------------------------------------------------------------------- honesty
+
+
+def test_a_part_that_lies_about_the_trace_is_none() -> None:
+    """Leaving out a delivery can make a new violation, which is no explanation of the trace."""
+    _, record = record_of(FOREIGN)
+    breaks = Breaks(record, "VirtualSynchrony", "")
+    violation = next(v for v in judge_events(record.events).violations if v.guarantee == "VirtualSynchrony")
+    both = next(e for e in record.events if isinstance(e, Delivered) and e.message == "alpha-1")
+    assert len(record.deliveries[both.group, both.message]) == 3
+    installs = [e.line for e in record.only(violation.lines) if isinstance(e, Installed)]
+    assert broken(record.only([*installs, both.line]), violation)
+    assert not breaks([*installs, both.line])
+    assert breaks(violation.lines)
+
+
+@settings(max_examples=40)
+@given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered()))
+def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
+    """Explanations of random histories suffice, and are true of the history."""
+    record = Record(events)
+    for violation in judge_events(events).violations:
+        part = record.only(contradicting(record, violation))
+        assert broken(part, violation)
+        assert true_of(record, part, violation, turns(record.events, violation.group))
+        assert_missing(record, explanation(record, violation))
+
+
+def assert_missing(record: Record, found: Explanation) -> None:
+    """Check that a process has not delivered the message that the explanation calls missing."""
+    for line, message, there in re.findall(
+        r"\(line (\d+)\) without having delivered (\S+)( in (?:view|it))?", found.however
+    ):
+        end = record.at_line[int(line)]
+        seen = record.of_process[end.process][: record.place(end)]
+        if there:
+            turn = record.turn(end, found.group)
+            seen = seen[record.place(turn) :] if turn else seen
+        assert not [e for e in seen if isinstance(e, Delivered) and e.message == message and e.group == found.group]
+
+
+def test_what_is_left_out_is_not_said_to_be_missing() -> None:
+    """A delivery that the explanation leaves out is not reported as missing."""
+    both, next_view = View(id=1, members=("1.1.1", "2.1.1")), View(id=2, members=("1.1.1", "2.1.1"))
+    events: list[ServiceEvent] = [
+        Installed(line=2, process="1.1.1", view=both),
+        Installed(line=3, process="2.1.1", view=both),
+        Multicasted(line=4, process="1.1.1", message="a"),
+        Multicasted(line=5, process="1.1.1", message="b"),
+        Delivered(line=6, process="1.1.1", message="a"),
+        Delivered(line=7, process="1.1.1", message="b"),
+        Delivered(line=8, process="2.1.1", message="b"),
+        Installed(line=9, process="1.1.1", view=next_view),
+        Installed(line=10, process="2.1.1", view=next_view),
+    ]
+    breaks = Breaks(Record(events), "ReliableFIFO", "")
+    assert breaks([2, 3, 4, 5, 8, 10])
+    assert not breaks([2, 3, 4, 5, 7, 8, 9])
+
+
+# ---------------------------------------------------------------------------------- z3 and the streaming judge
+
+
+@settings(max_examples=60)
+@given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
+def test_z3_and_the_judge_agree_about_orders(events: list[ServiceEvent]) -> None:
+    """z3 and the judge agree on whether an order of logs, uniform ABCASTs and ABCASTs exists.
+
+    Without events that say that a message is stable: in merging they wait like deliveries, and Delivery Integrity
+    does not speak of them.
+    """
+    events = [event for event in events if not isinstance(event, ToldSafe)]
+    merged = list(merge(events))
+    found = judge_events(events)
+    broken_ones = set(found.first_events)
+    recorded = {event.kind for event in events} >= {"multicast", "deliver"}
+    if recorded:
+        assert (("", "DeliveryIntegrity") in broken_ones) == bool(contradiction(merging(events)))
+        assert (("", "StrongTotalOrder") in broken_ones) == bool(contradiction(delivering(uniform_deliveries(merged))))
+    for finding in found.findings:
+        if finding.guarantee == "WeakTotalOrder" and "it was not put" not in finding.reason:
+            together = abcasts_together(merged, finding.group)
+            circle = any(contradiction(delivering(sequences)) for sequences in together)
+            assert circle == (finding.status in (Status.VIOLATED, Status.FOLLOWS))
+
+
+def test_a_core_is_a_circle() -> None:
+    """z3's core has no constraint that can be left out."""
+    _, record = record_of(traces_directory() / "bad" / "strong_total_order" / "three_groups_in_a_ring.jsonl")
+    core = contradiction(delivering(uniform_deliveries(list(merge(record.events)))))
+    assert len(core) == 3
+    assert all(not contradiction([other for other in core if other is not reason]) for reason in core)
+
+
+@pytest.mark.parametrize("answered", [0, 1, 2])
+def test_what_z3_has_found_counts_if_it_gives_up(answered: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without any answer there is no core; without a smaller core the last one counts."""
+    _, record = record_of(traces_directory() / "bad" / "strong_total_order" / "three_groups_in_a_ring.jsonl")
+    left = iter(range(answered))
+
+    def check(asked: z3.Solver) -> z3.CheckSatResult:
+        return z3.unknown if next(left, None) is None else asked.check()
+
+    monkeypatch.setattr("vsync.jobs.solver.check", check)
+    core = contradiction(delivering(uniform_deliveries(list(merge(record.events)))))
+    assert bool(core) == (answered > 0)
+
+
+# ------------------------------------------------------------------------------------------------ command line
+
+
+def test_explain_tells_the_argument(capsys: pytest.CaptureFixture[str]) -> None:
+    """The command prints the guarantee, its rule, the events with their lines, and the contradiction."""
+    path = traces_directory() / "bad" / "virtual_synchrony" / "survivor_lacks_a_message.jsonl"
+    assert main(["explain", str(path)]) == 1
+    told = capsys.readouterr().out
+    for piece in ("VirtualSynchrony is broken", "Processes that go together", "line  7", "so 3.1.1 must", "However"):
+        assert piece in told
+    assert main(["check", str(path)]) == 1
+    assert "However" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("trace", "because"),
+    [
+        ("only_the_joiner_is_left", "a crashes (line 4); b crashes (line 6)"),
+        ("the_last_one_leaves", "b leaves (line 6)"),
+        ("enters_as_if_it_were_new", "b comes to view 2 from no view (line 4)"),
+        ("two_components_and_a_gap", "c installs view 3 with the members c and d (line 4)"),
+        ("nobody_remembers_the_last_view", "the members of view 1 are 1.1.1 and 2.1.1 (line 2)"),
+    ],
+)
+def test_each_way_to_lose_the_primary_component_has_its_reason(trace, because, capsys) -> None:
+    """The explanation says what the members of both views did instead of going on."""
+    main(["explain", str(traces_directory() / "bad" / "primary_component_membership" / f"{trace}.jsonl")])
+    assert f"However, {because}" in capsys.readouterr().out
+
+
+def test_explain_minimises(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """A foreign log without clocks is reduced to a small trace that breaks the guarantee for the same reason."""
+    small = tmp_path / "small.jsonl"
+    assert main(["explain", str(FOREIGN), "--minimise", "-o", str(small), "--json"]) == 1
+    result = json.loads(capsys.readouterr().out)
+    assert result["minimised"]["guarantee"] == "VirtualSynchrony"
+    bytes_written = small.read_bytes()
+    assert len(bytes_written.splitlines()) == len(result["minimised"]["lines"]) + 1 < 10
+    assert [v.guarantee for v in judge_file(small).violations] == ["VirtualSynchrony"]
+    assert main(["explain", str(FOREIGN), "--minimise", "-o", str(small)]) == 1
+    assert small.read_bytes() == bytes_written
+
+
+def test_explain_has_nothing_to_say_of_a_good_trace(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """For a trace that holds, the exit code is 0, and there is nothing to minimise."""
+    good = str(traces_directory() / "good" / "service" / "join.jsonl")
+    assert main(["explain", good]) == 0
+    assert "nothing to explain" in capsys.readouterr().out
+    assert main(["explain", good, "--minimise", "-o", str(tmp_path / "no.jsonl")]) == 2
+    assert main(["explain", good, "--minimise"]) == 2
+    assert main(["explain", good, "--guarantee", "Fifo"]) == 2
+    assert not list(tmp_path.iterdir())
+
+
+def test_each_violation_has_an_explanation() -> None:
+    """A trace that breaks two guarantees has two explanations."""
+    _, record = record_of(FOREIGN)
+    assert {each.guarantee for each in explanations(record)} == {"VirtualSynchrony", "SameViewDelivery"}

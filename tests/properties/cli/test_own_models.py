@@ -1,0 +1,77 @@
+"""`vsync models my/Small.cfg` checks a model of one's own, which may extend the modules of the specification."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from support.command_line import Spoken
+from vsync.locate import spec_directory
+
+SMALL = """
+---- MODULE Small ----
+EXTENDS VSTypes, Naturals
+VARIABLE x
+Step == x < 2 /\\ x' = x + 1
+Spec == x = 0 /\\ [][Step]_x
+Tiny == x < 2
+====
+"""
+
+
+@pytest.fixture
+def my(tmp_path: Path) -> Path:
+    """A folder with a module, and a configuration under which it holds."""
+    (tmp_path / "Small.tla").write_text(SMALL)
+    (tmp_path / "Small.cfg").write_text("SPECIFICATION Spec\n")
+    return tmp_path
+
+
+def test_a_model_of_ones_own_is_checked(vsync: Spoken, my: Path) -> None:
+    """It holds, or what contradicts it is told; a module may have several configurations."""
+    assert vsync("models", my / "Small.cfg") == 0
+    assert "holds in all 3 states" in vsync.out
+    (my / "Small_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Tiny\n")
+    assert vsync("models", my / "Small_Tiny.cfg") == 1
+    assert "violates Tiny" in vsync.out
+    assert [line.split("  ")[-1] for line in vsync.out.splitlines()[-2:]] == ["x = 1", "x = 2"]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "words"),
+    [
+        ("EXTENDS VSTypes", "EXTENDS VSTipes", "expected the module VSTipes, which Small extends"),
+        ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
+        ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),
+        ("x = 0 /\\", "x = <<>> /\\", "specification cannot be evaluated"),
+        ("Spec ==", "Specification ==", "Small.cfg: configuration is wrong"),
+    ],
+)
+def test_a_mistake_in_a_model_is_told_with_its_place(vsync: Spoken, my: Path, old: str, new: str, words: str) -> None:
+    """What TLC cannot check is not judged, and the message says what is wrong, and where."""
+    (my / "Small.tla").write_text(SMALL.replace(old, new))
+    assert vsync("models", my / "Small.cfg") == 2
+    assert words in vsync.err
+    assert len(vsync.err.strip().splitlines()) <= 2 + len(words) // 80
+
+
+def test_files_that_are_missing_are_told(vsync: Spoken, my: Path) -> None:
+    """Without its module, or with a wrong name, a model is not judged; the message says what is there."""
+    assert vsync("models", my / "Smal.cfg") == 2
+    assert "there are Small.cfg" in vsync.err
+    (my / "Small.tla").unlink()
+    assert vsync("models", my / "Small.cfg") == 2
+    assert "expected the module Small.tla beside" in vsync.err
+    assert vsync("models", my / "Small.cfg", "MCFlush") == 2
+    assert vsync("models", my / "Small.cfg", "--pin") == 2
+
+
+def test_the_model_on_the_page_holds(vsync: Spoken, tmp_path: Path) -> None:
+    """The example in spec/README.md can be checked as it is, and has as many states as the page says."""
+    page = (spec_directory() / "README.md").read_text(encoding="utf-8")
+    for language in ("tla", "cfg"):
+        (text,) = re.findall(rf"^```{language}\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
+        (tmp_path / f"FiveProcesses.{language}").write_text(text)
+    assert vsync("models", tmp_path / "FiveProcesses.cfg") == 0
+    (states,) = re.findall(r"It holds in (\d+) states", page)
+    assert f"in all {states} states" in vsync.out

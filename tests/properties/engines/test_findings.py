@@ -1,0 +1,102 @@
+"""What TLC finds in a model is told in the words of the specification, and can be drawn."""
+
+from pathlib import Path
+
+import pytest
+from rich.text import Text
+
+from support.command_line import Spoken
+from vsync.cli.counterexamples import shortened
+from vsync.engines.changes import changed, said
+from vsync.engines.values import read_state, read_value
+
+CLOCK = r"""
+---- MODULE Clock ----
+EXTENDS Naturals, Sequences
+VARIABLES hour, rung
+Tick(n) == hour' = (hour + n) % 12 /\ UNCHANGED rung
+Ring == hour = 4 /\ rung = <<>> /\ rung' = Append(rung, hour) /\ UNCHANGED hour
+Next == Ring \/ \E n \in {2} : Tick(n)
+Spec == hour = 0 /\ rung = <<>> /\ [][Next]_<<hour, rung>>
+Silent == rung = <<>>
+Noon == <>(hour = 1)
+====
+"""
+MODELS = """
+[Clock]
+checks = "Clock"
+kind = "safety"
+tier = "quick"
+verdict = "violated"
+by = "Silent"
+note = "it rings at four"
+
+[ClockStops]
+module = "Clock"
+checks = "Stopping"
+kind = "liveness"
+tier = "quick"
+verdict = "violated"
+by = "Noon"
+note = "it may stop"
+"""
+
+
+@pytest.fixture
+def clock(tmp_path: Path) -> Path:
+    """A specification whose models are violated: one at the fourth state, one for ever."""
+    (tmp_path / "Clock.tla").write_text(CLOCK)
+    (tmp_path / "Clock.cfg").write_text("SPECIFICATION Spec\nINVARIANT Silent\n")
+    (tmp_path / "ClockStops.cfg").write_text("SPECIFICATION Spec\nPROPERTY Noon\n")
+    (tmp_path / "models.toml").write_text(MODELS)
+    return tmp_path
+
+
+def test_what_is_found_is_told_state_by_state(vsync: Spoken, clock: Path) -> None:
+    """Each state has the action that led to it, with its arguments, and only what that changed."""
+    assert vsync("models", "ClockStops", "--spec-directory", clock) == 0
+    assert "nothing happens any more" in vsync.out
+    assert vsync("models", "Clock", "--spec-directory", clock, "--json") == 0
+    told = [(step["state"], step["action"], step["changes"]) for step in vsync.json["found"]]
+    assert told[1:] == [(2, "Tick(2)", ["hour = 2"]), (3, "Tick(2)", ["hour = 4"]), (4, "Ring", ["rung = <<4>>"])]
+
+
+def test_a_long_counterexample_fits_a_screen() -> None:
+    """Its beginning and its end are printed, with how many states are between them."""
+    lines = [Text(str(number)) for number in range(100)]
+    first, note, last = shortened(lines)[14:17]
+    assert (str(first), str(last)) == ("14", "85")
+    assert "70 states" in str(note)
+    assert shortened(lines[:30]) == lines[:30]
+
+
+def test_what_is_found_can_be_read_and_judged(vsync: Spoken, tmp_path: Path, clock: Path) -> None:
+    """`--counterexamples` writes each run; where processes see something, as a trace that the judges know."""
+    kept = tmp_path / "kept"
+    assert vsync("models", "MCVirtualSynchrony_AnySet", "--counterexamples", kept) == 0
+    assert "violates VirtualSynchrony" in (kept / "MCVirtualSynchrony_AnySet.txt").read_text()
+    assert vsync("check", kept / "MCVirtualSynchrony_AnySet.jsonl") == 1
+    assert "VirtualSynchrony" in vsync.out
+    assert vsync("models", "Clock", "--spec-directory", clock, "--counterexamples", kept / "clock") == 0
+    assert [path.name for path in (kept / "clock").iterdir()] == ["Clock.txt"], "no process sees anything there"
+
+
+@pytest.mark.parametrize(
+    ("written", "words"),
+    [
+        ('[type |-> "data", view |-> 2, messages |-> {}]', "data [view 2]"),
+        ("(p1 :> {1, 2} @@ p2 :> {})", "[p1 {1, 2}]"),
+        ('[id |-> 3, members |-> <<"a", "b">>]', "view 3 (a b)"),
+        ("<<-1, TRUE, 1..3>>", "<<-1, true, {1, 2, 3}>>"),
+    ],
+)
+def test_values_are_told_in_few_words(written: str, words: str) -> None:
+    """A value that TLC writes is told as what it stands for, without what is empty."""
+    assert said(read_value(written)) == words
+
+
+def test_only_changes_are_told() -> None:
+    """Of a function only the places that are different, of a set only what it gains and loses."""
+    before = read_state("/\\ f = (p1 :> {1} @@ p2 :> {2})\n/\\ g = 7")
+    after = read_state("/\\ f = (p1 :> {1} @@ p2 :> {3})\n/\\ g = 7")
+    assert changed(before, after) == ["f[p2] gains 3", "f[p2] loses 2"]

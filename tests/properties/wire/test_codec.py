@@ -1,0 +1,393 @@
+"""The codec: what sites send each other is read as it was written, and nothing else is read."""
+
+import re
+import struct
+from importlib.resources import files
+from random import Random
+from types import NoneType
+from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
+
+import msgspec
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from support.wire_values import CLASSES, packets, samplers, tables
+from vsync.dev.fuzz.mutations import WAYS, Material, repeated
+from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.messages import (
+    Change,
+    Close,
+    Commitment,
+    Configure,
+    Data,
+    Delivered,
+    DirectoryShown,
+    Flush,
+    Gathered,
+    JoinRequest,
+    LeaveGroup,
+    Message,
+    NumberGiven,
+    Predecessor,
+    ProcessMessage,
+    Ready,
+    Report,
+    Stamp,
+)
+from vsync.sim.campaign import judged_run
+from vsync.sim.configuration import Configuration
+from vsync.sim.network import Network
+from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, SYSTEM_FIELDS, FieldType, SymbolTable, as_message
+from vsync.types import Address, Group, Kind, MessageId, SiteView, Travels, View
+from vsync.wire.codec import BYTES_MAX, VERSION, decode, encode
+from vsync.wire.rules import broken_rule
+
+ONE, TWO = Address.of_site(1), Address.of_site(2)
+ADA, EVE = ONE.process(1), TWO.process(1)
+GROUP = Address(1, 1, 1, Kind.GROUP)
+CHAT = Group(address=GROUP, name="chat", credentials="", view=View(id=1, members=(ADA, EVE)))
+VIEW = SiteView(id=4, sites=(ONE, TWO), group=3, members=(ADA, EVE))
+
+
+def preceded(*to: frozenset[Address]) -> Data:
+    """A packet with a message that names one predecessor as often, with these destinations."""
+    after = frozenset(Predecessor(id=MessageId(TWO, 1), to=each) for each in to)
+    message = multicast("hello").message
+    return Data(view=2, message=msgspec.structs.replace(message, stamp=Stamp(after=after)))
+
+
+def together(ids: int, payloads: int) -> Data:
+    """A packet with so many multicasts that travel together, and so many payloads."""
+    numbered = tuple(MessageId(ADA, number) for number in range(1, ids + 1))
+    content = Gathered(kind="cbcast", to=(EVE,), ids=numbered, payloads=payloads * (as_message("hello"),))
+    return Data(view=2, message=msgspec.structs.replace(multicast("hello").message, payload=content))
+
+
+def multicast(table: SymbolTable | str) -> Data:
+    """A packet with a multicast of this."""
+    content = ProcessMessage(id=MessageId(ADA, 1), kind="cbcast", to=(EVE,), payload=as_message(table))
+    return Data(view=2, message=Message(id=MessageId(ONE, 3), view=2, time=(3, 1, 200), payload=content))
+
+
+def shown(*groups: Group, unwelcomed: tuple[tuple[Address, Address], ...] = ()) -> Data:
+    """A packet that tells of groups."""
+    told = DirectoryShown(groups=groups, unwelcomed=unwelcomed)
+    return Data(view=1, message=Message(id=MessageId(ONE, 1), view=1, payload=told))
+
+
+def bytes_of(*plain: Any) -> bytes:
+    """The encoding of plain values: how MessagePack writes them, with the version before."""
+    return bytes([VERSION]) + msgspec.msgpack.encode(plain)
+
+
+def refused(data: bytes) -> bool:
+    """Whether the decoder refuses the bytes."""
+    try:
+        decode(data)
+    except RemoteProtocolError:
+        return True
+    return False
+
+
+# -- What is written is read --------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("python", CLASSES, ids=lambda python: python.__name__)
+@given(sampler=samplers)
+@settings(max_examples=30)
+def test_each_class_is_read_as_it_was_written(python, sampler):
+    """Decoding an encoding gives an equal packet of the same class, and equal packets have equal bytes."""
+    packet = sampler.packet(python)
+    data = encode(packet)
+    again = decode(data)
+    assert type(again) is python
+    assert again == packet
+    assert encode(again) == data
+
+
+@given(tables, tables)
+def test_tables_are_equal_exactly_if_their_bytes_are(a, b):
+    """1, 1.0 and True are three values; the order in which fields were put in does not show."""
+    assert (encode(multicast(a)) == encode(multicast(b))) == (a == b)
+    assert encode(multicast(SymbolTable.of({"x": 1}))) != encode(multicast(SymbolTable.of({"x": True})))
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_everything_that_the_simulator_sends_travels(seed, monkeypatch):
+    """In runs with crashes, joins and wrong suspicions each packet arrives as it was sent; no rule is too strict."""
+    sent = set()
+    send = Network.send
+
+    def over_the_wire(self, source, destination, payload):
+        arrived = decode(encode(payload))
+        assert arrived == payload
+        sent.add(type(payload))
+        send(self, source, destination, arrived)
+
+    monkeypatch.setattr(Network, "send", over_the_wire)
+    assert not judged_run(Configuration(), seed).failure
+    assert sent >= {Data, Flush, Ready, Delivered, Close, NumberGiven, Commitment, Report}
+
+
+def test_who_reads_the_sender_reads_what_the_identifier_says():
+    """System fields do not travel: the site that delivers a message puts them in."""
+    packet = multicast("hello")
+    assert SENDER.encode() not in encode(packet)
+    arrived = decode(encode(packet)).message.payload
+    assert arrived.delivered().look_up(SENDER, Address) == arrived.id.sender == ADA
+
+
+# -- Nothing else is read -----------------------------------------------------------------------------------
+
+
+@given(packets, packets, st.integers(0, 2**32), st.sampled_from([way for way in WAYS if way is not repeated]))
+def test_what_was_changed_is_refused_or_canonical(packet, other, seed, way):
+    """Changed bytes are refused, or are the only encoding of a packet that keeps all rules."""
+    changed = way(Random(seed), Material(valid=encode(packet), other=encode(other)))
+    if not refused(changed):
+        assert encode(decode(changed)) == changed
+        assert broken_rule(decode(changed)) is None
+
+
+@given(packets)
+@settings(max_examples=50)
+def test_a_part_is_refused_and_so_is_more(packet):
+    """No beginning of an encoding is an encoding, nor one with something after it, nor one of another version."""
+    data = encode(packet)
+    assert all(refused(data[:end]) for end in range(len(data)))
+    assert all(refused(data + more) for more in (b"\x00", b"\xc0", data))
+    assert all(refused(bytes([version]) + data[1:]) for version in set(range(256)) - {VERSION})
+
+
+TABLE = ("a", int(FieldType.INTEGER), 1)
+"""A field of a symbol table, as it travels."""
+
+
+def table_of(*fields: Any) -> bytes:
+    """The encoding of a multicast with these fields."""
+    plain = msgspec.msgpack.decode(encode(multicast(SymbolTable()))[1:])
+    assert plain[2][3][4] == []
+    plain[2][3][4] = fields
+    return bytes_of(*plain)
+
+
+MALFORMED = {
+    "a class of another version": bytes_of(0x10, 1),
+    "a number for a packet": bytes([VERSION, 5]),
+    "a map for a packet": bytes([VERSION]) + msgspec.msgpack.encode({"view": 1}),
+    "a field too many": bytes_of(0x24, 1, 2),
+    "a field too few": bytes_of(0x24),
+    "a negative number": bytes_of(0x24, -1),
+    "a number too large to count on": bytes_of(0x24, 2**62),
+    "a text for a number": bytes_of(0x24, "1"),
+    "a boolean for a number": bytes_of(0x24, True),
+    "a float for a number": bytes_of(0x24, 1.0),
+    "a number in a longer form": bytes([VERSION, 0x92, 0x24, 0xCC, 1]),
+    "a list in a longer form": bytes([VERSION, 0xDC, 0, 2, 0x24, 1]),
+    "an address of no kind": bytes_of(0x29, 1, (int(ADA) | 7 << 8, 1)),
+    "message 0": bytes_of(0x29, 1, (int(ADA), 0)),
+    "a group that sends": bytes_of(0x29, 1, (int(GROUP), 1)),
+    "a system field": table_of((SENDER, int(FieldType.ADDRESS), int(EVE))),
+    "an unknown type of field": table_of(("a", 0x08, 1)),
+    "a value of another type": table_of(("a", int(FieldType.TEXT), 1)),
+    "a list for a value": table_of(("a", int(FieldType.INTEGER), [1])),
+    "a value for a list": table_of(("a", int(FieldType.INTEGERS), 1)),
+    "an integer of 65 bits": table_of(("a", int(FieldType.INTEGER), 2**63)),
+    "a name without characters": table_of(("", int(FieldType.INTEGER), 1)),
+    "a name too long": table_of(("a" * (NAME_BYTES_MAX + 1), int(FieldType.INTEGER), 1)),
+    "a name twice": table_of(TABLE, TABLE),
+    "names in descending order": table_of(("b", int(FieldType.INTEGER), 1), TABLE),
+    "a field of two parts": table_of(("a", int(FieldType.INTEGER))),
+    "a text that is no UTF-8": table_of(("a", int(FieldType.TEXT), "é")).replace("é".encode(), b"\xff\xff"),
+    "half of a surrogate pair": table_of(("a", int(FieldType.TEXT), "€")).replace("€".encode(), b"\xed\xa0\x80"),
+    "another NaN": table_of(("a", int(FieldType.FLOAT), 1.5)).replace(
+        struct.pack(">d", 1.5), bytes.fromhex("7ff8000000000001")
+    ),
+    "a float of 32 bits": table_of(("a", int(FieldType.FLOAT), 1.5)).replace(
+        b"\xcb" + struct.pack(">d", 1.5), b"\xca" + struct.pack(">f", 1.5)
+    ),
+}
+
+
+@pytest.mark.parametrize("data", MALFORMED.values(), ids=MALFORMED.keys())
+def test_what_is_malformed_is_refused(data):
+    """What does not have the type of its place, or has another encoding, is refused."""
+    assert refused(data)
+
+
+def test_the_order_of_a_set_is_fixed():
+    """A set has one encoding: its items in ascending order."""
+    both = shown(msgspec.structs.replace(CHAT, sharing=frozenset({ADA, EVE})))
+    data = encode(both)
+    ada, eve = (b"\xcf" + bytes(who) for who in (ADA, EVE))
+    place = data.rindex(ada + eve)
+    assert decode(data) == both
+    assert refused(data[:place] + eve + ada + data[place + len(ada + eve) :])
+
+
+RULES = {
+    "no views": (Commitment(views=()), "views, at least one"),
+    "views with a gap": (
+        Commitment(views=(VIEW, msgspec.structs.replace(VIEW, id=6))),
+        "numbered one after the other",
+    ),
+    "a view of no sites": (Commitment(views=(SiteView(id=1, sites=()),)), "sites, at least one"),
+    "a site twice": (Commitment(views=(SiteView(id=1, sites=(ONE, ONE)),)), "each once"),
+    "a process among the sites": (Commitment(views=(SiteView(id=1, sites=(ADA,)),)), "sites, at least one"),
+    "a member elsewhere": (Commitment(views=(SiteView(id=1, sites=(ONE,), members=(EVE,)),)), "at the sites"),
+    "a process that fails": (Report(views=(VIEW,), wanted=(Change(change="fail", who=ADA),)), "a site that fails"),
+    "a group that starts": (Report(views=(VIEW,), wanted=(Change(change="start", who=GROUP),)), "no group that"),
+    "text between sites": (Data(view=1, message=Message(id=MessageId(ONE, 1), view=1, payload="hello")), "no text"),
+    "a process for a group": (shown(msgspec.structs.replace(CHAT, address=ADA)), "a group: its address"),
+    "a group without members": (shown(msgspec.structs.replace(CHAT, view=View(id=1, members=()))), "at least one"),
+    "a predecessor twice": (preceded(frozenset({ONE}), frozenset({TWO})), "predecessors of a message"),
+    "one that travels with nobody": (together(1, 1), "travel together"),
+    "two that travel with one payload": (together(2, 1), "travel together"),
+    "a newcomer who is no member": (shown(CHAT, unwelcomed=((CHAT.address, ONE.process(99)),)), "newcomers that are"),
+}
+
+
+@pytest.mark.parametrize(("packet", "words"), RULES.values(), ids=RULES.keys())
+def test_a_packet_that_breaks_a_rule_is_refused(packet, words):
+    """What no site sends is refused, whatever its bytes."""
+    with pytest.raises(RemoteProtocolError, match=f"expected .*{words}.* but something else came"):
+        decode(encode(packet))
+
+
+def test_an_error_says_what_was_expected_what_came_and_where():
+    """The words of the library, and what to do."""
+    with pytest.raises(RemoteProtocolError) as error:
+        decode(bytes_of(0x24, "one"))
+    assert str(error.value) == "Expected `int`, got `str` - at `$[1]`: drop what was received"
+
+
+# -- Limits -------------------------------------------------------------------------------------------------
+
+
+def test_tables_stand_in_each_other_so_deep_and_no_deeper():
+    """Sixteen tables may stand in each other; one more, or a hundred thousand, are refused."""
+
+    def nested(depth: int) -> bytes:
+        return table_of(0).replace(b"\x91\x00", b"\x91\x93\xa1a\x07" * (depth - 1) + b"\x90")
+
+    assert decode(nested(DEPTH_MAX)).message.payload.payload.depth == DEPTH_MAX
+    assert refused(nested(DEPTH_MAX + 1))
+    assert refused(nested(100_000))
+
+
+def test_an_encoding_has_a_largest_size():
+    """16 MiB fit, on both sides; a byte more does not."""
+    room = BYTES_MAX - len(encode(multicast(SymbolTable.of({"x": bytes(BYTES_MAX - 1000)})))) + BYTES_MAX - 1000
+    fits = multicast(SymbolTable.of({"x": bytes(room)}))
+    assert len(encode(fits)) == BYTES_MAX
+    assert decode(encode(fits)) == fits
+    with pytest.raises(LocalProtocolError, match="at most 16777216 bytes; 16777217 came: send it in parts"):
+        encode(multicast(SymbolTable.of({"x": bytes(room + 1)})))
+    with pytest.raises(RemoteProtocolError, match="at most 16777216 bytes, but 16777217 came"):
+        decode(encode(fits) + b"\x00")
+
+
+NOT_ENCODED = {
+    "no class that travels": (object(), "but object came"),
+    "a message as its receiver has it": (
+        Data(
+            view=1,
+            message=Message(
+                id=MessageId(ONE, 1),
+                view=1,
+                payload=ProcessMessage(
+                    id=MessageId(ADA, 1),
+                    kind="cbcast",
+                    to=(),
+                    payload=multicast("hi").message.payload.delivered(),
+                ),
+            ),
+        ),
+        "system fields do not travel",
+    ),
+    "half a character": (Configure(group=GROUP, process=ADA, key="\ud800", value=""), "surrogates not allowed"),
+    "site 0": (LeaveGroup(group=GROUP, process=Address(0, 1, 1, Kind.PROCESS)), "the address of a site"),
+    "a process without number": (LeaveGroup(group=GROUP, process=Address(1, 1, 0, Kind.PROCESS)), "the address of"),
+}
+
+
+@pytest.mark.parametrize(("value", "words"), NOT_ENCODED.values(), ids=NOT_ENCODED.keys())
+def test_what_could_not_be_read_is_not_written(value, words):
+    """The encoder refuses as the caller's mistake what has no encoding."""
+    with pytest.raises(LocalProtocolError, match=words):
+        encode(value)
+
+
+# -- The page about the format ------------------------------------------------------------------------------
+
+PAGE = (files("vsync.wire") / "FORMAT.md").read_text(encoding="utf-8")
+WORDS = {int: "integer", bool: "boolean", str: "text", bytes: "bytes", SymbolTable: "table", NoneType: "nothing"}
+
+
+def written(kind: Any) -> str:
+    """The type of a field as the page names it."""
+    arguments = get_args(kind)
+    origin = get_origin(kind)
+    if origin is Annotated:
+        return f"number from {arguments[1].ge}"
+    if origin is Literal:
+        return "one of " + ", ".join(arguments)
+    if origin is frozenset:
+        return f"set of {written(arguments[0])}"
+    if origin is tuple and arguments[-1] is ...:
+        return f"list of {written(arguments[0])}"
+    if origin is tuple:
+        return f"({', '.join(map(written, arguments))})"
+    if arguments:  # a union; text stands only where a machine runs by itself
+        return " or ".join(written(each) for each in arguments if each is not str)
+    return WORDS.get(kind) or kind.__name__
+
+
+def classes_that_travel() -> list[type]:
+    """Every class that a packet may contain, by tag and name."""
+    found, work = set(), list(CLASSES)
+    while work:
+        kind = work.pop()
+        work += [each for each in get_args(kind) if each is not ...]
+        if isinstance(kind, type) and issubclass(kind, Travels) and kind not in found:
+            found.add(kind)
+            work += get_type_hints(kind).values()
+    return sorted(found, key=lambda each: (each.__struct_config__.tag or 0, each.__name__))
+
+
+def row_of(python: type) -> str:
+    """The line of the page for a class."""
+    tag = python.__struct_config__.tag
+    fields = [f"`{name}` {written(kind)}" for name, kind in get_type_hints(python, include_extras=True).items()]
+    return f"| {f'`{tag:#04x}`' if tag else ''} | `{python.__name__}` | {'; '.join(fields) or 'none'} |"
+
+
+def test_the_page_has_each_class_as_it_is():
+    """FORMAT.md lists each class with its tag and its fields: copy the lines from here."""
+    expected = [row_of(python) for python in classes_that_travel()]
+    assert re.findall(r"^\| (?:`0x..`)? \| `\w+` \|.*$", PAGE, re.MULTILINE) == expected, "\n".join(expected)
+
+
+def test_the_page_has_the_types_of_fields_and_the_system_fields():
+    """FORMAT.md lists the types of the fields of symbol tables by number."""
+    numbers = {int(number, 16): word for number, word in re.findall(r"`(0x[01]\d)` \| ([a-z ]+) \|", PAGE)}
+    assert numbers == {int(kind): str(kind) for kind in FieldType}
+    assert re.findall(r"^\| `(\$\w+)` \| ([a-z]+) ", PAGE, re.MULTILINE) == [
+        (name, str(kind)) for name, kind in SYSTEM_FIELDS.items()
+    ]
+
+
+EXAMPLES = [JoinRequest(), Ready(view=300), multicast("hello")]
+
+
+def test_the_examples_of_the_page_are_right():
+    """The bytes of the examples are those of the codec: the format has not changed under its version."""
+    found = [bytes.fromhex(text) for text in re.findall(r"^\| `\w+\(.*`([0-9a-f ]+)` \|$", PAGE, re.MULTILINE)]
+    assert found == [encode(packet) for packet in EXAMPLES], "\n".join(encode(each).hex(" ") for each in EXAMPLES)
+
+
+@given(tables)
+def test_a_table_has_no_more_bytes_than_it_says(table):
+    """Limits count the weight of a table, which is known before it is encoded."""
+    assert len(encode(table)) - 1 <= table.weight

@@ -1,0 +1,1 @@
+"""Code that several test modules share: oracles, drivers, strategies and fixtures."""
