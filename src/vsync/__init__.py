@@ -6,7 +6,7 @@ They are imported when they are first used.
 
 from importlib import import_module
 
-from vsync import moved
+from vsync.compat import finder as _finder
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ __all__ = [
 
 _HOMES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.show.notebook"}
 
-moved.install()
+_finder.install()
 
 
 def __getattr__(name: str) -> object:

@@ -3,7 +3,7 @@
 A machine returns its effects as values, in the order in which they must happen: a delivery before the view that follows
 it, a trace line (``ActionTaken``) before the effects of the action.
 
-Spec: none; effects connect the actions with the world outside.
+Effects connect the actions with the world outside.
 """
 
 from __future__ import annotations

@@ -12,7 +12,7 @@ and neither have tables inside other tables. So a process cannot forge the sende
 A message that is only one text can be written as that text. ``as_message`` turns it into a table with the field
 ``text``, and ``as_json`` turns such a table into text again.
 
-Spec: none; the specification does not model the contents of messages.
+The specification does not model the contents of messages.
 Paper: Birman and Joseph 1987, section 4 (messages are symbol tables).
 """
 

@@ -1,7 +1,4 @@
-"""Which state machine searches for which mutants, and how long its runs are.
-
-Spec: none.
-"""
+"""Which state machine searches for which mutants, and how long its runs are."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from random import Random
 import pytest
 
 import vsync
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.node.daemon import Daemon
 from vsync.node.local import free_addresses
 from vsync.node.network import Network
@@ -190,7 +190,7 @@ def story(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=Fals
                 each.getMessage() for each in logged
             ]
             for trace in joined_by_run(sorted(tmp_path.glob("*.jsonl"))):
-                assert not judge_file(trace).violations
+                assert not check_file(trace).violations
 
         test.__doc__ = told.__doc__
         return test

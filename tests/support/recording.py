@@ -1,6 +1,6 @@
 """Runs as lists of moves: made, checked, and written as traces that can be replayed.
 
-Spec: none; the environment's moves are those of Flush, SiteViews and Groups.
+The environment's moves are those of Flush, SiteViews and Groups.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 from support.groups_oracle import GroupsWitness
 from support.oracle import Broken
 from support.paths import ROOT
-from vsync.check.judge import Judge
+from vsync.check.checker import TraceChecker
 from vsync.check.properties import GUARANTEES
 from vsync.protocols.state_transfer import Limits
 from vsync.sim.moves import AddMember, CallFlush, CreateGroup, JoinGroup, LeaveGroup, Move, Multicast
@@ -38,7 +38,7 @@ class Observer:
     def __init__(self, only: str | None = None) -> None:
         self.only = only
         self.witness = GroupsWitness(only)
-        self.judge = Judge(guarantees=None if only is None else {only} & GUARANTEES.keys())
+        self.judge = TraceChecker(guarantees=None if only is None else {only} & GUARANTEES.keys())
         self._by_judge = only in GUARANTEES
         self._tape = io.BytesIO(encoded(header_fields(HEADER)))
         self._reader = TraceReader(self._tape, "live")

@@ -4,7 +4,7 @@ An argument says what must follow from the events ("..., so 3.1.1 must deliver i
 instead. It is derived from the events of the explanation, which need not be those that the judge has named. If they do
 not have the expected shape, as in a trace with many errors, the judge's own sentence is used.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 from collections.abc import Callable, Sequence

@@ -23,13 +23,13 @@ from typing import Any, Final
 import attrs
 
 from vsync.check import gaps
+from vsync.check.checker import check_without
 from vsync.check.histories import Histories
-from vsync.check.judge import judge_without
-from vsync.check.judgement import Counts, Finding, Judgement, Status, in_order, lacking, unbroken
 from vsync.check.origins import located, origin_of
 from vsync.check.profiles import PRIMARY, Terms, promise_of
 from vsync.check.properties import GUARANTEES
 from vsync.check.reading import ASIDE, OF_ALL_INSTALLS, Reading
+from vsync.check.results import CheckResult, Counts, Finding, Status, in_order, lacking, unbroken
 from vsync.check.sieve import sifted
 from vsync.check.sieve.membership import Plain, plain_groups
 from vsync.check.sieve.suspects import KEPT_MAX, Suspects
@@ -113,20 +113,20 @@ class Examination:
         facts: dict[str, Any] = {"counts": _counts(first), "notes": tuple(first.notes()), "profile": promise.profile}
         if failure := failure_of(header):
             facts["notes"] += (f"The application has failed in this run: {failure.error}.",)
-        judgement = self._judged()
-        if judgement.accepted and first.has_gaps and not self._has_own:
+        check_result = self._judged()
+        if check_result.accepted and first.has_gaps and not self._has_own:
             kept = dict(vars(self))
             vars(self).pop("suspects", None)
             self.reading = Reading(ledger.until_gaps(), header, promise, truncated=reader.truncated)
             if (second := self._judged()).accepted:
                 self.__dict__ = kept
             else:
-                judgement = second
+                check_result = second
         facts |= {"source": header.source, "run": header.run, "truncated": reader.truncated}
-        judgement = attrs.evolve(judgement, unknown=dict(reader.unknown), **facts)
-        self.judgement = self._told(judgement) if judgement.first_events else judgement
+        check_result = attrs.evolve(check_result, unknown=dict(reader.unknown), **facts)
+        self.check_result = self._told(check_result) if check_result.first_events else check_result
 
-    def _judged(self) -> Judgement:
+    def _judged(self) -> CheckResult:
         is_short = self._has_own or self.reading.ledger.kinds.total() <= SHORT_MAX
         self.events: Sequence[ServiceEvent] = (
             self.record().events if self._has_own else self.part(None if is_short else self.suspects.shown())
@@ -134,11 +134,11 @@ class Examination:
         if self._has_namesakes and not self._has_own:
             self.events = [*_twice_at_most(self.events)]
         if not is_short and not self.suspects.times and (groups := plain_groups(self.reading)):
-            return Judgement(findings=in_order([*self._of_plain(groups)]), counts=Counts())
+            return CheckResult(findings=in_order([*self._of_plain(groups)]), counts=Counts())
         sifted_alone = {} if is_short or self.suspects.times else {"FailureOrder": "the sieve has looked at all"}
-        judgement = judge_without(self.events, sifted_alone | self.reading.excluded)
-        findings = [each for each in judgement.findings if not each.group.endswith(ASIDE)]
-        return attrs.evolve(judgement, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
+        check_result = check_without(self.events, sifted_alone | self.reading.excluded)
+        findings = [each for each in check_result.findings if not each.group.endswith(ASIDE)]
+        return attrs.evolve(check_result, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
 
     def _of_plain(self, groups: dict[str, Plain]) -> Iterator[Finding]:
         """The verdicts on a trace in which the sieve has found nothing for the judges."""
@@ -167,11 +167,11 @@ class Examination:
             excluded = {name: f"the trace is long, and {doubt}"}
         return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)
 
-    def _told(self, judgement: Judgement) -> Judgement:
+    def _told(self, check_result: CheckResult) -> CheckResult:
         """The verdict with the number of violations, and with the origin of each line that it names."""
-        lines = {line for each in judgement.findings if each.violation for line in each.violation.lines}
+        lines = {line for each in check_result.findings if each.violation for line in each.violation.lines}
         origins = {line: origin for line, fields in self._fields(lines).items() if (origin := origin_of(fields))}
-        times = self.suspects.times + self._times_in_the_frame(judgement)
+        times = self.suspects.times + self._times_in_the_frame(check_result)
 
         def told(each: Finding) -> Finding:
             if each.violation is None:
@@ -180,11 +180,11 @@ class Examination:
             count = 0 if each.status is Status.HELD else max(1, times[each.group, each.guarantee])
             return attrs.evolve(each, violation=violation, times=count)
 
-        return attrs.evolve(judgement, findings=tuple(map(told, judgement.findings)), origins=origins)
+        return attrs.evolve(check_result, findings=tuple(map(told, check_result.findings)), origins=origins)
 
-    def _times_in_the_frame(self, judgement: Judgement) -> Counter[tuple[str, str]]:
+    def _times_in_the_frame(self, check_result: CheckResult) -> Counter[tuple[str, str]]:
         """Lets the checkers of membership go on after their first violation."""
-        times, broken = Counter[tuple[str, str]](), [key for key in judgement.first_events if key[1] in OF_THE_FRAME]
+        times, broken = Counter[tuple[str, str]](), [key for key in check_result.first_events if key[1] in OF_THE_FRAME]
         histories = {group: Histories() for group, _ in broken}
         checkers = {key: GUARANTEES[key[1]]() for key in broken}
         for event in sorted(self.reading.frame(), key=lambda event: event.line) if broken else ():

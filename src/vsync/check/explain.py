@@ -17,13 +17,13 @@ from math import inf
 import attrs
 
 from vsync.check.arguments import argument
+from vsync.check.checker import check_events
 from vsync.check.explain_words import Story
-from vsync.check.judge import judge_events
-from vsync.check.judgement import Judgement
 from vsync.check.minimise import Breaks, Progress, TooMuchWork, reduced, smallest_start, unheard
 from vsync.check.orders import circle_of_deliveries, circle_of_logs, shortest_chain
 from vsync.check.origins import origin_of
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.results import CheckResult
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record, causally_sorted
@@ -67,15 +67,15 @@ class Explanation:
 
 
 def explanations(
-    record: Record, judgement: Judgement | None = None, on_step: Progress = unheard
+    record: Record, check_result: CheckResult | None = None, on_step: Progress = unheard
 ) -> tuple[Explanation, ...]:
     """Returns the explanation of each violation of a trace, in the order of the file.
 
     `judgement` is the verdict of the streaming judge, if it is known already. Violations that follow from others are
     not explained.
     """
-    judgement = judge_events(record.events) if judgement is None else judgement
-    return tuple(explanation(record, violation, on_step) for violation in judgement.violations)
+    check_result = check_events(record.events) if check_result is None else check_result
+    return tuple(explanation(record, violation, on_step) for violation in check_result.violations)
 
 
 def explanation(

@@ -3,8 +3,6 @@
 The reader knows the glossary of traces/README.md and nothing of the judge. So the description of an event has only what
 matters to the guarantee: the members of a view if they are in question, the sender of a message if a receiver was told
 a wrong one.
-
-Spec: none. Paper: none.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -6,8 +6,6 @@ A header or a mark may name a gap. Three kinds are noticed without that:
 - A log *begins late*: it has messages before its first view, and others have the process in an earlier view. If it
   has no view at all, they have the process in two views.
 - All logs begin late: the first recorded view is not view 1, and begins with a message that has no multicast.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

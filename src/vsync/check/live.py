@@ -11,17 +11,17 @@ from typing import Any
 
 import attrs
 
-from vsync.check.judge import Judge
-from vsync.check.judgement import Judgement
+from vsync.check.checker import TraceChecker
 from vsync.check.open_views import Irregular
 from vsync.check.properties import GUARANTEES, Violation
-from vsync.check.regular import RegularJudge
+from vsync.check.regular import RegularChecker
+from vsync.check.results import CheckResult
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, Moved, ServiceEvent, Stepped, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 
-class LiveJudge:
+class LiveChecker:
     """Judges the lines of one trace, in any order in which a multicast precedes its deliveries.
 
     `header` is the first line; error messages call the trace `name`.
@@ -31,10 +31,12 @@ class LiveJudge:
         first = header_fields(attrs.evolve(header, configuration={}))  # which is long, and says nothing to a judge
         self._reader = TraceReader(io.BytesIO(encoded(first)), name)
         if header.profile not in (None, "primary") or header.without or header.incomplete:
-            raise InputError(f"{name}: expected whole logs of the usual profile: write a file, and call judge_file")
+            raise InputError(f"{name}: expected whole logs of the usual profile: write a file, and call check_file")
         self._header = header
         self._events: list[ServiceEvent] = []  # those that only the quick judge has seen
-        self._judge: RegularJudge | Judge = RegularJudge(None, header.guarantees, header.promises, exact=True)
+        self._judge: RegularChecker | TraceChecker = RegularChecker(
+            None, header.guarantees, header.promises, exact=True
+        )
         if any(checker.own for checker in GUARANTEES.values()):
             self._thorough()
         self._line = 1
@@ -50,7 +52,7 @@ class LiveJudge:
             return []
         if isinstance(event, Installed) and not event.view.id:
             raise InputError(f'{self._reader.name}: line {self._line}: expected an "id" of the view: add it')
-        if isinstance(self._judge, Judge):
+        if isinstance(self._judge, TraceChecker):
             return self._judge.observe(event)
         try:
             self._judge.observe(event)
@@ -59,15 +61,15 @@ class LiveJudge:
         self._events.append(event)
         return []
 
-    def judgement(self) -> Judgement:
+    def result(self) -> CheckResult:
         """Returns the verdict on the lines observed so far."""
         try:
-            return self._judge.judgement()
+            return self._judge.result()
         except Irregular:
-            return self._thorough().judgement()
+            return self._thorough().result()
 
-    def _thorough(self) -> Judge:
-        judge = self._judge = Judge(claimed=self._header.guarantees, promised=self._header.promises)
+    def _thorough(self) -> TraceChecker:
+        judge = self._judge = TraceChecker(claimed=self._header.guarantees, promised=self._header.promises)
         for event in self._events:
             judge.observe(event)
         self._events.clear()

@@ -14,7 +14,7 @@ missing, and the judge finds Virtual Synchrony broken although the trace keeps i
   a view follows the same view as there, or none;
 - if the guarantee needs multicasts, every delivered message keeps its multicast, if it had one.
 
-Spec: VSProperties. Paper: none; Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002 (ddmin).
+Spec: VSProperties. Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002 (ddmin).
 """
 
 from collections.abc import Callable, Collection, Iterable, Sequence
@@ -25,7 +25,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.judge import Judge, judge_events
+from vsync.check.checker import TraceChecker, check_events
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.groups import key_of, named_groups
@@ -70,7 +70,7 @@ class Breaks:
         self._multicasts_in_view = {"install", "multicast"} <= needs
         self._with_multicasts = "multicast" in needs
         self._turns: dict[int, ServiceEvent | None] = {}
-        self._broken = {name for _, name in judge_events(record.events).first_events} if alone else None
+        self._broken = {name for _, name in check_events(record.events).first_events} if alone else None
 
     def __call__(self, lines: Collection[int]) -> bool:
         """Says whether the events on these lines break the guarantee, honestly."""
@@ -108,9 +108,9 @@ class Breaks:
         return in_truth.line in lines or one_goes_on
 
     def _judged_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
-        judgement = judge_events(events)
-        found = {(violation.group, violation.guarantee) for violation in judgement.violations}
-        return (self._group, self._guarantee) in found and all(name in broken for _, name in judgement.first_events)
+        check_result = check_events(events)
+        found = {(violation.group, violation.guarantee) for violation in check_result.violations}
+        return (self._group, self._guarantee) in found and all(name in broken for _, name in check_result.first_events)
 
     def _in_their_views(self, events: Sequence[ServiceEvent]) -> bool:
         now: dict[str, ServiceEvent] = {}
@@ -146,7 +146,7 @@ def violation_by(events: Iterable[ServiceEvent], guarantee: str, group: str) -> 
     The kinds of events that the guarantee needs may be missing here; a verdict on a whole trace requires them.
     """
     events = list(events)
-    judge = Judge(guarantees=(guarantee,), groups=named_groups(events))
+    judge = TraceChecker(guarantees=(guarantee,), groups=named_groups(events))
     found = (violation for event in merge(events) for violation in judge.observe(event))
     return next((violation for violation in found if violation.group == group), None)
 

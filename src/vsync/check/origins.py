@@ -1,7 +1,4 @@
-"""Where an event comes from: the file and line of the original log, and its time stamp. No judge goes by these.
-
-Spec: none. Paper: none.
-"""
+"""Where an event comes from: the file and line of the original log, and its time stamp. No judge goes by these."""
 
 import re
 from collections.abc import Mapping

@@ -2,8 +2,6 @@
 
 The function gets all events, in an order in which each message is multicast before it is delivered. If they break the
 guarantee, it yields a sentence and the events that the sentence is about. Its docstring is the rule that verdicts show.
-
-Spec: none. Paper: none.
 """
 
 import sys

@@ -12,7 +12,7 @@ from typing import Final
 import attrs
 
 from vsync.check.guarantees import GUARANTEES
-from vsync.check.judgement import selected
+from vsync.check.results import selected
 from vsync.errors import InputError
 from vsync.traces.format import Header
 

@@ -8,7 +8,7 @@ histories. It adds no event, and both judges get the same:
 - Where multicasts may wait for a later view, one that has done so belongs to no view (``Queued``).
 - Where the order of ABCASTs holds for whoever delivers them, they count as uniform.
 
-Spec: VSProperties, VSGroups. Paper: none.
+Spec: VSProperties, VSGroups.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ A trace is *regular* if each group behaves as virtual synchrony demands. For ins
 before it is delivered. Each process delivers it at most once, in the view of its multicast, and after everything that
 may have caused it. The members of a view agree on its members and on the next view. The code below checks these
 conditions one by one; beside each stand the guarantees that follow from it. If an event breaks a condition, the judge
-raises `Irregular`, and the trace must be judged by the one that keeps everything (`vsync.check.judge`). So this judge
+raises `Irregular`, and the trace must be judged by the one that keeps everything (`vsync.check.checker`). So this judge
 never reports a violation, and need not be right about irregular traces.
 
 What can be forgotten. A message is kept until all processes that stay in its view have delivered it
@@ -37,11 +37,11 @@ from typing import Any
 
 import vsync.check.guarantees  # noqa: F401 (registers the checkers)
 from vsync.check import view_conditions
-from vsync.check.judgement import Counts, Judgement, in_order, selected, unbroken
 from vsync.check.membership import ordered_by_age
 from vsync.check.one_order import OneOrder
 from vsync.check.open_views import FirstAbcasts, Group, Irregular, Member, Message, OpenView, Part, Process, must
 from vsync.check.properties import GUARANTEES
+from vsync.check.results import CheckResult, Counts, in_order, selected, unbroken
 from vsync.check.seen_failures import Failures
 from vsync.traces.format import (
     CBCAST,
@@ -80,7 +80,7 @@ class KeptNames:
         """Does nothing: the judge has already stored the message when the merger asks for it."""
 
 
-class RegularJudge:
+class RegularChecker:
     """Judges the events of a regular trace as they come, in causal order.
 
     With `exact`, it forgets no view, and gives no verdict that counts less often than that of the thorough judge.
@@ -148,7 +148,7 @@ class RegularJudge:
         else:
             must(getattr(event, "label", None) != GAP, "the logs are whole")
 
-    def judgement(self) -> Judgement:
+    def result(self) -> CheckResult:
         """Returns the verdict on the whole trace, once all events have been observed: nothing is broken.
 
         Raises Irregular if it is unknown whether a guarantee was put to the test.
@@ -170,7 +170,7 @@ class RegularJudge:
             for name, checker in GUARANTEES.items()
             if not checker.across_groups
         ]
-        return Judgement(findings=in_order(findings), counts=self._counts())
+        return CheckResult(findings=in_order(findings), counts=self._counts())
 
     def _cases_in_all(self) -> Counter[str]:
         multicasts, deliveries = self._kinds[Multicasted.kind], self._kinds[Delivered.kind]

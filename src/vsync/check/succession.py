@@ -6,7 +6,7 @@ neither has happened, it may still go on. For each pair of views, one member tha
 after all, another one is looked for.
 
 Spec: VSProperties!SomebodyGoesOn.
-Paper: none. Chockler, Keidar, Vitenberg, Group Communication Specifications, ACM Computing Surveys 33(4), 2001,
+Paper: Chockler, Keidar, Vitenberg, Group Communication Specifications, ACM Computing Surveys 33(4), 2001,
 section 3.
 """
 

@@ -1,7 +1,4 @@
-"""A trace in short: one row for each view.
-
-Spec: none. Paper: none.
-"""
+"""A trace in short: one row for each view."""
 
 from collections import defaultdict
 from collections.abc import Iterator
@@ -9,7 +6,7 @@ from collections.abc import Iterator
 import attrs
 
 from vsync.check.examination import Examination
-from vsync.check.judgement import Status
+from vsync.check.results import Status
 from vsync.traces.stays import Stay, by_view
 
 
@@ -31,7 +28,9 @@ class ViewSummary:
 
 def summary_of(examination: Examination) -> Iterator[ViewSummary]:
     """The views of each group, in order."""
-    broken = {(each.group, each.guarantee) for each in examination.judgement.findings if each.status is Status.VIOLATED}
+    broken = {
+        (each.group, each.guarantee) for each in examination.check_result.findings if each.status is Status.VIOLATED
+    }
     for group, stays in examination.stays.items():
         for number, own in by_view([stay for stay in stays if stay.view.id]).items():
             found = examination.suspects.in_views[group, number].items() if broken else ()

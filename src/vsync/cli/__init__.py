@@ -5,8 +5,6 @@ Ctrl-C, a full disk, or a closed pipe) ends with 2 and a one-line message, and l
 files. `vsync.cli.outcome` describes the output of `--json`.
 
 This module imports a command's module only when the command runs, so that `vsync --help` and shell completion are fast.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

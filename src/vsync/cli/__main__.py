@@ -1,7 +1,4 @@
-"""`python -m vsync.cli`: runs the command `vsync`, also if it is not on the path.
-
-Spec: none. Paper: none.
-"""
+"""`python -m vsync.cli`: runs the command `vsync`, also if it is not on the path."""
 
 import sys
 

@@ -16,8 +16,8 @@ With `--merge`, all files are one trace, as when each node writes a log of its o
 files, and `-o` writes the whole trace, so that the other commands can read it.
 
 JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
-null), `judgement` (of the streaming judge, see `Judgement.as_json`, or null), `spec` (of TLC, see
-`SpecJudgement.as_json`, or null), `prefix` (the number of lines that TLC has judged, if not all), `disagreement` (a
+null), `judgement` (of the streaming judge, see `CheckResult.as_json`, or null), `spec` (of TLC, see
+`SpecCheckResult.as_json`, or null), `prefix` (the number of lines that TLC has judged, if not all), `disagreement` (a
 sentence, or null), `required_but_not_judged`, `views` (with `--views`), `events_for_tlc` and
 `first_lines` (with `--merge`, the line at which each log begins); and `runs`, a list of the
 files for each run of which several files are logs.
@@ -38,9 +38,9 @@ from typing import Any
 import attrs
 from rich.text import Text
 
+from vsync.check.checker import streamed
 from vsync.check.examination import Examination
 from vsync.check.explain_words import listed
-from vsync.check.judge import streamed
 from vsync.check.profiles import Terms
 from vsync.check.summary import summary_of
 from vsync.cli.checked import STANDARD_INPUT, STYLES, Checked, of_many, of_one, said, table, views_table
@@ -49,7 +49,7 @@ from vsync.cli.layout import counted
 from vsync.cli.options import add_terms, positive, refuse_alone, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import judge_by_spec
+from vsync.engines.agreement import check_by_spec
 from vsync.engines.parts import parts_of, whole_of
 from vsync.errors import EngineError, InputError
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace
@@ -112,10 +112,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             checked = _judged(files, terms, Path(scratch), terminal)
         if arguments.spec:
             places = (Path(scratch) / f"part-{number}.jsonl" for number in itertools.count())
-            checked = [_for_tlc(each, arguments.prefix, next(places)) if each.judgement else each for each in checked]
+            checked = [
+                _for_tlc(each, arguments.prefix, next(places)) if each.check_result else each for each in checked
+            ]
             checked = _judged_by_spec(checked, arguments.cores, terminal)
         if arguments.views:
-            checked = [attrs.evolve(c, views=(*summary_of(c.examined()),)) if c.judgement else c for c in checked]
+            checked = [attrs.evolve(c, views=(*summary_of(c.examined()),)) if c.check_result else c for c in checked]
         if arguments.junit:
             write_whole(arguments.junit, junit(checked))
         runs = [] if arguments.merge else _logs_of_one_run(checked)
@@ -130,8 +132,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 def _tell(checked: Sequence[Checked], terminal: Terminal, *, fully: bool) -> None:
     """Tells people of the files: `fully` first with a table for each, and then in a screen."""
     for each in checked if fully else ():
-        if each.judgement is not None:
-            terminal.show(Text(f"{each.file}: {said(each)}", style=STYLES[each.exit]), table(each.judgement), Text())
+        if each.check_result is not None:
+            terminal.show(Text(f"{each.file}: {said(each)}", style=STYLES[each.exit]), table(each.check_result), Text())
     for each in checked:
         if each.views:
             terminal.show(views_table(each.views, each.file if checked[1:] else None), Text())
@@ -149,11 +151,11 @@ def _together(checked: Sequence[Checked], runs: Sequence[Sequence[str]]) -> Iter
     for logs in runs:
         named = listed(logs) if len(logs) <= LOGS_MAX else f"{', '.join(logs[:LOGS_MAX])} and others"
         yield Text(f"{named} are logs of one run: --merge judges them as one trace.")
-    apart = [each for each in checked if each.judgement is not None and each.judgement.counts.processes == 1]
+    apart = [each for each in checked if each.check_result is not None and each.check_result.counts.processes == 1]
     if (
         not runs
         and len(apart) == len(checked) > 1
-        and any(each.judgement and (each.judgement.notes or each.exit) for each in apart)
+        and any(each.check_result and (each.check_result.notes or each.exit) for each in apart)
     ):
         yield Text("Each file has one process. If they are logs of one run, --merge judges them as one trace.")
 
@@ -162,8 +164,8 @@ def _logs_of_one_run(checked: Sequence[Checked]) -> list[list[str]]:
     """Returns the files whose headers name the same run, for each run that has several."""
     runs: dict[str, list[str]] = {}
     for each in checked:
-        if each.judgement is not None and each.judgement.run is not None:
-            runs.setdefault(each.judgement.run, []).append(each.file)
+        if each.check_result is not None and each.check_result.run is not None:
+            runs.setdefault(each.check_result.run, []).append(each.file)
     return [logs for logs in runs.values() if len(logs) > 1]
 
 
@@ -245,8 +247,8 @@ def _judged_together(files: Sequence[tuple[str, Path]], terms: Terms, scratch: P
             joined = join(files, aside, origins=True)
             shutil.copy(aside, path := scratch / "run.jsonl")
     checked = _judged_alone(f"{counted(len(files), 'log')} of one run", path, terms, is_only=True)
-    if checked.judgement is not None and joined.truncated:
-        checked = attrs.evolve(checked, judgement=attrs.evolve(checked.judgement, truncated=True))
+    if checked.check_result is not None and joined.truncated:
+        checked = attrs.evolve(checked, check_result=attrs.evolve(checked.check_result, truncated=True))
     checked = attrs.evolve(checked, first_lines=joined.first_lines, cut=joined.truncated)
     if output is None or not Path(output).is_file():
         return checked
@@ -256,11 +258,11 @@ def _judged_together(files: Sequence[tuple[str, Path]], terms: Terms, scratch: P
 def _judged_alone(name: str, path: Path, terms: Terms, *, is_only: bool = False) -> Checked:
     """Returns what the streaming judge says of a file with one trace. Raises AnotherTrace if it has several."""
     try:
-        if judgement := streamed(path, terms):
-            return Checked(file=name, path=path, terms=terms, judgement=judgement)
+        if check_result := streamed(path, terms):
+            return Checked(file=name, path=path, terms=terms, check_result=check_result)
         examination = Examination(path, terms)
         kept = examination if is_only else None
-        return Checked(file=name, path=path, terms=terms, judgement=examination.judgement, examination=kept)
+        return Checked(file=name, path=path, terms=terms, check_result=examination.check_result, examination=kept)
     except AnotherTrace:
         raise
     except InputError as error:
@@ -269,14 +271,14 @@ def _judged_alone(name: str, path: Path, terms: Terms, *, is_only: bool = False)
 
 def _judged_by_spec(checked: list[Checked], cores: int | None, terminal: Terminal) -> list[Checked]:
     """Returns the same with what TLC says of the files that can be judged."""
-    usable = [each for each in checked if each.judgement is not None]
+    usable = [each for each in checked if each.check_result is not None]
     if not usable:
         return checked
     try:
         with terminal.progress("TLC", 2 * len(usable)) as meter:
             chosen = {each.part or each.path: each.parts for each in usable if each.parts}
             paths = [each.part or each.path for each in usable]
-            said = judge_by_spec(paths, cores=cores, on_done=meter.advance, chosen=chosen)
+            said = check_by_spec(paths, cores=cores, on_done=meter.advance, chosen=chosen)
     except EngineError as error:
         return [each if each.error else attrs.evolve(each, error=str(error)) for each in checked]
     spec = dict(zip((each.file for each in usable), said, strict=True))
@@ -291,7 +293,7 @@ def _as_json(each: Checked) -> dict[str, Any]:
         "file": each.file,
         "verdict": each.exit.verdict,
         "error": each.error or None,
-        "judgement": each.judgement.as_json() if each.judgement else None,
+        "judgement": each.check_result.as_json() if each.check_result else None,
         "spec": each.spec.as_json() if each.spec else None,
         "prefix": each.lines,
         "disagreement": each.disagreement or None,

@@ -3,8 +3,6 @@
 First comes the verdict, then the explanation of `vsync explain`, then commands to type next. If there are several
 violations, those with the fewest events are explained, as far as there is room. If there are several files, each
 failing one has a line, as far as there is room.
-
-Spec: none. Paper: none.
 """
 
 from bisect import bisect_right
@@ -19,14 +17,14 @@ from rich.text import Text
 
 from vsync.check.examination import Examination
 from vsync.check.explain_words import listed
-from vsync.check.judgement import Finding, Judgement, Status, TlcJudgement
 from vsync.check.profiles import PRIMARY, Terms
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.results import CheckResult, Finding, Status, TlcCheckResult
 from vsync.check.summary import ViewSummary
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import again
 from vsync.cli.outcome import Exit
-from vsync.engines.agreement import SpecJudgement
+from vsync.engines.agreement import SpecCheckResult
 from vsync.engines.parts import Parts
 from vsync.traces.format import KINDS, Delivered, Installed, Multicasted
 from vsync.traces.saved import opened
@@ -54,14 +52,14 @@ class Checked:
 
     file: str
     path: Path | str
-    judgement: Judgement | None = None
-    spec: SpecJudgement | None = None
+    check_result: CheckResult | None = None
+    spec: SpecCheckResult | None = None
     error: str = ""
     terms: Terms = attrs.field(factory=Terms)
     examination: Examination | None = None
     views: Sequence[ViewSummary] = ()
     parts: Parts | None = None
-    prefix: Judgement | TlcJudgement | None = None
+    prefix: CheckResult | TlcCheckResult | None = None
     lines: int | None = None
     part: Path | None = None
     first_lines: Mapping[str, int] = attrs.field(factory=dict)
@@ -76,28 +74,28 @@ class Checked:
     @property
     def unmet(self) -> dict[str, str]:
         """The guarantees that are required and not judged, each with the reason."""
-        own = [f for f in self.judgement.findings if f.guarantee in self.terms.promises] if self.judgement else []
+        own = [f for f in self.check_result.findings if f.guarantee in self.terms.promises] if self.check_result else []
         judged = {finding.guarantee for finding in own if finding.status is not Status.NOT_JUDGED}
         return {finding.guarantee: finding.reason for finding in own if finding.guarantee not in judged}
 
     @property
     def options(self) -> tuple[str, ...]:
         """The options with which another command judges the file alike."""
-        assert self.judgement is not None, "what could not be read has no verdict"
-        return again(self.terms, (each.guarantee for each in self.judgement.violations), self.judgement.profile)
+        assert self.check_result is not None, "what could not be read has no verdict"
+        return again(self.terms, (each.guarantee for each in self.check_result.violations), self.check_result.profile)
 
     @property
     def disagreement(self) -> str:
         """The difference between the two judges; None if they agree, or if only one was asked."""
-        judgement = self.prefix or self.judgement
-        return self.spec.disagreement(judgement) if self.spec and judgement else ""
+        check_result = self.prefix or self.check_result
+        return self.spec.disagreement(check_result) if self.spec and check_result else ""
 
     @property
     def missing(self) -> str:
         """The event that those with unknown names may be: one without which little can be judged, and there is none."""
-        if self.judgement is None or not self.judgement.unknown:
+        if self.check_result is None or not self.check_result.unknown:
             return ""
-        counts = self.judgement.counts
+        counts = self.check_result.counts
         kinds = {Installed.kind: counts.views, Multicasted.kind: counts.multicasts, Delivered.kind: counts.deliveries}
         if not counts.multicasts and not counts.deliveries:
             kinds = {Installed.kind: counts.views}  # a log of views alone is one, too
@@ -111,13 +109,13 @@ class Checked:
     @property
     def exit(self) -> Exit:
         """The exit code for this file alone."""
-        if self.judgement is None or (self.error and self.judgement.accepted):
+        if self.check_result is None or (self.error and self.check_result.accepted):
             return Exit.NOT_JUDGED
-        if not self.judgement.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
+        if not self.check_result.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
             return Exit.VIOLATED
         if self.missing or self.unmet:
             return Exit.NOT_JUDGED
-        return Exit.HOLDS if self.judgement.with_status(Status.HELD) or self._steps else Exit.NOT_JUDGED
+        return Exit.HOLDS if self.check_result.with_status(Status.HELD) or self._steps else Exit.NOT_JUDGED
 
     @property
     def _steps(self) -> int:
@@ -130,10 +128,10 @@ class Checked:
 def of_one(each: Checked, columns: int) -> Iterator[Text]:
     """Yields the answer for a single file."""
     yield from (head := [Text.assemble(f"{each.file}: ", (said(each), STYLES[each.exit])), *_notes(each)])
-    if each.judgement is None:
+    if each.check_result is None:
         return
-    if each.judgement.accepted:
-        yield from _silent(each.judgement)
+    if each.check_result.accepted:
+        yield from _silent(each.check_result)
         explained = True
     else:
         after = _next(each, columns, explained=False)
@@ -148,67 +146,67 @@ def of_one(each: Checked, columns: int) -> Iterator[Text]:
 
 def said(each: Checked) -> str:
     """Returns the verdict on a file, in a line."""
-    judgement = each.judgement
-    if judgement is None:
+    check_result = each.check_result
+    if check_result is None:
         return f"not judged: {each.error.removeprefix(f'{each.file}: ')}"
-    amount = f"{counted(judgement.counts.events, 'event')}, {counted(judgement.counts.processes, 'process')}"
+    amount = f"{counted(check_result.counts.events, 'event')}, {counted(check_result.counts.processes, 'process')}"
     return f"{verdict(each)} ({amount})"
 
 
 def verdict(each: Checked) -> str:
     """Returns the verdict on a file that could be read."""
-    judgement = each.judgement
-    assert judgement is not None, "what could not be read has no verdict"
+    check_result = each.check_result
+    assert check_result is not None, "what could not be read has no verdict"
     and_tlc = "; not judged by TLC" if each.error else f"; {each.disagreement}" if each.disagreement else ""
-    if not judgement.accepted:
-        return f"violated: {_broken(judgement)}{and_tlc}"
+    if not check_result.accepted:
+        return f"violated: {_broken(check_result)}{and_tlc}"
     if each.exit is Exit.VIOLATED and each.spec is not None:
         return f"violated: {each.spec.rejection or each.disagreement}"
     if each.unmet:
         return f"not judged: {'; '.join(f'{name} is required, but {why}' for name, why in each.unmet.items())}"
     if each.missing:
         return f"not judged: no event is called {each.missing}{and_tlc}"
-    held, silent = len(judgement.with_status(Status.HELD)), sum(map(len, _reasons(judgement).values()))
+    held, silent = len(check_result.with_status(Status.HELD)), sum(map(len, _reasons(check_result).values()))
     if not held and each.exit is Exit.NOT_JUDGED:
         return f"not judged: it puts no guarantee to the test{and_tlc}"
     return f"holds: {counted(held, 'guarantee')} held{f', {silent} not judged' if silent else ''}{and_tlc}"
 
 
-def _broken(judgement: Judgement) -> str:
-    names = list(dict.fromkeys(violation.guarantee for violation in judgement.violations))
+def _broken(check_result: CheckResult) -> str:
+    names = list(dict.fromkeys(violation.guarantee for violation in check_result.violations))
     more = len(names) - VIOLATIONS_MAX
     return ", ".join(names[:VIOLATIONS_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
 def _notes(each: Checked) -> Iterator[Text]:
     """Yields what was ignored or not judged, and the verdict of TLC."""
-    judgement = each.judgement
-    if judgement is None:
+    check_result = each.check_result
+    if check_result is None:
         return
     times = Counter[str]()
-    for finding in judgement.findings:
+    for finding in check_result.findings:
         times[finding.guarantee] += finding.times * (finding.status is Status.VIOLATED)
     if max(times.values(), default=0) > 1:
         yield Text(f"Violations: {', '.join(f'{count:,} of {name}' for name, count in (+times).most_common())}.")
-    if judgement.notes:
-        yield Text(" ".join(judgement.notes), style="yellow")
-    if judgement.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
+    if check_result.notes:
+        yield Text(" ".join(check_result.notes), style="yellow")
+    if check_result.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
         yield Text("If the system may part, say so with --profile.", style="dim")
-    if each.first_lines and judgement.violations:
-        begin = ", ".join(f"{name} at {line}" for name, line in _concerned(each, judgement))
+    if each.first_lines and check_result.violations:
+        begin = ", ".join(f"{name} at {line}" for name, line in _concerned(each, check_result))
         yield Text(f"Lines are counted through all files: {begin}.")
     if each.cut:
         yield Text(f"{listed(each.cut)}: the last line stops in its middle: judged up to there.", style="yellow")
-    elif judgement.truncated:
+    elif check_result.truncated:
         yield Text("The last line stops in its middle: judged up to there.", style="yellow")
-    if judgement.unknown:
-        names = ", ".join(f"{name} ({count})" for name, count in sorted(judgement.unknown.items()))
+    if check_result.unknown:
+        names = ", ".join(f"{name} ({count})" for name, count in sorted(check_result.unknown.items()))
         yield Text(
             f"Events that vsync does not know were passed over: {names}. It knows {', '.join(sorted(KINDS))}."
             + (f" If one of yours is {each.missing}, rename it." if each.missing else ""),
             style="yellow",
         )
-    judged = [finding for finding in judgement.findings if finding.status is not Status.NOT_JUDGED]
+    judged = [finding for finding in check_result.findings if finding.status is not Status.NOT_JUDGED]
     if judged and all(GUARANTEES[finding.guarantee].own for finding in judged) and each.spec is not None:
         yield Text("TLC does not judge a guarantee of your own.", style="dim")
     elif each.spec is not None and not each.disagreement and not each.error:
@@ -217,15 +215,15 @@ def _notes(each: Checked) -> Iterator[Text]:
         yield Text(each.error, style="yellow")
 
 
-def _concerned(each: Checked, judgement: Judgement) -> list[tuple[str, int]]:
+def _concerned(each: Checked, check_result: CheckResult) -> list[tuple[str, int]]:
     """Returns the logs that have lines of the first violations, with the line at which each begins."""
     logs = list(each.first_lines.items())
-    lines = [line for violation in judgement.violations[:VIOLATIONS_MAX] for line in violation.lines]
+    lines = [line for violation in check_result.violations[:VIOLATIONS_MAX] for line in violation.lines]
     places = {bisect_right(logs, line, key=lambda log: log[1]) - 1 for line in lines}
     return [logs[place] for place in sorted(places)]
 
 
-def _said_by_tlc(each: Checked, spec: SpecJudgement) -> Text:
+def _said_by_tlc(each: Checked, spec: SpecCheckResult) -> Text:
     """Returns a line with TLC's verdict, if it agrees."""
     steps = spec.protocol
     told = f"; it accepts {counted(steps.steps, 'protocol event')}" if steps and steps.steps and steps.accepted else ""
@@ -239,27 +237,27 @@ def _said_by_tlc(each: Checked, spec: SpecJudgement) -> Text:
     return Text(f"TLC says the same of the guarantees{where}{told}.", style="green" if spec.accepted else "red")
 
 
-def _reasons(judgement: Judgement) -> dict[str, list[str]]:
+def _reasons(check_result: CheckResult) -> dict[str, list[str]]:
     """Returns the guarantees that are judged in no group, by reason, without those that were not asked for."""
-    judged = {finding.guarantee for finding in judgement.findings if finding.status is not Status.NOT_JUDGED}
+    judged = {finding.guarantee for finding in check_result.findings if finding.status is not Status.NOT_JUDGED}
     reasons: dict[str, list[str]] = defaultdict(list)
-    for name in judgement.with_status(Status.NOT_JUDGED):
+    for name in check_result.with_status(Status.NOT_JUDGED):
         if name not in judged:
-            found = sorted(finding.reason for finding in judgement.findings if finding.guarantee == name)
+            found = sorted(finding.reason for finding in check_result.findings if finding.guarantee == name)
             tested = any(reason.startswith(UNTESTED) for reason in found)
             reasons[UNTESTED if tested else found[0]].append(name)
     reasons.pop(UNASKED, None)
     return reasons
 
 
-def _silent(judgement: Judgement) -> Iterator[Text]:
+def _silent(check_result: CheckResult) -> Iterator[Text]:
     """Yields a few lines about the guarantees that are not judged, with the reasons."""
-    if not judgement.counts.events:
+    if not check_result.counts.events:
         yield Text(
             f"There are no events of the kinds that guarantees speak of: {', '.join(sorted(KINDS))}.", style="dim"
         )
         return
-    reasons = _reasons(judgement)
+    reasons = _reasons(check_result)
     missing = {kind: None for reason in reasons if reason.startswith(LACKING) for kind in _kinds(reason)}
     if missing:
         names = [name for reason in list(reasons) if reason.startswith(LACKING) for name in reasons.pop(reason)]
@@ -276,8 +274,8 @@ def _kinds(reason: str) -> list[str]:
 
 def _explained(each: Checked, columns: int, room: int) -> tuple[list[Text], bool]:
     """Returns explanations of violations, as far as there is room, and whether these are all."""
-    assert each.judgement is not None, "only what was judged can be explained"
-    violations = sorted(each.judgement.violations, key=lambda violation: len(violation.lines))
+    assert each.check_result is not None, "only what was judged can be explained"
+    violations = sorted(each.check_result.violations, key=lambda violation: len(violation.lines))
     if len((examined := each.examined()).events) > EXPLAINED_MAX:
         return [_fitting(columns, room, *_shorter(violations[0])), *_others(violations[1:])], False
 
@@ -323,15 +321,15 @@ def _others(violations: Sequence[Violation]) -> list[Text]:
 
 def _next(each: Checked, columns: int, *, explained: bool) -> list[Text]:
     """Returns commands to type next; none if other commands cannot read the file."""
-    if each.judgement is None or not each.stays:
+    if each.check_result is None or not each.stays:
         return []
     own = each.options
     commands = {} if explained else {command("vsync", "explain", each.file, *own): "says why, event by event"}
-    if each.judgement.counts.events:
+    if each.check_result.counts.events:
         commands[command("vsync", "show", each.file, *own)] = "draws it"
-        if each.judgement.accepted:
+        if each.check_result.accepted:
             commands[command("vsync", "check", "--all", each.file, *own)] = "lists all guarantees"
-    if each.judgement.accepted and each.spec is None and _has_protocol_events(each.path):
+    if each.check_result.accepted and each.spec is None and _has_protocol_events(each.path):
         commands[command("vsync", "check", "--spec", each.file)] = "judges protocol events, too"
     return [suggested(commands, columns)] if commands else []
 
@@ -379,9 +377,9 @@ def _summary(checked: Sequence[Checked]) -> Text:
 
 
 def _brief(each: Checked) -> str:
-    if each.judgement is None:
+    if each.check_result is None:
         return said(each)
-    rejected = each.judgement.accepted and each.spec is not None and each.spec.rejection
+    rejected = each.check_result.accepted and each.spec is not None and each.spec.rejection
     return verdict(each).rpartition(": ")[0] if rejected else verdict(each)
 
 
@@ -389,25 +387,25 @@ def _notes_on_many(checked: Sequence[Checked]) -> Iterator[Text]:
     """Yields what was ignored, and why TLC has not judged: a line for each reason."""
     notes: dict[str, list[str]] = defaultdict(list)
     for each in checked:
-        if each.judgement is None:
+        if each.check_result is None:
             continue
-        if each.judgement.truncated:
+        if each.check_result.truncated:
             notes["stops in the middle of its last line: judged up to there"].append(each.file)
-        if each.judgement.unknown:
+        if each.check_result.unknown:
             notes["has events that vsync does not know, which were passed over"].append(each.file)
-        if not each.judgement.counts.events and each.spec is None and _has_protocol_events(each.path):
+        if not each.check_result.counts.events and each.spec is None and _has_protocol_events(each.path):
             notes["has only protocol events, which --spec judges"].append(each.file)
     for note, files in notes.items():
         more = f", like {len(files) - 1} more," if files[1:] else ""
         yield Text(f"{files[0]}{more} {note}.", style="yellow")
-    errors = (each.error for each in checked if each.error and each.judgement is not None)
+    errors = (each.error for each in checked if each.error and each.check_result is not None)
     yield from (Text(error, style="yellow") for error in dict.fromkeys(errors))
 
 
 def _next_of_many(failing: Sequence[Checked], columns: int) -> list[Text]:
     """Returns commands to type next, for the first file that breaks a guarantee."""
     for each in failing:
-        if each.judgement is not None and not each.judgement.accepted and each.stays:
+        if each.check_result is not None and not each.check_result.accepted and each.stays:
             words = command("vsync", "explain", each.file, *each.options)
             return [Text(), suggested({words: "says why"}, columns)]
     return []
@@ -416,12 +414,12 @@ def _next_of_many(failing: Sequence[Checked], columns: int) -> list[Text]:
 # ------------------------------------------------------------------------------------------------------ tables
 
 
-def table(judgement: Judgement) -> Table:
+def table(check_result: CheckResult) -> Table:
     """Returns a table of the verdicts on all guarantees. Groups with the same verdict share a row."""
-    several = judgement.counts.groups > 1
+    several = check_result.counts.groups > 1
     places = {name: place for place, name in enumerate(GUARANTEES)}
     alike: dict[tuple[int, Status, str], list[Finding]] = defaultdict(list)
-    for finding in judgement.findings:
+    for finding in check_result.findings:
         alike[places[finding.guarantee], finding.status, _sentence(finding)].append(finding)
     result = Table("Guarantee", *(["Groups"] if several else []), "Verdict")
     result.add_column("Tests", justify="right")

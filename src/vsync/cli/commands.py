@@ -2,8 +2,6 @@
 
 A module is imported only when its command runs, so that `vsync --help` is fast. It has `DESCRIPTION`,
 `add_arguments(parser)` and `run(arguments, terminal)`, and may have `EXAMPLES`, which the help shows.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""`vsync completion`: prints a script that makes a shell complete commands, options, names and files.
-
-Spec: none. Paper: none.
-"""
+"""`vsync completion`: prints a script that makes a shell complete commands, options, names and files."""
 
 import argparse
 import sys

@@ -1,6 +1,6 @@
 """Counterexamples of models: prints one state by state, or writes all into a directory, as text and as traces.
 
-Spec: any. Paper: none.
+Spec: any.
 """
 
 from collections.abc import Sequence

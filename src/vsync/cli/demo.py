@@ -15,8 +15,8 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.check.judge import judge_file
-from vsync.check.judgement import Status
+from vsync.check.checker import check_file
+from vsync.check.results import Status
 from vsync.cli import demo_tools
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
@@ -61,17 +61,17 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         except TimeoutError:
             raise EngineError(f"expected the nodes to be done in {SECONDS_MAX} s: try on a less busy machine") from None
         join([(log.name, log) for log in sorted(folder.glob("*.jsonl"))], folder / "trace")
-        judgement = judge_file(folder / "trace")
+        check_result = check_file(folder / "trace")
         if arguments.output:
             write_whole(arguments.output, (folder / "trace").read_text(encoding="utf-8"))
-    violated = [violation.guarantee for violation in judgement.violations]
+    violated = [violation.guarantee for violation in check_result.violations]
     same = all(state == states[1] for state in states.values())
-    held = judgement.with_status(Status.HELD)
+    held = check_result.with_status(Status.HELD)
     verdict = f"{', '.join(violated)} VIOLATED" if violated else f"{len(held)} guarantees hold, none is violated"
-    said = f"The three lists {'are the same' if same else 'DIFFER'}. {judgement.counts.events} events: {verdict}."
+    said = f"The three lists {'are the same' if same else 'DIFFER'}. {check_result.counts.events} events: {verdict}."
     holds = same and not violated
     terminal.show(Text(), Text(said, style="green" if holds else "red"))
-    fields = {"states": states, "events": judgement.counts.events, "violated": violated}
+    fields = {"states": states, "events": check_result.counts.events, "violated": violated}
     return Outcome(exit=Exit.HOLDS if holds else Exit.VIOLATED, fields=fields)
 
 

@@ -1,6 +1,6 @@
 """`vsync demo twenty` and `vsync demo fab`: the paper's two applications, simulated or on real processes.
 
-Spec: none. Paper: Birman and Joseph 1987, sections 1 and 5.
+Paper: Birman and Joseph 1987, sections 1 and 5.
 """
 
 import argparse

@@ -12,7 +12,7 @@ from vsync.cli import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.node.network import Network
-from vsync.node.orders import evict
+from vsync.node.operator_commands import evict
 from vsync.types import Address
 
 DESCRIPTION = (

@@ -4,8 +4,6 @@ The traces are those of the project, in `DIR/traces`, so that the commands of it
 stand. Nothing is overwritten: if a file is there already and says something else, nothing is written at all.
 
 JSON: `directory`, and `written`, a list of the files that were not there yet.
-
-Spec: none. Paper: none.
 """
 
 import argparse

@@ -26,9 +26,9 @@ from rich.text import Text
 
 from vsync.check.examination import Examination
 from vsync.check.explain import Explanation, explanation, explanations
-from vsync.check.judgement import Judgement, Status
 from vsync.check.minimise import Progress, minimised, write_minimised
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.results import CheckResult, Status
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import add_terms, again, refuse_beside, terms_of
 from vsync.cli.outcome import Exit, Outcome
@@ -75,25 +75,27 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terms = terms_of(arguments, asked)
     with rereadable(arguments.file) as path:
         examined = Examination(path, terms)
-        record, judgement = examined.record(), examined.judgement
+        record, check_result = examined.record(), examined.check_result
     header = attrs.evolve(examined.header, profile=terms.profile or examined.header.profile)
     with terminal.progress("asking the judge", None) as meter:
-        found = explanations(record, judgement, _noted(meter, "explaining"))
+        found = explanations(record, check_result, _noted(meter, "explaining"))
     terminal.show(*_that_fit([told(each) for each in found], terminal, whole=arguments.all))
     small = None
     if arguments.minimise:
-        violation = _first(judgement, arguments.file)
+        violation = _first(check_result, arguments.file)
         small = _minimise(arguments.output, header, record, violation, found[0], terminal)
-    if judgement.notes:
-        terminal.show(Text(" ".join(judgement.notes), style="yellow"))
+    if check_result.notes:
+        terminal.show(Text(" ".join(check_result.notes), style="yellow"))
     if not found:
-        terminal.show(Text(_nothing(judgement), style="green" if judgement.with_status(Status.HELD) else "yellow"))
+        terminal.show(
+            Text(_nothing(check_result), style="green" if check_result.with_status(Status.HELD) else "yellow")
+        )
     elif arguments.file != STANDARD_STREAM:
         file = small["file"] if small and small["file"] else arguments.file
-        show = command("vsync", "show", file, *again(terms, asked or (), judgement.profile))
+        show = command("vsync", "show", file, *again(terms, asked or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": small}
-    return Outcome(exit=_exit(judgement), fields=fields)
+    return Outcome(exit=_exit(check_result), fields=fields)
 
 
 def _that_fit(explained: Sequence[Text], terminal: Terminal, *, whole: bool) -> list[Text]:
@@ -137,10 +139,10 @@ def told(found: Explanation) -> Text:
     return text
 
 
-def _first(judgement: Judgement, name: str) -> Violation:
-    if not judgement.violations:
+def _first(check_result: CheckResult, name: str) -> Violation:
+    if not check_result.violations:
         raise InputError(f"{name}: expected a trace that breaks a guarantee, but it breaks none: nothing to minimise")
-    return judgement.violations[0]
+    return check_result.violations[0]
 
 
 def _minimise(
@@ -172,14 +174,14 @@ def _noted(meter: Meter, doing: str) -> Progress:
     return on_step
 
 
-def _nothing(judgement: Judgement) -> str:
-    held = judgement.with_status(Status.HELD)
+def _nothing(check_result: CheckResult) -> str:
+    held = check_result.with_status(Status.HELD)
     if held:
         return f"There is nothing to explain: {len(held)} guarantees held, none is violated."
     return "There is nothing to explain: the trace puts no guarantee to the test."
 
 
-def _exit(judgement: Judgement) -> Exit:
-    if not judgement.accepted:
+def _exit(check_result: CheckResult) -> Exit:
+    if not check_result.accepted:
         return Exit.VIOLATED
-    return Exit.HOLDS if judgement.with_status(Status.HELD) else Exit.NOT_JUDGED
+    return Exit.HOLDS if check_result.with_status(Status.HELD) else Exit.NOT_JUDGED

@@ -1,7 +1,4 @@
-"""Reports failing runs: a paragraph for each kind of failure, with the shortest run that has it.
-
-Spec: none. Paper: none.
-"""
+"""Reports failing runs: a paragraph for each kind of failure, with the shortest run that has it."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -17,7 +17,7 @@ from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.node.network import Network
-from vsync.node.orders import force_restart, waiting_to_restart
+from vsync.node.operator_commands import force_restart, waiting_to_restart
 
 DESCRIPTION = (
     "Restart a service with logs that waits because its latest log is missing. It restarts once, from the farthest log "

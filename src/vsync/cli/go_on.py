@@ -2,7 +2,7 @@
 
 JSON: `left` and `written_off`, the addresses of nodes; `goes_on`. The exit code is 1 if they do not go on.
 
-Spec: SiteViews (Overrule). Paper: none.
+Spec: SiteViews (Overrule).
 """
 
 import argparse
@@ -16,8 +16,8 @@ from vsync.cli import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.node.force_quorum import loss_at
 from vsync.node.network import Network
-from vsync.node.write_off import loss_at
 
 DESCRIPTION = (
     "Tell the nodes that are left to go on without the majority that they wait for. Name any one of them. "

@@ -1,8 +1,6 @@
 """`vsync import`: makes a trace of the logs of Corosync, JGroups or Spread.
 
 JSON: `output`, `events` (how many), `processes` and `profile`.
-
-Spec: none. Paper: none.
 """
 
 import argparse

@@ -1,14 +1,11 @@
-"""The verdicts of `vsync check` as JUnit XML: a suite for each trace, a test for each guarantee.
-
-Spec: none. Paper: none.
-"""
+"""The verdicts of `vsync check` as JUnit XML: a suite for each trace, a test for each guarantee."""
 
 import re
 from collections.abc import Iterator, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from vsync.check.judgement import Status
 from vsync.check.properties import GUARANTEES
+from vsync.check.results import Status
 from vsync.cli.checked import Checked, said
 from vsync.cli.outcome import Exit
 
@@ -33,11 +30,11 @@ def junit(checked: Sequence[Checked]) -> str:
 
 
 def _tests(each: Checked) -> Iterator[tuple[str, str, list[str]]]:
-    judgement = each.judgement
-    if each.error or each.disagreement or (each.exit and judgement and judgement.accepted and not each.unmet):
+    check_result = each.check_result
+    if each.error or each.disagreement or (each.exit and check_result and check_result.accepted and not each.unmet):
         yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or said(each)]
-    for name in GUARANTEES if judgement else ():
-        own = [finding for finding in judgement.findings if finding.guarantee == name] if judgement else []
+    for name in GUARANTEES if check_result else ():
+        own = [finding for finding in check_result.findings if finding.guarantee == name] if check_result else []
         if broken := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
             yield name, "failure", broken
         elif any(finding.status is Status.HELD for finding in own):

@@ -1,8 +1,6 @@
 """`vsync key FILE`: makes the key with which the nodes of a cluster know each other, and encrypt what they say.
 
 JSON: `file`.
-
-Spec: none. Paper: none.
 """
 
 import argparse

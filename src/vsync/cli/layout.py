@@ -1,8 +1,6 @@
 """Fits lines and tables to the width of the screen: lines are broken between words, and names are never cut.
 
 A name that is longer than a line stays whole, and the terminal breaks it, so it can still be copied.
-
-Spec: none. Paper: none.
 """
 
 import os

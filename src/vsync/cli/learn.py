@@ -1,8 +1,6 @@
 """`vsync learn`: serves the lessons, writes them as files, checks them, or grades an exercise.
 
 JSON: `written`, the files; with `--check`, `lessons`, what is wrong with each; for an exercise, `sentence` and `moves`.
-
-Spec: none. Paper: none.
 """
 
 import argparse

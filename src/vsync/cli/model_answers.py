@@ -1,7 +1,4 @@
-"""The answer about models: a line for each model, or for each module if there are many.
-
-Spec: none. Paper: none.
-"""
+"""The answer about models: a line for each model, or for each module if there are many."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence

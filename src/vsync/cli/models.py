@@ -12,7 +12,7 @@ JSON: `models`, a list of objects, see `vsync.engines.models.results_json`; with
 of the models whose counts were rewritten. If one model is checked and violated, `found` is its counterexample: a list
 of `state`, `action` and `changes`. With `--counterexamples` it is `counterexamples`, the paths of the files.
 
-Spec: each `models.toml` below `spec/`. Paper: none.
+Spec: each `models.toml` below `spec/`.
 """
 
 import argparse

@@ -2,7 +2,7 @@
 
 JSON: the fields of `Node.status`, at its end.
 
-Spec: none. Paper: Birman and Joseph 1987, section 4.
+Paper: Birman and Joseph 1987, section 4.
 """
 
 import argparse

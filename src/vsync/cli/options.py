@@ -1,14 +1,11 @@
-"""Checks that several commands need: numbers within bounds, and options that need or exclude others.
-
-Spec: none. Paper: none.
-"""
+"""Checks that several commands need: numbers within bounds, and options that need or exclude others."""
 
 import argparse
 import sys
 from collections.abc import Callable, Iterable
 
-from vsync.check.judgement import selected
 from vsync.check.profiles import PROFILES, Terms
+from vsync.check.results import selected
 from vsync.errors import InputError
 
 

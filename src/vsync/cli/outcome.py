@@ -8,8 +8,6 @@ With `--json` each command writes one object to standard output, also after an e
      "exit_code": 0,                # 0, 1 or 2, in this order
      "error": null,                 # the reason if nothing could be judged, a sentence
      ...}                           # further fields, see the docstring of the command's module
-
-Spec: none. Paper: none.
 """
 
 import enum

@@ -7,7 +7,7 @@ without successors is no error.
 
 JSON: `models`, as for `vsync models`.
 
-Spec: any. Paper: none.
+Spec: any.
 """
 
 import argparse

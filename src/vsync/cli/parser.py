@@ -1,7 +1,4 @@
-"""Reads the arguments of a command, writes its help, and explains wrong arguments.
-
-Spec: none. Paper: none.
-"""
+"""Reads the arguments of a command, writes its help, and explains wrong arguments."""
 
 import argparse
 import difflib

@@ -10,7 +10,7 @@ JSON: `file`, `moves` and `lines` (the numbers replayed), `truncated` (whether t
 `sentence`: the exception in a protocol); with `--step` also `steps`, a list of objects with `line`, `at_ms`, `words`,
 `move` (its object) and `lines` (the objects of the lines that it produced).
 
-Spec: none. Paper: 2.4.
+Paper: 2.4.
 """
 
 import argparse

@@ -1,7 +1,4 @@
-"""Runs a command: handles the signals that end it, and reports its errors.
-
-Spec: none. Paper: none.
-"""
+"""Runs a command: handles the signals that end it, and reports its errors."""
 
 import contextlib
 import os

@@ -10,7 +10,7 @@ For one story, the answer shows what happens in it (`vsync.cli.story`); for seve
 screen. `--all` shows everything.
 
 JSON: `scenarios`, a list of objects with `name`, `title`, `steps`, `events`, `expectations`, `met`, `holds`, `failures`
-(sentences), `judgement` (see `Judgement.as_json`), `spec` (of TLC, see `SpecJudgement.as_json`, or null), `golden`
+(sentences), `judgement` (see `CheckResult.as_json`), `spec` (of TLC, see `SpecCheckResult.as_json`, or null), `golden`
 (null, "same", "written", or the difference) and `trace` (the file, or null); with `--list` only `name` and `title`.
 
 Spec: VSProperties, TraceService, TraceGbcast, TraceSiteViews. Paper: 2.1, 2.4.
@@ -34,7 +34,7 @@ from vsync.cli.options import positive, refuse_alone, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.story import story_of
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import SpecJudgement, judge_by_spec
+from vsync.engines.agreement import SpecCheckResult, check_by_spec
 from vsync.errors import EngineError, InputError
 from vsync.locate import traces_directory
 from vsync.sim.scenario import Scenario, read_scenario
@@ -66,7 +66,7 @@ class Played:
     name: str
     file: Path
     performance: Performance
-    spec: SpecJudgement | None = None
+    spec: SpecCheckResult | None = None
     golden: str = ""
     trace: Path | None = None
     error: str = ""
@@ -76,7 +76,7 @@ class Played:
         """The reasons why the story does not hold."""
         found = list(self.performance.failures)
         if self.spec is not None:
-            found += filter(None, [self.spec.disagreement(self.performance.judgement) or self.spec.rejection])
+            found += filter(None, [self.spec.disagreement(self.performance.check_result) or self.spec.rejection])
         if self.golden not in ("", SAME, WRITTEN):
             found.append(self.golden)
         return tuple(found)
@@ -224,7 +224,7 @@ def _judged_by_spec(played: list[Played], cores: int | None, terminal: Terminal)
             _written(each, paths[-1])
         try:
             with terminal.progress("TLC", 2 * len(paths)) as meter:
-                said = judge_by_spec(paths, cores=cores, on_done=meter.advance)
+                said = check_by_spec(paths, cores=cores, on_done=meter.advance)
         except EngineError as error:
             return [attrs.evolve(each, error=str(error)) for each in played]
     return [attrs.evolve(each, spec=spec, error=spec.unusable) for each, spec in zip(played, said, strict=True)]
@@ -303,7 +303,7 @@ def _table(played: Sequence[Played], arguments: argparse.Namespace) -> Table:
     table = Table("Story")
     for name in ("Steps", "Events", "Expected", "Met"):
         table.add_column(name, justify="right")
-    table.add_column("Judge")
+    table.add_column("TraceChecker")
     if arguments.spec:
         table.add_column("TLC")
     if arguments.golden or arguments.write_golden:
@@ -313,11 +313,11 @@ def _table(played: Sequence[Played], arguments: argparse.Namespace) -> Table:
         cells = [
             each.name,
             len(done.scenario.steps),
-            done.judgement.counts.events,
+            done.check_result.counts.events,
             done.scenario.expectations,
             done.met,
         ]
-        cells.append("accepts" if done.judgement.accepted else "rejects")
+        cells.append("accepts" if done.check_result.accepted else "rejects")
         if arguments.spec:
             cells.append("not judged" if each.spec is None else "accepts" if each.spec.accepted else "rejects")
         if arguments.golden or arguments.write_golden:
@@ -332,12 +332,12 @@ def _as_json(each: Played) -> dict[str, Any]:
         "name": each.name,
         "title": done.scenario.title,
         "steps": len(done.scenario.steps),
-        "events": done.judgement.counts.events,
+        "events": done.check_result.counts.events,
         "expectations": done.scenario.expectations,
         "met": done.met,
         "holds": each.exit is Exit.HOLDS,
         "failures": list(each.failures),
-        "judgement": done.judgement.as_json(),
+        "judgement": done.check_result.as_json(),
         "spec": each.spec.as_json() if each.spec else None,
         "golden": each.golden or None,
         "trace": str(each.trace) if each.trace else None,

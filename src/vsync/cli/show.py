@@ -9,7 +9,7 @@ The verdict is "violated" if the trace breaks a guarantee, and otherwise "holds"
 JSON: `file`, `output`, `group` (the one that is shown first, null for all), `groups` (the names of all that are drawn),
 `events` (how many the first diagram has), `explanations` (as in `vsync explain`).
 
-Spec: VSProperties, VSGroups. Paper: none.
+Spec: VSProperties, VSGroups.
 """
 
 import argparse
@@ -24,8 +24,8 @@ from rich.text import Text
 
 from vsync.check.examination import Examination
 from vsync.check.explain import Explanation, explanations
-from vsync.check.judgement import Judgement, Status
 from vsync.check.properties import GUARANTEES
+from vsync.check.results import CheckResult, Status
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_terms, again, positive, terms_of
 from vsync.cli.outcome import Exit, Outcome
@@ -72,17 +72,17 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     is_itf = arguments.file.lower().endswith(".itf.json")
     with (_from_itf if is_itf else rereadable)(arguments.file) as path:
         examined = Examination(path, terms_of(arguments, None, asked))
-        record, judgement, flushes = examined.record(whole=True), examined.judgement, _flushes(str(path))
-        found = _explained(examined.record(), judgement, arguments.guarantee)
+        record, check_result, flushes = examined.record(whole=True), examined.check_result, _flushes(str(path))
+        found = _explained(examined.record(), check_result, arguments.guarantee)
     if not record.events:
         raise InputError(f"{arguments.file}: expected service events to draw, but there are none")
     groups = _groups(record, arguments.group, found)
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
     sheets = [_sheet(record, group, part, found, flushes) for group in groups]
     failure = failure_of(examined.header)
-    holds = judgement.accepted and not failure and not is_itf
-    verdict = f"The application fails. {failure.error}." if failure else _verdict(judgement)
-    if is_itf and judgement.accepted:
+    holds = check_result.accepted and not failure and not is_itf
+    verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
+    if is_itf and check_result.accepted:
         verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
     name = Path(arguments.file).name
     if str(output).endswith(".svg"):
@@ -94,7 +94,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_others(groups, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if found and not is_itf:
-        explain = command("vsync", "explain", arguments.file, *again(examined.terms, asked, judgement.profile))
+        explain = command("vsync", "explain", arguments.file, *again(examined.terms, asked, check_result.profile))
         terminal.show(Text(), suggested({explain: "says why, event by event"}, terminal.columns))
     fields = {
         "file": str(arguments.file),
@@ -104,7 +104,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
-    return Outcome(exit=Exit.HOLDS if judgement.accepted and not failure else Exit.VIOLATED, fields=fields)
+    return Outcome(exit=Exit.HOLDS if check_result.accepted and not failure else Exit.VIOLATED, fields=fields)
 
 
 @contextlib.contextmanager
@@ -126,13 +126,13 @@ def _others(groups: Sequence[str | None], output: Path | str) -> str:
     return f", those of {ALL if groups[0] is None else f'group {groups[0]}'}; {others}"
 
 
-def _explained(record: Record, judgement: Judgement, asked: str | None) -> list[Explanation]:
+def _explained(record: Record, check_result: CheckResult, asked: str | None) -> list[Explanation]:
     """Returns the explanations, that of the guarantee that was asked for first."""
-    broken = dict.fromkeys(violation.guarantee for violation in judgement.violations)
+    broken = dict.fromkeys(violation.guarantee for violation in check_result.violations)
     if asked is not None and asked not in broken:
         remedy = f"choose from {', '.join(broken)}" if broken else "it breaks none, so leave out --guarantee"
         raise InputError(f"expected a guarantee that the trace breaks, came {asked}: {remedy}")
-    return sorted(explanations(record, judgement), key=lambda each: each.guarantee != asked)
+    return sorted(explanations(record, check_result), key=lambda each: each.guarantee != asked)
 
 
 def _output(arguments: argparse.Namespace) -> Path | str:
@@ -191,11 +191,11 @@ def _flushes(path: str) -> list[tuple[str, int]]:
         ]
 
 
-def _verdict(judgement: Judgement) -> str:
-    if not judgement.accepted:
-        broken = ", ".join(dict.fromkeys(violation.guarantee for violation in judgement.violations))
+def _verdict(check_result: CheckResult) -> str:
+    if not check_result.accepted:
+        broken = ", ".join(dict.fromkeys(violation.guarantee for violation in check_result.violations))
         return f"Violated: {broken}."
-    held = len(judgement.with_status(Status.HELD))
+    held = len(check_result.with_status(Status.HELD))
     return f"No guarantee is violated, {held} held."
 
 

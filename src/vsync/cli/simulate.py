@@ -6,7 +6,7 @@ to `run.jsonl`. This replaces the trace of an earlier run, which its seed can ma
 is also written if the run violates a guarantee. With `--nodes`, the run is one of whole nodes (`vsync.dev.nodes`).
 
 JSON: `seed`, `configuration`, `trace` (the file, null for standard output), `lines`, `settled`, `blocked`,
-`virtual_ms`, `counts` (moves and events, by name), `judgement` (see `Judgement.as_json`), and `failure`, a sentence or
+`virtual_ms`, `counts` (moves and events, by name), `judgement` (`CheckResult.as_json`), and `failure`, a sentence or
 null.
 
 Spec: VSProperties. Paper: Birman and Joseph 1987, section 2.1.
@@ -21,7 +21,7 @@ from typing import Any
 import attrs
 from rich.text import Text
 
-from vsync.check.judgement import Status
+from vsync.check.results import Status
 from vsync.cli.layout import command, counted, suggested
 from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
@@ -213,7 +213,7 @@ def _told(done: Run, earlier: Header | None, columns: int) -> Iterator[Text]:
         commands[command("vsync", "replay", "--step", done.trace)] = "lists its faults, and what the nodes log"
     elif done.counts.get("move found"):
         commands[command("vsync", "replay", "--step", done.trace)] = "goes through it, move by move"
-    if not done.judgement.accepted:
+    if not done.check_result.accepted:
         commands = {command("vsync", "explain", done.trace): "says why, event by event"} | commands
     yield from (Text(), suggested(commands, columns))
 
@@ -224,9 +224,9 @@ def _verdict(done: Run) -> Iterator[Text]:
         more = f"; and {len(reasons) - REASONS_MAX} more" if len(reasons) > REASONS_MAX else ""
         yield Text(f"Seed {done.seed} fails: {'; '.join(reasons[:REASONS_MAX])}{more}.", style="bold red")
         return
-    held = [*done.judgement.with_status(Status.HELD), *(each.guarantee for each in done.progress if each.cases)]
+    held = [*done.check_result.with_status(Status.HELD), *(each.guarantee for each in done.progress if each.cases)]
     unjudged = [
-        *done.judgement.with_status(Status.NOT_JUDGED),
+        *done.check_result.with_status(Status.NOT_JUDGED),
         *(each.guarantee for each in done.progress if not each.cases),
     ]
     silent = [name for name in unjudged if name not in held]
@@ -243,7 +243,7 @@ def _verdict(done: Run) -> Iterator[Text]:
 
 def _amounts(done: Run) -> Text:
     """Returns the size of the run: the numbers of processes, views, messages and so on."""
-    counts = done.judgement.counts
+    counts = done.check_result.counts
     amounts = (
         counted(counts.processes, "process"),
         counted(counts.views, "group view"),
@@ -265,6 +265,6 @@ def _as_json(done: Run) -> dict[str, Any]:
         "blocked": done.blocked,
         "virtual_ms": done.outcome.virtual_ms if done.outcome else None,
         "counts": done.counts,
-        "judgement": done.judgement.as_json(),
+        "judgement": done.check_result.as_json(),
         "failure": done.failure or None,
     }

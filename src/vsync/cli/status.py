@@ -1,8 +1,6 @@
 """`vsync status ADDRESS`: asks a node how it is. The exit code is 0 if it is ready, 1 if not, 2 without an answer.
 
 JSON: the fields of `Node.status`.
-
-Spec: none. Paper: none.
 """
 
 import argparse

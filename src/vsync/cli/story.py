@@ -1,8 +1,6 @@
 """Tells the story of a scenario: its steps, and below each step the events that processes and sites see.
 
 Processes that see the same event after a step share a line. The events of each process stay in their order.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ code is 2, even if another one is violated.
 JSON: `models`, a list of objects, see `vsync.engines.symbolic_models.symbolic_json`; with `--list` only the expected
 results; with `--counterexamples` also `counterexamples`, the paths of the written traces.
 
-Spec: `spec/apalache/apalache.toml`. Paper: none.
+Spec: `spec/apalache/apalache.toml`.
 """
 
 import argparse

@@ -2,8 +2,6 @@
 
 On a terminal, progress is a bar that vanishes at the end. Elsewhere, as in the log of a build, it is a line from time
 to time. If standard output is not a terminal, tables are as wide as they need to be, unless COLUMNS is set.
-
-Spec: none. Paper: none.
 """
 
 import contextlib

@@ -141,7 +141,7 @@ def _of_runs(campaign: Campaign) -> str:
 
 
 def _of_judge(campaign: Campaign) -> str:
-    broken = sorted({each.guarantee for run in campaign.report.failures for each in run.judgement.violations})
+    broken = sorted({each.guarantee for run in campaign.report.failures for each in run.check_result.violations})
     tested = len([cases for cases in campaign.report.cases.values() if cases])
     return f"violated: {', '.join(broken)}" if broken else f"{tested} guarantees were put to the test, and hold"
 

@@ -4,7 +4,6 @@
 with a destination that has just crashed. ``growth`` measures systems of more and more sites with the same load per
 site: overlapping groups of eight, and a sequence of multicasts.
 
-Spec: none.
 Paper: Birman and Joseph 1987, sections 3.1 and 7, Table I and Figure 2.
 """
 

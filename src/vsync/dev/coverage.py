@@ -5,7 +5,7 @@ whole nodes. The traces are the golden ones and those listed in ``spec/traces/co
 explains each part that is not covered. An uncovered part without an explanation is a gap; an explanation of a covered
 part is outdated. Both are reported.
 
-Spec: the Trace modules, ``spec/traces/coverage.toml``. Paper: none.
+Spec: the Trace modules, ``spec/traces/coverage.toml``.
 """
 
 from __future__ import annotations
@@ -140,7 +140,7 @@ def released_traces() -> list[Path]:
     return sorted((traces_directory() / "released").glob("*.jsonl.gz"))
 
 
-def judged_traces(explained: Explained) -> list[Path]:
+def checked_traces(explained: Explained) -> list[Path]:
     """The traces that TLC judges to measure coverage, the golden ones first."""
     return [*golden_traces(), *(traces_directory() / name for name in explained.traces)]
 

@@ -2,9 +2,6 @@
 
 A small driver for measurements and tests: what runs on each site is what would run on a node. Without a ``pace``, no
 site suspects another by itself; whoever drives the sites says when one has failed.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations
@@ -16,8 +13,8 @@ from itertools import count
 from typing import Any
 
 from vsync.effects import Cease, ForProcess, SendDatagram, SetTimerFor, SiteEffect, ToProcess
-from vsync.linked_site import LinkedEffect, LinkedSite
 from vsync.site import Site
+from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, SiteView
 
 LATENCY_MS = 5

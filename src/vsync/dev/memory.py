@@ -4,7 +4,6 @@ After each round, all is as it was before: everything multicast is delivered, wh
 may then depend on who is there, not on who or what ever was.
 
 Spec: MCAbcast!NumbersHeldInv, MCCbcastLists!RememberedInv.
-Paper: none.
 """
 
 from __future__ import annotations

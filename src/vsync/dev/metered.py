@@ -4,7 +4,6 @@ All packets have the same latency. Each packet has a depth: the length of the lo
 that led to it since the meter was set. So the depth of a site when it delivers a multicast is the number of message
 delays before the delivery.
 
-Spec: none.
 Paper: Birman and Joseph 1987, sections 3.1, 3.4 and 7 (the cost of the primitives).
 """
 

@@ -18,9 +18,9 @@ from typing import Final, TypeVar
 
 import attrs
 
-from vsync.check.judge import judge_file
-from vsync.check.judgement import Judgement
-from vsync.engines.agreement import SpecJudgement, judge_by_spec
+from vsync.check.checker import check_file
+from vsync.check.results import CheckResult
+from vsync.engines.agreement import SpecCheckResult, check_by_spec
 from vsync.traces.format import (
     ABCAST,
     UNIFORM,
@@ -65,22 +65,22 @@ class Negative:
 
 
 @attrs.frozen(kw_only=True)
-class JudgedNegative:
+class CheckedNegative:
     """A changed trace with the verdicts of both judges."""
 
     negative: Negative
-    judgement: Judgement
-    spec: SpecJudgement
+    check_result: CheckResult
+    spec: SpecCheckResult
 
     @property
     def rejected(self) -> bool:
         """Whether the streaming judge finds a guarantee broken; if the judges agree, so does TLC."""
-        return not self.judgement.accepted
+        return not self.check_result.accepted
 
     @property
     def disagreement(self) -> str:
         """How the judges differ; empty if they agree."""
-        return self.spec.disagreement(self.judgement)
+        return self.spec.disagreement(self.check_result)
 
 
 Operator = Callable[[Record], Iterator[Change]]
@@ -116,15 +116,15 @@ def negatives_of(name: str, header: Header, run: Record, each: int, directory: P
 
 def judged(
     negatives: Sequence[Negative], *, cores: int | None = None, on_done: Callable[[int], None] = lambda traces: None
-) -> list[JudgedNegative]:
+) -> list[CheckedNegative]:
     """Judges changed traces with both judges, and returns the verdicts in the order of the traces.
 
-    Arguments and errors: as for `judge_by_spec`.
+    Arguments and errors: as for `check_by_spec`.
     """
     paths = [negative.path for negative in negatives]
-    said = judge_by_spec(paths, cores=cores, on_done=on_done)
+    said = check_by_spec(paths, cores=cores, on_done=on_done)
     return [
-        JudgedNegative(negative=negative, judgement=judge_file(negative.path), spec=spec)
+        CheckedNegative(negative=negative, check_result=check_file(negative.path), spec=spec)
         for negative, spec in zip(negatives, said, strict=True)
     ]
 

@@ -2,8 +2,6 @@
 
 Only statements inside functions count. A statement is identified by its module, its function and the text of its first
 line, not by a line number, which would change with every edit.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations
@@ -18,9 +16,9 @@ from typing import Any
 
 from attrs import frozen
 
+from vsync.compat import new_name
 from vsync.errors import EngineError
 from vsync.locate import how_to_install
-from vsync.moved import new_name
 
 
 @frozen(kw_only=True, order=True)

@@ -21,10 +21,10 @@ from typing import Any, Final
 import attrs
 
 from vsync.actions import ARGUMENTS
-from vsync.check.judgement import Judgement, TlcJudgement, disagreement
+from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.engines.clocked import as_one_run
 from vsync.engines.parts import Parts
-from vsync.engines.protocol import OnEvaluated, ProtocolJudgement, judge_protocol_with_tlc
+from vsync.engines.protocol import OnEvaluated, ProtocolJudgement, check_protocol_with_tlc
 from vsync.engines.service import judge_files_with_tlc
 from vsync.errors import EngineStopped, InputError
 from vsync.traces.format import of_other_protocols, open_trace
@@ -36,14 +36,14 @@ PART_MIN: Final = 20
 
 
 @attrs.frozen(kw_only=True)
-class SpecJudgement:
+class SpecCheckResult:
     """TLC's verdict on one trace.
 
     `service` is the verdict on the service events, and `protocol` the one on the protocol events. `protocol` is None if
     there are none, or if they cannot be judged; `unusable` is then the reason.
     """
 
-    service: TlcJudgement
+    service: TlcCheckResult
     protocol: ProtocolJudgement | None = None
     unusable: str = ""
 
@@ -59,12 +59,12 @@ class SpecJudgement:
             return ""
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
-    def disagreement(self, judgement: Judgement | TlcJudgement) -> str:
+    def disagreement(self, check_result: CheckResult | TlcCheckResult) -> str:
         """Returns how TLC's verdict differs from that of the streaming judge; empty if they agree."""
-        differences = disagreement(judgement, self.service)
+        differences = disagreement(check_result, self.service)
         if differences:
             return f"the streaming judge and TLC disagree: {differences}"
-        if judgement.accepted and self.rejection:
+        if check_result.accepted and self.rejection:
             return f"the guarantees hold, but {self.rejection}"
         return ""
 
@@ -89,7 +89,7 @@ class SpecJudgement:
         }
 
 
-def judge_by_spec(
+def check_by_spec(
     paths: Sequence[Path | str],
     guarantees: Iterable[str] | None = None,
     *,
@@ -97,18 +97,18 @@ def judge_by_spec(
     on_done: Callable[[int], None] = lambda traces: None,
     on_evaluated: OnEvaluated | None = None,
     chosen: Mapping[Path | str, Parts] | None = None,
-) -> list[SpecJudgement]:
+) -> list[SpecCheckResult]:
     """Judges the traces in files with TLC, and returns the verdicts in the order of the files.
 
-    Arguments and errors: as for `judged_by_spec`.
+    Arguments and errors: as for `checked_by_spec`.
     """
     said = dict(
-        judged_by_spec(paths, guarantees, cores=cores, on_done=on_done, on_evaluated=on_evaluated, chosen=chosen)
+        checked_by_spec(paths, guarantees, cores=cores, on_done=on_done, on_evaluated=on_evaluated, chosen=chosen)
     )
     return [said[index] for index in range(len(paths))]
 
 
-def judged_by_spec(
+def checked_by_spec(
     paths: Sequence[Path | str],
     guarantees: Iterable[str] | None = None,
     *,
@@ -117,7 +117,7 @@ def judged_by_spec(
     on_evaluated: OnEvaluated | None = None,
     stop: threading.Event | None = None,
     chosen: Mapping[Path | str, Parts] | None = None,
-) -> Iterator[tuple[int, SpecJudgement]]:
+) -> Iterator[tuple[int, SpecCheckResult]]:
     """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
 
     `guarantees` names the guarantees to judge. `cores` is the number of cores to use, all if None. `on_done` gets the
@@ -147,7 +147,7 @@ def judged_by_spec(
                 if not waiting[number]:
                     service, protocol = (each.result() for each, of in running.items() if of == number)
                     for index, of_service, (steps, unusable) in zip(parts[number], service, protocol, strict=True):
-                        yield index, SpecJudgement(service=of_service, protocol=steps, unusable=unusable)
+                        yield index, SpecCheckResult(service=of_service, protocol=steps, unusable=unusable)
         except EngineStopped:
             pool.shutdown(cancel_futures=True)
         except BaseException:
@@ -181,7 +181,7 @@ def _judge_protocol(
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []
 
     try:
-        told = judge_protocol_with_tlc(steps(), stop=stop, on_evaluated=on_evaluated, cores=cores)
+        told = check_protocol_with_tlc(steps(), stop=stop, on_evaluated=on_evaluated, cores=cores)
     except InputError as problem:
         if len(paths) == 1:
             return [(None, f"{paths[0]}: {_lacking_argument(paths[0]) or problem}")]
@@ -189,14 +189,14 @@ def _judge_protocol(
         parts = (paths[:half], paths[half:])
         return [each for part in parts for each in _judge_protocol(part, stop, on_evaluated, cores)]
     return [
-        (_at_line_of_file(judgement, lines) if judgement.steps + judgement.unjudged else None, reason)
-        for judgement, lines, reason in zip(told, numbers, foreign, strict=True)
+        (_at_line_of_file(check_result, lines) if check_result.steps + check_result.unjudged else None, reason)
+        for check_result, lines, reason in zip(told, numbers, foreign, strict=True)
     ]
 
 
 def _lacking_argument(path: Path | str) -> str:
     """Says which step is the first to lack an argument of its action, if any does. TLC would name no line."""
-    import vsync.linked_site  # noqa: F401 (registers the actions)
+    import vsync.site.linked_site  # noqa: F401 (registers the actions)
 
     with open_trace(path) as reader:
         for line, fields in reader.objects():
@@ -207,7 +207,7 @@ def _lacking_argument(path: Path | str) -> str:
     return ""
 
 
-def _at_line_of_file(judgement: ProtocolJudgement, numbers: Sequence[int]) -> ProtocolJudgement:
+def _at_line_of_file(check_result: ProtocolJudgement, numbers: Sequence[int]) -> ProtocolJudgement:
     """Returns the verdict with its line number in the file, where blank lines count."""
-    line = None if judgement.line is None else numbers[judgement.line - 2]
-    return attrs.evolve(judgement, line=line)
+    line = None if check_result.line is None else numbers[check_result.line - 2]
+    return attrs.evolve(check_result, line=line)

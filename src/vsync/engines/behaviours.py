@@ -12,7 +12,7 @@ counterexamples of Apalache, they are written process by process, and the judges
 A message may be for only some members of the view. Histories lack its destinations, so they are taken from the messages
 in other variables.
 
-Spec: VSProperties (histories), VSGroups (logs). Paper: none.
+Spec: VSProperties (histories), VSGroups (logs).
 """
 
 import re

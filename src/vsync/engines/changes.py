@@ -7,7 +7,7 @@ value.
 A view is described by its number and members, a message by its sender and number, and a packet by its type. Empty
 fields are left out.
 
-Spec: any; the names are those of Network, VSProperties and VSGroups. Paper: none.
+Spec: any; the names are those of Network, VSProperties and VSGroups.
 """
 
 from collections import Counter

@@ -2,7 +2,7 @@
 
 A configuration has sections, each opened by a word such as INVARIANTS. Other syntax does not matter here.
 
-Spec: any. Paper: none; the notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
+The notation is that of Lamport, *Specifying Systems* (2002), section 14.7.1.
 """
 
 import re

@@ -12,7 +12,7 @@ In TLC 2.15, this mode
 - fails with a null pointer if a worker registers just as the work ends, so such a check is made again;
 - always ends with exit code 0, so its output decides: success needs the message that says so.
 
-Spec: any. Paper: none; the mode is described in the help of the TLA+ Toolbox, "Running TLC in Distributed Mode".
+The mode is described in the help of the TLA+ Toolbox, "Running TLC in Distributed Mode".
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The process has its own session (on Windows, its own process group), so that its child processes end with it. That holds
 whether the run ends by itself, by a time limit, by `stop`, by Ctrl-C or by SIGTERM. Its output is read while it runs.
-
-Spec: none. Paper: none.
 """
 
 import contextlib

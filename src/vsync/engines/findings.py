@@ -3,7 +3,7 @@
 Each state is described by the action that led to it, with its arguments, and by what changed. `vsync.engines.steps`
 finds the actions, and `vsync.engines.changes` describes the changes.
 
-Spec: any. Paper: none.
+Spec: any.
 """
 
 from collections.abc import Iterator, Sequence

@@ -8,7 +8,7 @@ violation.
 
 `vsync.engines.values` describes the Python values, and `vsync.engines.behaviours` converts a run to a trace.
 
-Spec: none. Paper: none. The format: Apalache's ADR 015.
+The format: Apalache's ADR 015.
 """
 
 import json

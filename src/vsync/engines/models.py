@@ -32,7 +32,7 @@ The number of distinct states of a complete run does not depend on the number of
 compared only after runs with one worker. Small models run in parallel with one worker each. Long ones of the full tier
 run alone with all workers, but liveness is always checked with one (see `vsync.engines.tlc`).
 
-Spec: each `models.toml` below `spec/`, and the configurations beside it. Paper: none.
+Spec: each `models.toml` below `spec/`, and the configurations beside it.
 """
 
 import difflib

@@ -4,7 +4,7 @@ TLC's time grows with the fourth power of the number of messages. So a longer tr
 installs, leaves and crashes, and with a few messages that follow each other. The messages of the violations that the
 streaming judge names are one more part. If that is still too much, the parts next to changes of view go first.
 
-Spec: TraceService. Paper: none.
+Spec: TraceService.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from typing import Final
 
 import attrs
 
+from vsync.check.checker import check_without
 from vsync.check.examination import Examination
-from vsync.check.judge import judge_without
-from vsync.check.judgement import FirstEvents, TlcJudgement
+from vsync.check.results import FirstEvents, TlcCheckResult
 from vsync.traces.format import ServiceEvent
 from vsync.traces.merge import merge
 
@@ -42,14 +42,14 @@ class Parts:
         """How many different events they have."""
         return len({event.line for sequence in self.sequences for event in sequence})
 
-    def together(self, verdicts: Iterable[FirstEvents]) -> TlcJudgement:
+    def together(self, verdicts: Iterable[FirstEvents]) -> TlcCheckResult:
         """One verdict from those on the sequences."""
         broken = sorted((item for each in verdicts for item in each.items()), reverse=True)
-        return TlcJudgement(first_events={key: line for key, line in broken if key[1] not in self.excluded})
+        return TlcCheckResult(first_events={key: line for key, line in broken if key[1] not in self.excluded})
 
-    def streamed(self) -> TlcJudgement:
+    def streamed(self) -> TlcCheckResult:
         """What the streaming judge says of them."""
-        return self.together(judge_without(each, self.excluded).first_events for each in self.sequences)
+        return self.together(check_without(each, self.excluded).first_events for each in self.sequences)
 
 
 def whole_of(examination: Examination, lines: int | None = None) -> Parts:
@@ -65,7 +65,7 @@ def parts_of(examination: Examination) -> Parts:
     frame, messages = reading.frame(), len(reading.route)
     if messages <= WHOLE_MESSAGES_MAX and len(frame) <= FRAME_EVENTS_MAX:
         return whole_of(examination)
-    named = {line for each in examination.judgement.violations for line in each.lines}
+    named = {line for each in examination.check_result.violations for line in each.lines}
     accused = {m for line, m in reading.ledger.mentions() if line in named}
     starts = range(0, max(1, messages), PART_MESSAGES)
     size = len(frame) + reading.ledger.kinds.total() // len(starts)

@@ -4,7 +4,7 @@ These pinned counts must be the same in every later run, so they change only on 
 line, to keep everything else. Before it is replaced, the new text is read as TOML, and may differ from the old one only
 in the pins.
 
-Spec: each `models.toml` below `spec/`. Paper: none.
+Spec: each `models.toml` below `spec/`.
 """
 
 import os

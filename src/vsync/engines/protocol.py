@@ -68,7 +68,7 @@ class ProtocolJudgement:
     reason: str = ""
 
 
-def judge_protocol_with_tlc(
+def check_protocol_with_tlc(
     traces: Iterable[Sequence[Line]],
     *,
     timeout_seconds: float | None = None,

@@ -3,7 +3,7 @@
 Apalache checks the types of every definition that it sees, and it replaces `X` by `OVERRIDE_X` only after that. So a
 definition that only TLC needs, or one like `NoMessage == <<>>`, would make it refuse the whole model.
 
-Spec: `spec/apalache/`. Paper: none.
+Spec: `spec/apalache/`.
 """
 
 import re

@@ -8,7 +8,7 @@ the first time.
 A name that ends with `Inv` is a formula about a state, one that ends with `Step` about a step. They are defined in the
 module of the model, in one that it extends, or in one whose name ends with `_Reached`.
 
-Spec: the modules `MC..._Reached`. Paper: none.
+Spec: the modules `MC..._Reached`.
 """
 
 import re

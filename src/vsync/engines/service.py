@@ -22,9 +22,9 @@ import attrs
 
 import vsync.check.guarantees  # noqa: F401 (registers the checkers)
 from vsync.check.examination import Examination
-from vsync.check.judgement import TlcJudgement, lacking, selected
 from vsync.check.profiles import Terms
 from vsync.check.properties import GUARANTEES
+from vsync.check.results import TlcCheckResult, lacking, selected
 from vsync.engines.parts import Parts, whole_of
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
@@ -112,7 +112,7 @@ def judge_files_with_tlc(
     *,
     stop: threading.Event | None = None,
     parts: Mapping[Path | str, Parts] | None = None,
-) -> list[TlcJudgement]:
+) -> list[TlcCheckResult]:
     """Judges the traces in files with TLC, and returns one verdict for each, in their order.
 
     `parts` says what is judged of each file, if not all of it.
@@ -125,17 +125,17 @@ def judge_files_with_tlc(
             return whole_of(Examination(file, terms))
 
     traces = [parts[path] if parts else whole(path) for path in paths]
-    said = iter(judge_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES))
+    said = iter(check_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES))
     return [trace.together([next(said).first_events for _ in trace.sequences]) for trace in traces]
 
 
-def judge_with_tlc(
+def check_with_tlc(
     traces: Sequence[Sequence[ServiceEvent]],
     *,
     timeout_seconds: float | None = None,
     stop: threading.Event | None = None,
     promised: Iterable[str] | None = None,
-) -> list[TlcJudgement]:
+) -> list[TlcCheckResult]:
     """Judges merged traces with TLC, and returns one verdict for each, in their order.
 
     As with the streaming judge, a guarantee is left out if the trace lacks the events that it needs, or if it is judged
@@ -146,7 +146,7 @@ def judge_with_tlc(
     for batch in _batches([_sequence(trace) for trace in traces]):
         for sequence, first_false in zip(batch, _judge(batch, timeout_seconds, stop), strict=True):
             lines = {key: line for key, line in _lines(sequence, first_false).items() if key[1] not in left_out}
-            judgements.append(TlcJudgement(first_events=lines))
+            judgements.append(TlcCheckResult(first_events=lines))
     return judgements
 
 

@@ -10,7 +10,7 @@ of another one (`SendTo`).
 The result is only used in descriptions. If an action cannot be found, for example in a module with unusual syntax, its
 step keeps TLC's name.
 
-Spec: any. Paper: none.
+Spec: any.
 """
 
 import re

@@ -18,7 +18,7 @@ An inductive model has `start` instead of `length`: the invariant in a form that
 also have `implies`, the property that follows from the invariant. If a violation is expected, `fails` names the
 question that finds it: "at first", "step" or "implies".
 
-Spec: `spec/apalache/apalache.toml` and `spec/apalache/AP*.tla`. Paper: none.
+Spec: `spec/apalache/apalache.toml` and `spec/apalache/AP*.tla`.
 """
 
 import threading

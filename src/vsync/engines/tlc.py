@@ -16,7 +16,7 @@ TLC runs with `-tool`, and `vsync.engines.tlc_output` reads its output. These se
 - The JVM ends at the first OutOfMemoryError: otherwise, TLC may catch it in a side thread and report success.
 - `JAVA_TOOL_OPTIONS` and similar variables are not passed on, as they would override these settings.
 
-Spec: any. Paper: none; TLC is described in Lamport, *Specifying Systems* (2002), chapter 14.
+TLC is described in Lamport, *Specifying Systems* (2002), chapter 14.
 """
 
 import contextlib

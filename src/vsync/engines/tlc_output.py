@@ -5,7 +5,7 @@ only quoted. Text outside the frames comes from SANY until parsing ends, and lat
 values. Success needs the message that says so, no error message, and exit code 0. Every other verdict also has its exit
 code. If they contradict each other, an EngineError is raised.
 
-Spec: any. Paper: none; the codes are those of `tlc2.output.EC` in TLC's source.
+The codes are those of `tlc2.output.EC` in TLC's source.
 """
 
 import enum

@@ -6,7 +6,7 @@ hashable.
 
 TLC writes states in the notation of TLA+, which `read_state` reads. Apalache writes JSON: see `vsync.engines.itf`.
 
-Spec: any. Paper: none; the notation is that of Lamport, *Specifying Systems* (2002), chapter 14.
+The notation is that of Lamport, *Specifying Systems* (2002), chapter 14.
 """
 
 import re

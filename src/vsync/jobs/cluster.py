@@ -3,8 +3,6 @@
 The workers must have exactly the same files of vsync as this process, as another version may give another run for the
 same seed. This is checked first. If a worker dies, Dask gives its task to another one. An error is raised if several
 workers die of the same task, or if no worker is left.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

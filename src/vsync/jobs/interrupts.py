@@ -2,8 +2,6 @@
 
 Python turns Ctrl-C into an exception, which may come between any two steps of the main thread: also in the
 middle of starting another process, when nobody knows yet whom to end. `held_back` keeps such steps whole.
-
-Spec: none. Paper: none.
 """
 
 import contextlib

@@ -4,8 +4,6 @@ Two things get in the way. While z3 solves, it catches Ctrl-C itself and answers
 hard. And Python ignores exceptions raised in `__del__`, which z3's objects run all the time, so a KeyboardInterrupt can
 get lost there. Therefore code that uses z3 runs inside `vsync.jobs.interrupts.held_back`. z3 solves in a second thread,
 while the main thread waits and lets signals through.
-
-Spec: none. Paper: none.
 """
 
 from concurrent.futures import ThreadPoolExecutor, wait

@@ -1,8 +1,6 @@
 """Time limits for code that may never end, such as a decoder or a state machine with a planted bug.
 
 On Unix, a timer sends a signal. Windows has no such timers, so a thread watches the clock.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

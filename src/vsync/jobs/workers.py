@@ -6,8 +6,6 @@ themselves.
 
 Processes are spawned, not forked, because the caller may have threads. With one core, no process is started and
 `multiprocessing` is not imported, so that this also works in a browser.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

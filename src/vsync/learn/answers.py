@@ -8,8 +8,6 @@ earlier one.
     {"do": "grade", "exercise": "causal", "code": "..."}                   ->  as ``graded``
 
 What cannot be answered gives {"error": "..."}. Moves that cannot be made are passed over.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

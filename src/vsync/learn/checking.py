@@ -1,6 +1,6 @@
 """Plays a lesson from end to end, as `vsync learn --check` does.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The lessons as plain files for any web server. Pyodide plays the protocols there, from wheels beside the pages.
-
-Spec: none. Paper: none.
-"""
+"""The lessons as plain files for any web server. Pyodide plays the protocols there, from wheels beside the pages."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A frame: all that the page shows of a run at one moment, as JSON.
-
-Spec: none. Paper: none.
-"""
+"""A frame: all that the page shows of a run at one moment, as JSON."""
 
 from __future__ import annotations
 
@@ -19,9 +16,9 @@ from vsync.check.explain_words import told
 from vsync.learn.facts import delivered_by, record_of, trace_of, views_of
 from vsync.learn.group import name_of
 from vsync.learn.stage import Stage, link
+from vsync.show.in_flight import with_packets
 from vsync.show.layout import Diagram, laid_out
 from vsync.show.svg import drawn
-from vsync.show.under_way import with_packets
 from vsync.traces.record import Record
 
 COLUMN_WIDTH: Final = 164
@@ -53,7 +50,7 @@ def frame_of(stage: Stage) -> dict[str, Any]:
 def picture_of(stage: Stage) -> tuple[Record, Diagram, tuple[Explanation, ...]]:
     """The run, its diagram with the packets under way, and why it is wrong, if it is."""
     record = record_of(stage)
-    found = explanations(record, stage.judge.judgement()) if stage.violations else ()
+    found = explanations(record, stage.judge.result()) if stage.violations else ()
     marked = [event.line for event in found[0].events] if found else []
     events = [e for e in record.events if getattr(e, "state", "") != "{}" or e.line in marked]
     diagram = laid_out(record, events, in_time=True, marked=marked, column_width=COLUMN_WIDTH)

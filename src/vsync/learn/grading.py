@@ -3,7 +3,7 @@
 A function in a protocol is wrong if a guarantee is violated. It is wrong, too, if the members get less far than with
 the right protocol after the same moves: a protocol that never does anything is safe, and useless.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Lessons as teachers write them: prose under headings, with lines like `> do: crash A`. `README.md` has the format.
-
-Spec: none. Paper: none.
-"""
+"""Lessons as teachers write them: prose under headings, with lines like `> do: crash A`. `README.md` has the format."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The broken protocols of the lessons: the mutants of `vsync dev mutants`, and some mistakes that beginners make.
-
-Spec: none. Paper: none.
-"""
+"""The broken protocols of the lessons: the mutants of `vsync dev mutants`, and some mistakes that beginners make."""
 
 from __future__ import annotations
 

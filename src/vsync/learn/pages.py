@@ -1,6 +1,6 @@
 """The files of the pages. Each step of a lesson is played here, so that it can be walked without any Python.
 
-Spec: the definition of each action. Paper: none.
+Spec: the definition of each action.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Runs on the stage: played from a schedule, drawn from a seed, and made smaller.
-
-Spec: none. Paper: none.
-"""
+"""Runs on the stage: played from a schedule, drawn from a seed, and made smaller."""
 
 from __future__ import annotations
 
@@ -55,7 +52,7 @@ def drawn(setting: Setting, protocol: Patch, seed: int, start: Sequence[str] = (
 
 def broken_in(stage: Stage) -> list[str]:
     """The guarantees that a run violates, without those that only follow."""
-    return [*dict.fromkeys(each.guarantee for each in stage.judge.judgement().violations)] if stage.violations else []
+    return [*dict.fromkeys(each.guarantee for each in stage.judge.result().violations)] if stage.violations else []
 
 
 def shortest(schedule: Sequence[str], fails: Callable[[list[str]], object]) -> list[str]:

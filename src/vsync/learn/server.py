@@ -2,8 +2,6 @@
 
 The server runs a student's code. So it listens on loopback only, refuses other hosts and origins, and has all pages
 under a secret path, which other users of the machine cannot guess.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.live import LiveJudge
+from vsync.check.live import LiveChecker
 from vsync.check.properties import Violation
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.learn.group import GROUP, LessonWorld, name_of
@@ -61,7 +61,7 @@ class Stage:
         self.events: list[Line] = []
         self.actions: list[Line] = []
         self.violations: list[Violation] = []
-        self.judge = LiveJudge(Header())
+        self.judge = LiveChecker(Header())
         self._texts: dict[str, str] = {}
         self._sent: list[str] = []
         self._started = self.world.processes()

@@ -21,7 +21,7 @@ from vsync.node.driver import Told
 from vsync.node.duties import Duties
 from vsync.node.events import no_group
 from vsync.node.notices import Notices
-from vsync.node.seats import Seats
+from vsync.node.seats import Memberships
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address, Group
 
@@ -29,10 +29,10 @@ UNCHECKED_BYTES_MAX: Final = 1 << 18
 """After how many delivered bytes, at most, the site looks whether the process keeps up."""
 
 
-class Attendant:
+class ProcessProxy:
     """A new process at a site, which speaks this ``version`` of the calls. ``calls`` are those that wait."""
 
-    def __init__(self, duties: Duties, hearer: calls.Hearer, version: int) -> None:
+    def __init__(self, duties: Duties, hearer: calls.NoticeListener, version: int) -> None:
         self.duties = duties
         self.driver = driver = duties.driver
         self.version = version
@@ -40,7 +40,7 @@ class Attendant:
         self.hearer = hearer
         self.address = self.site.who.process(next(driver.numbers))
         self.notices = Notices(hearer, is_open=driver.check_activity())
-        self.seats = Seats(duties, self.address, self.notices, can_stream=version > 1)
+        self.seats = Memberships(duties, self.address, self.notices, can_stream=version > 1)
         self._say = self.notices.say
         self.calls: deque[calls.Call] = deque()
         self.has_ended = self._is_reported = False

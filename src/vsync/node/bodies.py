@@ -1,9 +1,6 @@
 """The bodies of an application's messages as bytes: MessagePack, in which an address stands as its text.
 
 Bodies travel in parcels. A parcel is an array of them, so all can be decoded in one call.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -357,7 +357,7 @@ class Line(Protocol):
         """Have ``Majority`` told when the lease ends even if the site cannot say so; or stop that."""
 
 
-class Hearer(Protocol):
+class NoticeListener(Protocol):
     """Where the notices for a process go."""
 
     def told(self, notice: Notice) -> None: ...
@@ -375,7 +375,7 @@ class Access(Protocol):
 
     async def open(self) -> None: ...
 
-    async def start(self, hearer: Hearer) -> Line:
+    async def start(self, hearer: NoticeListener) -> Line:
         """Start a process, when the site is ready.  Errors: ``Refused`` if this is not open."""
 
     def another(self) -> Access:

@@ -15,7 +15,7 @@ from typing import Final, Self
 
 from vsync.errors import RemoteProtocolError, VsyncError
 from vsync.node import calls
-from vsync.node.attendant import Attendant
+from vsync.node.attendant import ProcessProxy
 from vsync.node.embedded import Embedded
 from vsync.node.network import Network
 from vsync.node.settings import Settings
@@ -79,14 +79,14 @@ class Daemon:
 
 
 class Guest:
-    """One connection, and the ``Hearer`` of its process."""
+    """One connection, and the ``NoticeListener`` of its process."""
 
     def __init__(self, site: Embedded) -> None:
         self.site = site
         self.connection = UnixConnection(self._received, calls.Call)
         self.connection.last_word = calls.Excluded
         self.connection.closed.add_done_callback(self._closed)
-        self._attendant: Attendant | None = None
+        self._attendant: ProcessProxy | None = None
         self._starting: asyncio.Task[None] | None = None
         self._reading = calls.Reading(0, behind=False)
         self._waiting_bytes = self._written = self._idle_seconds = self._full_seconds = 0
@@ -128,7 +128,7 @@ class Guest:
         if self._is_paused and not attendant.has_ended:
             self.told(self.site.about())  # only writing shows now whether it has died
 
-    def _may_hang(self, attendant: Attendant) -> bool:
+    def _may_hang(self, attendant: ProcessProxy) -> bool:
         """Whether this is a member from which a report is due, or which the system shows as stopped."""
         is_report_due = self._reports and not self._is_paused
         return bool(attendant.seats.addresses()) and (is_report_due or self.connection.is_peer_stopped())
@@ -154,7 +154,7 @@ class Guest:
         else:
             self._take(self._attendant, call)
 
-    def _take(self, attendant: Attendant, call: calls.Call) -> None:
+    def _take(self, attendant: ProcessProxy, call: calls.Call) -> None:
         attendant.take(call)
         if type(call) is calls.State or type(call) is calls.Give:
             self._idle_seconds = 0
@@ -162,7 +162,7 @@ class Guest:
         if self._waiting_bytes > WAITING_BYTES_MAX and not self._is_paused:
             self._look_at(attendant)
 
-    def _look_at(self, attendant: Attendant) -> None:
+    def _look_at(self, attendant: ProcessProxy) -> None:
         self._waiting_bytes = sum(map(_size_of, attendant.calls))
         self._is_paused = 2 * self._waiting_bytes > WAITING_BYTES_MAX
         self.connection.pause(self._is_paused)

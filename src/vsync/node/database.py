@@ -1,8 +1,4 @@
-"""Stable storage: a SQLite file that one process has, that names its format, and that outlives a loss of power.
-
-Spec: none.
-Paper: none.
-"""
+"""Stable storage: a SQLite file that one process has, that names its format, and that outlives a loss of power."""
 
 from __future__ import annotations
 

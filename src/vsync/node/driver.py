@@ -10,7 +10,7 @@ the way of lone messages.
 
 The site is *active* while it holds a lease (``vsync.node.leases``). Only then does it serve its processes.
 
-Spec: none; it is the environment of ``LinkedSite``.
+It is the environment of ``LinkedSite``.
 Paper: Birman and Joseph 1987, sections 3.7 and 4.
 """
 
@@ -39,8 +39,7 @@ from vsync.effects import (
     ToProcess,
 )
 from vsync.errors import RemoteProtocolError
-from vsync.linked_site import LinkedEffect, LinkedSite
-from vsync.node.calls import Call, Hearer
+from vsync.node.calls import Call, NoticeListener
 from vsync.node.log import Log
 from vsync.node.recorder import Recorder
 from vsync.node.waiters import Waiters
@@ -48,6 +47,7 @@ from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_M
 from vsync.protocols.company import GATHER
 from vsync.protocols.failure_detector import Pace
 from vsync.site import Site
+from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, SiteView
 from vsync.wire.link_format import HEADER_BYTES
 
@@ -64,7 +64,7 @@ class Client(Protocol):
     """What attends to a process of the site."""
 
     address: Address
-    hearer: Hearer
+    hearer: NoticeListener
     calls: deque[Call]
 
     def go_on(self) -> bool: ...

@@ -1,6 +1,5 @@
 """An embedded site: it runs in this event loop, and serves processes directly. A daemon has one, too.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 4.
 """
 
@@ -14,9 +13,9 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.node import calls
-from vsync.node.attendant import Attendant
+from vsync.node.attendant import ProcessProxy
 from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.lives import Lives
+from vsync.node.lives import SiteSupervisor
 from vsync.node.network import Network
 from vsync.node.settings import Settings
 from vsync.node.status import Answering, Meter, scraped
@@ -30,7 +29,7 @@ class Embedded:
 
     def __init__(self, settings: Settings, network: Network | None = None) -> None:
         self.settings = settings
-        self.lives = Lives(settings, network or Network(settings.keys), self.status)
+        self.lives = SiteSupervisor(settings, network or Network(settings.keys), self.status)
         self._meter = Meter(self.lives)
         self._opened = contextlib.ExitStack()
 
@@ -61,13 +60,13 @@ class Embedded:
         lives.open(on_failure=self.abort)
         lives.start(self._count_seconds())
 
-    async def start(self, hearer: calls.Hearer, version: int = calls.VERSION) -> Attendant:
+    async def start(self, hearer: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
         """Start a process that speaks this version of the calls, when the site is ready."""
-        return Attendant(await self.lives.ready(), hearer, version)
+        return ProcessProxy(await self.lives.ready(), hearer, version)
 
     def another(self) -> calls.Access:
         """The access for a further process."""
-        return Lodger(self)
+        return SharedSiteAccess(self)
 
     async def stay_while_needed(self) -> None:
         """Tell the other nodes that this one is done, and wait while they need it for their majority."""
@@ -100,20 +99,20 @@ class Embedded:
                 client.second_over()
 
 
-class Lodger:
+class SharedSiteAccess:
     """The ``Access`` to a site that somebody else opens and closes."""
 
     def __init__(self, site: Embedded) -> None:
         self.about, self.another = site.about, site.another
         self._site = site
-        self._attendant: Attendant | None = None
+        self._attendant: ProcessProxy | None = None
         self._is_open = False
 
     async def open(self) -> None:
         """Let processes start."""
         self._is_open = True
 
-    async def start(self, hearer: calls.Hearer) -> Attendant:
+    async def start(self, hearer: calls.NoticeListener) -> ProcessProxy:
         """Start a process, when the site is ready."""
         await self._site.lives.ready()
         if not self._is_open:

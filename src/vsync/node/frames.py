@@ -4,7 +4,6 @@ A frame is its length in four bytes, most significant first, and then a MessageP
 Unknown keys are passed over, so that a later release can say more.
 
 Spec: Discovery (``Hello``); Network, with the guarantee "lossy" (``Datagrams``).
-Paper: none.
 """
 
 from __future__ import annotations

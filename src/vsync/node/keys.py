@@ -3,7 +3,6 @@
 The file has a private key and a certificate for it, in PEM. Each end of a connection proves that it has a key which the
 other one knows. A node shows the first of its keys and accepts all of them, so keys can be changed node by node.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 3.9, trusts the network instead.
 """
 

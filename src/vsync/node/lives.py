@@ -59,7 +59,7 @@ PATIENCE_SECONDS: Final = 5
 """How long a life waits for the other founders, or for its first view, before a new one tries."""
 
 
-class Lives:
+class SiteSupervisor:
     """The present life of a node, and what outlasts it. ``status`` answers whoever asks how the node is."""
 
     def __init__(self, settings: Settings, network: Network, status: Callable[[], dict[str, Any]]) -> None:

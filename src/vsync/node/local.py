@@ -1,8 +1,4 @@
-"""A cluster of real processes on this machine, for the demonstration, measurements and tests.
-
-Spec: none.
-Paper: none.
-"""
+"""A cluster of real processes on this machine, for the demonstration, measurements and tests."""
 
 from __future__ import annotations
 

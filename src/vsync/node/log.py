@@ -2,9 +2,6 @@
 
 Lines go to the logger ``vsync``. Their text has the form ``event key=value ...``, with values in JSON. A handler finds
 the same in the attributes ``event`` and ``fields`` of the record.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

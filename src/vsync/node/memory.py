@@ -4,7 +4,6 @@ It also has the name of a life that still seeks. The next start goes on with tha
 incarnation that a view counts on.
 
 Spec: SiteViews (Remembers, Stopped).
-Paper: none.
 """
 
 from __future__ import annotations

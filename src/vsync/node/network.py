@@ -1,9 +1,6 @@
 """Connections that carry frames, and the network that makes them: TCP, with TLS if there is a key.
 
 All that a node needs of the world outside its event loop is a ``Network``. The simulator has another one.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -15,7 +15,7 @@ class Place:
 class Notices:
     """Hands notices to a hearer while it ``is_open``. ``held_bytes`` is the weight of the messages that wait."""
 
-    def __init__(self, hearer: calls.Hearer, *, is_open: bool) -> None:
+    def __init__(self, hearer: calls.NoticeListener, *, is_open: bool) -> None:
         self.is_open = is_open
         self.held_bytes = 0
         self._hearer = hearer

@@ -7,7 +7,6 @@ replaced, for TCP would take minutes to notice that, or to resume after a cut.
 Only the frames of leases go the other way, on accepted connections, so that they never wait behind datagrams.
 
 Spec: Network, with the guarantee "lossy".
-Paper: none.
 """
 
 from __future__ import annotations

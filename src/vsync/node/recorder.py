@@ -7,7 +7,6 @@ With a clock, the steps of the protocols are recorded, too, and with them conten
 which the steps of all nodes are put in one order (``vsync.engines.clocked``).
 
 Spec: the events of VSProperties.
-Paper: none.
 """
 
 from __future__ import annotations

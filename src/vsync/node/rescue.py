@@ -4,7 +4,6 @@ Each node tells the others which of its ended sites it remembers. Witnesses have
 frames, and the question is repeated until the answer has come.
 
 Spec: SiteViews (Summon, Testify, Overrule).
-Paper: none.
 """
 
 from __future__ import annotations

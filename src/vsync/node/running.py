@@ -1,6 +1,5 @@
 """Runs an application on a node, as the main program.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 2.2: who is excluded goes through recovery.
 """
 

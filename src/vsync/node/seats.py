@@ -65,7 +65,7 @@ class Seat:
     has_left: bool = False
 
 
-class Seats:
+class Memberships:
     """The seats of the process ``me``, by the names of their groups. If it ``can_stream``, states go in pieces."""
 
     def __init__(self, duties: Duties, me: Address, notices: Notices, *, can_stream: bool) -> None:

@@ -1,8 +1,4 @@
-"""The settings of a node: from arguments, the environment and a file, checked before anything starts.
-
-Spec: none.
-Paper: none.
-"""
+"""The settings of a node: from arguments, the environment and a file, checked before anything starts."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""How a node is: as JSON for ``vsync status``, and as OpenMetrics over HTTP.
-
-Spec: none.
-Paper: none.
-"""
+"""How a node is: as JSON for ``vsync status``, and as OpenMetrics over HTTP."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from typing import Any, Final, TypeVar, cast
 
 from vsync.errors import InputError
 from vsync.node.frames import Frame, Status
-from vsync.node.lives import Lives
+from vsync.node.lives import SiteSupervisor
 from vsync.node.network import Connection, Network, in_words
 
 COUNTED: Final = ("multicasts", "deliveries", "datagrams", "views", "exclusions")
@@ -27,7 +23,7 @@ F = TypeVar("F", bound=Frame)
 class Meter:
     """Collects the figures of a node."""
 
-    def __init__(self, lives: Lives) -> None:
+    def __init__(self, lives: SiteSupervisor) -> None:
         self.lives = lives
         self._rates = dict.fromkeys(COUNTED, 0)
         self._before: Counter[str] = Counter()

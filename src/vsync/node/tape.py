@@ -1,8 +1,4 @@
-"""A tape: a new file to which a node adds what it records. If it cannot be written, the log says so, and it ends.
-
-Spec: none.
-Paper: none.
-"""
+"""A tape: a new file to which a node adds what it records. If it cannot be written, the log says so, and it ends."""
 
 from __future__ import annotations
 

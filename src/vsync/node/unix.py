@@ -1,8 +1,4 @@
-"""Unix sockets, between a daemon and the processes of its machine. Their frames are calls and notices.
-
-Spec: none.
-Paper: none.
-"""
+"""Unix sockets, between a daemon and the processes of its machine. Their frames are calls and notices."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""Tasks that wait until something is so. Only those are woken for which it is.
-
-Spec: none.
-Paper: none.
-"""
+"""Tasks that wait until something is so. Only those are woken for which it is."""
 
 from __future__ import annotations
 

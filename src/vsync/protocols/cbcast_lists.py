@@ -7,7 +7,7 @@ carries the messages that are not stable yet, if its destinations may lack them:
 A member names and carries only messages that it holds because they are not stable, so both are bounded. It begins no
 further multicast while ``UNSTABLE_MAX`` of its own, or ``UNSTABLE_BYTES_MAX``, are not known to be stable. A
 destination may get the same carried message more than once; over links, its content comes only once
-(``vsync.linked_site``).
+(``vsync.site.linked_site``).
 
 In a small view, each member tells all others what it has delivered. In a large one, it tells only the sender; and that
 a message is stable goes the ways that its copies went. So who never held a message does no work for it.

@@ -4,8 +4,7 @@ While an ABCAST is on its way, others like it wait. So do CBCASTs for a millisec
 A caller may also say that more follows. Nothing waits when it could be lost by that: before the epoch or the view ends,
 and before senders stop.
 
-Spec: none; Groups!Multicast says what may travel together, not when.
-Paper: none.
+Groups!Multicast says what may travel together, not when.
 """
 
 from __future__ import annotations

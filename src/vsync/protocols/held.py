@@ -5,7 +5,6 @@ time: beside the messages stand small collections of those that a decision may b
 these, but lacks none. So the decisions, which are those of the specification, come out as if they saw all messages.
 
 Spec: ``received`` of Flush.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Lent: whom a member of a large view has given copies of messages, and has to tell when these are stable.
 
 Spec: ``lent`` of CbcastLists.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ told (``Telling``), and it ends with the process.
 A state machine calls no callbacks. It returns a ``Notify`` for each notification, with the ticket under which the
 monitor was set, and the driver calls the routine that belongs to the ticket.
 
-Spec: none of its own; a function of the views of SiteViews and Flush.
+A function of the views of SiteViews and Flush.
 Paper: Birman and Joseph 1987, sections 3.2 (pg_monitor) and 5 (site monitor).
 """
 

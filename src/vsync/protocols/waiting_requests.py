@@ -8,7 +8,6 @@ While a multicast is on its way, others like it wait for company (see ``company`
 for a whole multicast, and a large message travels alone: it waits for nobody, and nobody waits for it.
 
 Spec: Groups!Multicast.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ A site stores its ``Votes`` before it sends anything that follows from them, and
 what a very slow site would be, and those who are left can decide the next view with it.
 
 Spec: SiteViews (Testify).
-Paper: none; Birman and Joseph 1987, section 2.1, lets a minority block.
+Birman and Joseph 1987, section 2.1, lets a minority block.
 """
 
 from __future__ import annotations

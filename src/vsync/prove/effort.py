@@ -2,8 +2,6 @@
 
 The count does not depend on the machine or its load, so neither does the answer. z3 takes one to two million steps a
 second. Callers can add a bound on time; the answer then depends on the machine.
-
-Spec: none. Paper: none.
 """
 
 import time

@@ -5,7 +5,7 @@ Otherwise small states are searched for one, and elements are removed from it as
 none is found, the question is *unknown*. Seeds are fixed, and bounds are counts of z3's steps: so the verdict is the
 same on every machine.
 
-Spec: none. Paper: none; Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
+Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
 
 import enum

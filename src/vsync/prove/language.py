@@ -10,8 +10,6 @@ any values of its parameters that satisfy the guards. A parameter may also be a 
 
 Formulas are those of z3. A `State` has the current relations by name. After a step, changed relations are formulas over
 the relations before it, so no second copy of the relations is needed.
-
-Spec: none. Paper: none.
 """
 
 import inspect

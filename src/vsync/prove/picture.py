@@ -1,7 +1,4 @@
-"""Describes a counterexample to induction: a state, an action, and the invariant that it breaks.
-
-Spec: none. Paper: none.
-"""
+"""Describes a counterexample to induction: a state, an action, and the invariant that it breaks."""
 
 import itertools
 from collections.abc import Mapping, Sequence

@@ -1,6 +1,6 @@
 """The proofs, by name.
 
-Spec: `spec/proofs/PR*.tla`. Paper: none.
+Spec: `spec/proofs/PR*.tla`.
 """
 
 from vsync.prove import causal_order, flush, site_views, total_order

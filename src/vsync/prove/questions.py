@@ -7,7 +7,7 @@
 - *vacuity*: can each action be taken in some state with at least three processes? If not, the proof says nothing about
   it.
 
-Spec: none. Paper: none; Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
+Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
 
 import enum

@@ -2,8 +2,6 @@
 
 With finitely many elements, "for all" is a conjunction and "there is" a disjunction. The formulas are then
 propositional, so z3 can always decide them.
-
-Spec: none. Paper: none.
 """
 
 import functools

@@ -4,7 +4,7 @@ In the module, relations are variables with sets of tuples, and rigid relations 
 in `Axioms`, and the actions have their own names. The module is written from the formulas that z3 gets, so TLC checks
 the specification against exactly what was proved. `spec/proofs/PR*.tla` are these modules; a test compares them.
 
-Spec: `spec/proofs/`, where `MCProve*.tla` define each relation in terms of the specification. Paper: none.
+Spec: `spec/proofs/`, where `MCProve*.tla` define each relation in terms of the specification.
 """
 
 import itertools

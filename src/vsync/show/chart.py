@@ -2,8 +2,6 @@
 
 Each panel shows one quantity on logarithmic axes, where a straight line is a power law and its slope the exponent. Each
 point is labelled with its value.
-
-Spec: none. Paper: none.
 """
 
 from collections.abc import Sequence

@@ -3,7 +3,7 @@
 A part is a range of logical time, not of lines: if a log lists one process after the other, related events are far
 apart in the file.
 
-Spec: VSGroups. Paper: none.
+Spec: VSGroups.
 """
 
 from collections import Counter

@@ -3,8 +3,6 @@
 Each process has a column, and each moment of logical time a row, so that no two events overlap. The label of an event
 stands to its right, cut to the width of the column. Views are bands behind the columns of their members. A row is as
 high as its highest label. Rows outside the chosen part are left out, with a note that counts their events.
-
-Spec: none. Paper: none.
 """
 
 import textwrap

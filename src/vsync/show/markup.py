@@ -2,7 +2,7 @@
 
 The standard library's `xml.sax.saxutils` would import `urllib`, and keeps characters that XML forbids.
 
-Spec: none. Paper: none. The characters: Extensible Markup Language (XML) 1.0, section 2.2.
+The characters: Extensible Markup Language (XML) 1.0, section 2.2.
 """
 
 import html

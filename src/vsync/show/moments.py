@@ -6,7 +6,7 @@ synchrony makes them appear simultaneous. If a wrong trace makes that impossible
 the installs get separate moments. Views follow each other in order where possible, and multicasts and states come as
 late as possible. If the events form a cycle, its deliveries may come before their multicasts.
 
-Spec: none. Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
+Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
 
 from collections import defaultdict

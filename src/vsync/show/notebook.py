@@ -1,13 +1,11 @@
-"""A trace that shows itself in a notebook.
-
-Spec: none. Paper: none.
-"""
+"""A trace that shows itself in a notebook."""
 
 from pathlib import Path
 
 from vsync.check.examination import Examination
 from vsync.check.explain import explanations
 from vsync.check.profiles import Terms
+from vsync.compat import keep_old_names
 from vsync.show.choice import Part, groups_of, of_group, rows_of
 from vsync.show.layout import laid_out
 from vsync.show.svg import as_file
@@ -22,9 +20,9 @@ class Trace:
 
     def __init__(self, path: Path | str, *, profile: str | None = None, group: str | None = None) -> None:
         examined = Examination(path, Terms(profile=profile))
-        self.name, self.judgement, self.record = Path(path).name, examined.judgement, examined.record(whole=True)
+        self.name, self.check_result, self.record = Path(path).name, examined.check_result, examined.record(whole=True)
         self.events = self.record.events
-        self._found = next(iter(explanations(examined.record(), self.judgement)), None)
+        self._found = next(iter(explanations(examined.record(), self.check_result)), None)
         groups = groups_of(self.record) or [DEFAULT_GROUP]
         self._group = group or (self._found.group or None if self._found and groups[1:] else groups[0])
 
@@ -38,3 +36,6 @@ class Trace:
         diagram = laid_out(self.record, events, group=self._group, rows=rows, marked=marked)
         picture = as_file(diagram, self.record, f"{self.name}: {said}".removesuffix(": "), self._found)
         return f'<div style="overflow: auto">{picture}</div>'
+
+
+keep_old_names(__name__)

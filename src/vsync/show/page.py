@@ -2,8 +2,6 @@
 
 The page works as a local file without a network. Its script highlights the message of the selected event and shows the
 event's line. Without the script, the whole page can still be read and printed.
-
-Spec: none. Paper: none.
 """
 
 from collections.abc import Sequence

@@ -2,8 +2,6 @@
 
 Kinds of events differ in shape, not only in colour. The colours are those of Okabe and Ito, which colour-blind people
 can tell apart. Events that violate a guarantee have a ring and a flag.
-
-Spec: none. Paper: none.
 """
 
 import json

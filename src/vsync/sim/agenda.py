@@ -6,7 +6,7 @@ channel; datagrams may be lost, duplicated, reordered or damaged; timers go off 
 A site can be paused or slow. Packets and timers for a paused site wait until it resumes, and its processes do nothing.
 A slow site takes them one at a time, at fixed intervals.
 
-Spec: none; see `vsync.sim.moves`.
+See `vsync.sim.moves`.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 
@@ -22,12 +22,12 @@ from typing import Any, TypeVar
 
 from attrs import define, field
 
-from vsync.linked_site import LINK
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
 from vsync.sim.moves import Move
 from vsync.sim.network import Channel
 from vsync.sim.world import BulkOpened, News, Sent, TimerSet, World
+from vsync.site.linked_site import LINK
 from vsync.types import Address
 from vsync.wire.link_format import DATAGRAM_BYTES_MAX
 

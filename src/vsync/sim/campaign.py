@@ -39,8 +39,8 @@ import attrs
 import msgspec
 from attrs import define, field, frozen
 
-from vsync.check.judgement import Judgement
-from vsync.check.live import LiveJudge
+from vsync.check.live import LiveChecker
+from vsync.check.results import CheckResult
 from vsync.errors import EngineError
 from vsync.jobs import cluster
 from vsync.jobs.workers import results_of
@@ -86,7 +86,7 @@ class Run:
 
     seed: int
     configuration: attrs.AttrsInstance
-    judgement: Judgement
+    check_result: CheckResult
     outcome: Outcome | None
     counts: dict[str, int]
     faults: dict[str, int]
@@ -96,7 +96,7 @@ class Run:
     replayed: str = ""
     twice: bool = False
     progress: tuple[Verdict, ...] = ()
-    further: tuple[Judgement, ...] = ()
+    further: tuple[CheckResult, ...] = ()
     repeat: tuple[str, ...] = ()
 
     @property
@@ -116,7 +116,7 @@ class Run:
         The keys are names of guarantees, and short names of the other failures. They do not depend on the run.
         """
         found: dict[str, str] = {}
-        for each in self.judgement.violations:
+        for each in self.check_result.violations:
             lines = ", ".join(map(str, each.lines))
             found.setdefault(each.guarantee, f"{each.guarantee} is violated (lines {lines}): {each.sentence}")
         stuck = {each.guarantee: each.sentence for each in self.progress if each.sentence}
@@ -168,11 +168,11 @@ class Report:
         self.counts.update(run.counts)
         self.faults.update(run.faults)
         self.struck.update(name for name, times in run.faults.items() if times)
-        for judgement in (run.judgement, *run.further):
-            self.events += judgement.counts.events
-            self.views += judgement.counts.views
-            self.deliveries += judgement.counts.deliveries
-            for finding in judgement.findings:
+        for check_result in (run.check_result, *run.further):
+            self.events += check_result.counts.events
+            self.views += check_result.counts.views
+            self.deliveries += check_result.counts.deliveries
+            for finding in check_result.findings:
                 self.cases[finding.guarantee] += finding.cases
         for verdict in run.progress:
             self.cases[verdict.guarantee] += verdict.cases
@@ -206,7 +206,7 @@ def failure_as_json(run: Run) -> dict[str, Any]:
     return {
         "seed": run.seed,
         "configuration": attrs.asdict(run.configuration),
-        "guarantees": [violation.guarantee for violation in run.judgement.violations]
+        "guarantees": [violation.guarantee for violation in run.check_result.violations]
         + [verdict.guarantee for verdict in run.progress if verdict.sentence],
         "sentence": run.failure,
         "trace": None if run.trace is None else str(run.trace),
@@ -285,7 +285,7 @@ def header_of(configuration: Configuration, seed: int) -> Header:
     return Header(source=SOURCE, configuration=attrs.asdict(configuration), seed=seed, promises=PROMISED)
 
 
-def judged_run(
+def checked_run(
     configuration: Configuration,
     seed: int,
     *,
@@ -297,7 +297,7 @@ def judged_run(
     Arguments: as for ``Simulation``.  An exception inside a state machine ends the run and is part of the result. An
     exception of ``on_line``, or a lack of memory, is raised.
     """
-    judge = LiveJudge(header_of(configuration, seed), name=f"the run with seed {seed}")
+    judge = LiveChecker(header_of(configuration, seed), name=f"the run with seed {seed}")
     lines = 1
     stopped: BaseException | None = None
 
@@ -324,7 +324,7 @@ def judged_run(
     return Run(
         seed=seed,
         configuration=configuration,
-        judgement=judge.judgement(),
+        check_result=judge.result(),
         outcome=outcome,
         counts=dict(sorted(simulation.counts.items())),
         faults=faults_of(simulation.counts),
@@ -348,7 +348,7 @@ def written_run(
             writer.write(line)
             on_line(line)
 
-        run = judged_run(configuration, seed, recording=recording, on_line=write)
+        run = checked_run(configuration, seed, recording=recording, on_line=write)
     return attrs.evolve(run, trace=Path(trace))
 
 
@@ -446,7 +446,7 @@ def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: boo
     if sample is not None:
         run = _replayed(written_run(configuration, seed, sample))
     else:
-        run = judged_run(configuration, seed, recording=False)
+        run = checked_run(configuration, seed, recording=False)
     if twice and not run.failure:
         run = attrs.evolve(run, twice=True, error=_difference_of_two(configuration, seed))
     if not run.failure:

@@ -2,7 +2,6 @@
 
 The header of a run's trace contains the configuration and the seed. Together they determine the run.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 

@@ -17,7 +17,7 @@ from typing import Final
 from vsync.protocols.failure_detector import Pace
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
-from vsync.sim.midst import DONOR, FLUSH, JOINER, is_amid
+from vsync.sim.crash_points import DONOR, FLUSH, JOINER, is_amid
 from vsync.sim.network import Channel
 from vsync.types import Address
 

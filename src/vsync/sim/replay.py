@@ -5,7 +5,7 @@ form. The first line that differs ends the replay.
 
 If the last line of the trace is incomplete, the replay stops there, and further lines of the world are no difference.
 
-Spec: none; see `vsync.sim.moves`. Paper: 2.4.
+See `vsync.sim.moves`. Paper: 2.4.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from typing import Any
 from attrs import frozen
 
 from vsync.errors import InputError, VsyncError
+from vsync.sim.initial_world import world_of
 from vsync.sim.moves import Move, move_as_json, move_from_json
-from vsync.sim.outset import world_of
 from vsync.sim.world import Line
 from vsync.traces.format import TraceReader
 from vsync.traces.writer import encoded

@@ -3,7 +3,7 @@
 Facts depend on the lines of the trace and the packets between sites, not on the variables of state machines. The only
 exception is whether a site blocks, which depends on its suspicions.
 
-Spec: none; service events as in VSProperties.
+Service events as in VSProperties.
 Paper: Birman and Joseph 1987, section 2.4.
 """
 

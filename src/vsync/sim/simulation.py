@@ -20,12 +20,13 @@ from random import Random
 import attrs
 from attrs import frozen
 
+from vsync.compat import keep_old_names
 from vsync.sim import moves, rest
 from vsync.sim.agenda import Agenda
 from vsync.sim.configuration import Configuration
+from vsync.sim.fault_phase import Storm
 from vsync.sim.faults import Faults
-from vsync.sim.outset import world_of
-from vsync.sim.storm import Storm
+from vsync.sim.initial_world import world_of
 from vsync.sim.world import Line
 from vsync.types import Address
 
@@ -151,3 +152,6 @@ class Simulation:
                 on_line(line)
 
         return counted
+
+
+keep_old_names(__name__)

@@ -18,8 +18,8 @@ from typing import assert_never
 
 from attrs import field, frozen
 
-from vsync.check.judgement import Judgement
-from vsync.check.live import LiveJudge
+from vsync.check.live import LiveChecker
+from vsync.check.results import CheckResult
 from vsync.errors import VsyncError
 from vsync.sim import moves, sentences
 from vsync.sim.configuration import limits_of
@@ -68,7 +68,7 @@ class Performance:
     lines: tuple[Line, ...] = field(repr=False)
     met: int
     unmet: tuple[Unmet, ...]
-    judgement: Judgement
+    check_result: CheckResult
     stopped: Unmet | None = None
     begun: tuple[int, ...] = ()
     groups: Mapping[str, str] = field(factory=dict)
@@ -82,7 +82,7 @@ class Performance:
     def failures(self) -> tuple[str, ...]:
         """The reasons why the scenario does not hold."""
         stopped = (f"it stops in {self.stopped}",) if self.stopped else ()
-        violations = (f"{broken.guarantee} is violated: {broken.sentence}" for broken in self.judgement.violations)
+        violations = (f"{broken.guarantee} is violated: {broken.sentence}" for broken in self.check_result.violations)
         return (*map(str, self.unmet), *stopped, *violations)
 
     @property
@@ -116,7 +116,7 @@ def perform(story: Scenario) -> Performance:
         lines=tuple(stage.lines),
         met=stage.met,
         unmet=tuple(stage.unmet),
-        judgement=stage.judge.judgement(),
+        check_result=stage.judge.result(),
         stopped=stopped,
         begun=tuple(stage.begun),
         groups=stage.groups,
@@ -130,7 +130,7 @@ class Stage:
         self.lines: list[Line] = []
         self.begun: list[int] = []
         self.groups: dict[str, str] = {}
-        self.judge = LiveJudge(header_of(story), name=story.title)
+        self.judge = LiveChecker(header_of(story), name=story.title)
         self.world = World(on_line=self._line, limits=limits_of(header_of(story).configuration))
         self.seen = Seen(self.world)
         self.holds: dict[Numbered, int] = {}  # the active `hold` steps, and how often each has held a packet

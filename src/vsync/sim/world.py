@@ -44,17 +44,17 @@ from vsync.effects import (
     ToProcess,
 )
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
-from vsync.linked_site import LinkedEffect, LinkedSite
 from vsync.messages import ProcessMessage, StateBlock
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
 from vsync.sim.application import Applications, State
-from vsync.sim.midst import midst_of
+from vsync.sim.crash_points import midst_of
 from vsync.sim.moves import Move, acting_site, move_as_json
 from vsync.sim.network import Channel, DatagramNetwork, Network
 from vsync.sim.wrong_calls import call_wrongly
 from vsync.site import Site
+from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, Kind, MessageId, SiteView, View
 
 Asked = (

@@ -3,7 +3,7 @@
 An application is a state machine, like the protocols. It reacts to messages and views by changing its state, and
 returns the multicasts that it wants to make. It must be deterministic: no I/O, no clock, no random numbers.
 
-Spec: none. Paper: Birman and Joseph 1987, sections 3.2 and 5.
+Paper: Birman and Joseph 1987, sections 3.2 and 5.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ same order. Therefore they are ABCASTs.
 two concurrent updates can lead to different prices. `AloofCars` computes the rows of a member from its first view only.
 Both work as long as nothing happens at the same time. `tests/models/testing/test_application.py` finds both mistakes.
 
-Spec: none. Paper: Birman and Joseph 1987, section 5, steps 2 and 5.
+Paper: Birman and Joseph 1987, section 5, steps 2 and 5.
 """
 
 from __future__ import annotations

@@ -17,8 +17,8 @@ from typing import Any, Final, Literal, TypeVar
 
 from attrs import frozen
 
-from vsync.check.judge import GuaranteeViolated, judge_file
-from vsync.check.judgement import Judgement
+from vsync.check.checker import GuaranteeViolated, check_file
+from vsync.check.results import CheckResult
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.embedded import Embedded
@@ -328,7 +328,7 @@ class Simulated:
     """
 
     results: dict[int, Any]
-    judgements: tuple[Judgement, ...]
+    judgements: tuple[CheckResult, ...]
     traces: tuple[bytes, ...]
 
 
@@ -365,8 +365,8 @@ def simulate(
                 for trace in traces:
                     if on_trace:
                         on_trace(trace.read_bytes())
-            judgements = tuple(map(judge_file, traces))
-            if violations := [violation for judgement in judgements for violation in judgement.violations]:
+            judgements = tuple(map(check_file, traces))
+            if violations := [violation for check_result in judgements for violation in check_result.violations]:
                 raise GuaranteeViolated(violations)
         except Exception as error:
             error.add_note(f"in the simulation with seed={seed}")

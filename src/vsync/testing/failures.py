@@ -1,6 +1,6 @@
 """A failing run: made small, told step by step, and written down for `vsync show`.
 
-Spec: none. Paper: none. Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
+Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
 
 from __future__ import annotations

@@ -6,8 +6,6 @@ To use it, write this into the `conftest.py` at the top of your project::
 
 The plugin is not a pytest entry point, because pytest would then load it in every project that has this package
 installed.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ Every event is judged at once, and a violated guarantee raises ``GuaranteeViolat
 states are compared before anything is delivered in it. If they differ, ``ReplicasDiffer`` is raised. They are equal if
 the application is deterministic and uses ordered multicasts for messages that do not commute.
 
-Spec: none; the environment's moves are those of ``vsync.sim.moves``.
+The environment's moves are those of ``vsync.sim.moves``.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 
@@ -19,8 +19,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from vsync.check.judge import GuaranteeViolated
-from vsync.check.live import LiveJudge
+from vsync.check.checker import GuaranteeViolated
+from vsync.check.live import LiveChecker
 from vsync.errors import InputError
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
@@ -72,7 +72,7 @@ class SimulatedGroup(Generic[A]):
         self.header = header
         self.failure: BaseException | None = None  # what has ended the run
         self.story: list[str] = []  # the steps that ``faults.take`` has made, in words
-        self._judge = LiveJudge(header, name="the simulated group")
+        self._judge = LiveChecker(header, name="the simulated group")
         self._replicas = Replicas(application)
         self.world = World(recording=False, on_line=self._observe, limits=LIMITS, applications=self._replicas)
         self._answers = 0

@@ -2,9 +2,6 @@
 
 Each notice comes at its time, and not before the calls that came before it. So an answer never comes before its
 question. An application that has been mended may multicast otherwise, but has to make its other calls as it did.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations
@@ -77,8 +74,8 @@ class _Player:
             raise InputError("expected a journal that begins with its node, but it is cut off: take another one")
         self._about = about
         self._entries = entries
-        self._hearer: calls.Hearer | None = None
-        self._starting: calls.Hearer | None = None
+        self._hearer: calls.NoticeListener | None = None
+        self._starting: calls.NoticeListener | None = None
         self._made: list[calls.Call] = []  # what the application has called, and the journal has not come to
         self._ids: dict[int, int] = {0: 0}  # for those of the journal, those of now
         self._owed = 0  # how many more bodies the journal has multicast than the application
@@ -117,7 +114,7 @@ class _Player:
     def watch_lease(self, is_watched: bool) -> None:
         pass
 
-    async def start(self, hearer: calls.Hearer) -> calls.Line:
+    async def start(self, hearer: calls.NoticeListener) -> calls.Line:
         self._starting = hearer
         self._waiters.wake()
         await self._waiters.until(lambda: self._hearer is hearer)

@@ -15,7 +15,7 @@ multicasts. You can also add conditions for the replicas::
 Guarantees and states are checked as in `vsync.testing.group`. At the end of each run, the group must settle with the
 same state at all members. A failing run is made small by leaving out steps. The error tells them, and names a trace.
 
-Spec: none. Paper: Birman and Joseph 1987, section 2.1.
+Paper: Birman and Joseph 1987, section 2.1.
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""Work beside a block: it ends with the block, and its error ends the block.
-
-Spec: none.
-Paper: none.
-"""
+"""Work beside a block: it ends with the block, and its error ends the block."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Bulletin boards: values by topic, which each member posts and reads in its own copy.
 
-Spec: none; a board is replicated data.
+A board is replicated data.
 Paper: Birman and Joseph 1987, section 3.11.
 """
 

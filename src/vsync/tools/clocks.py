@@ -4,7 +4,6 @@ Each member asks the oldest for the time, and believes the quickest of its last 
 tells its own corrected time, so the time goes on smoothly when it fails. The oldest also closes each interval, by an
 ABCAST: all members have the same readings in it.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 3.11.
 """
 

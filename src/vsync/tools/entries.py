@@ -3,7 +3,6 @@
 A plain function runs at once, before the next event. An ``async`` one gets a task, which runs up to its first ``await``
 before the next event. Whatever goes wrong in either is the answer of this member.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 4 (tasks, entry points, filters).
 """
 

@@ -1,6 +1,5 @@
 """Envelopes: the bodies of the messages that tools send. Each is an array that begins with its tag.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 4 (entry points, session ids).
 """
 

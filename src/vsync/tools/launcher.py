@@ -1,6 +1,5 @@
 """Remote execution: a node starts programs for others, but only those that it has registered. It also restarts them.
 
-Spec: none.
 Paper: Birman and Joseph 1987, sections 3.8 and 4.
 """
 

@@ -2,8 +2,6 @@
 
 The lines of the trace are those of all files, one after the other. So the n-th line of the trace is the n-th of what
 `cat` gives. Lines that belong to no event, such as the further headers, are blank.
-
-Spec: none. Paper: none.
 """
 
 import contextlib

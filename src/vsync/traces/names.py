@@ -3,8 +3,6 @@
 A judge that forgets messages must still notice when an old name is used again, so it keeps all names. Most systems
 number their messages. So names that end in a number are stored as intervals, and the next number needs no more memory.
 Other names are stored one by one.
-
-Spec: none. Paper: none.
 """
 
 from array import array

@@ -1,6 +1,6 @@
 """A recorder for programs in Python: one call for each event that a process sees.
 
-Spec: none. Paper: none. The format: traces/README.md.
+The format: traces/README.md.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 Each kind of event has a struct of its own, with a field for each key that the file has had so far in such an event. So
 a row has all that its line says, and the proof is cheap: written out again, it has as many keys. The fields are in the
 order of the file, so most often the very same bytes come out.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

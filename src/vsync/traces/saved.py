@@ -1,8 +1,6 @@
 """Files as people save them: packed with gzip or Zstandard, in UTF-16, with a byte-order mark, in capitals.
 
 What a file says of itself is enough to read it: nobody is asked, and nothing is guessed.
-
-Spec: none. Paper: none.
 """
 
 import codecs

@@ -1,7 +1,4 @@
-"""Files with several traces, one after the other, as `cat *.jsonl` makes them: each becomes a file of its own.
-
-Spec: none. Paper: none.
-"""
+"""Files with several traces, one after the other, as `cat *.jsonl` makes them: each becomes a file of its own."""
 
 import contextlib
 import json

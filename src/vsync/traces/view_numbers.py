@@ -5,7 +5,7 @@ by their members. If the same members come together more than once, the n-th tim
 provided that both have seen equally many. Otherwise two installs are of one view if a message belongs to both; or if
 they follow on one view, and both processes see equally many from there on.
 
-Spec: none. Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994.
+Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Writes traces: equal events give equal bytes, and a file appears under its name only when it is complete.
 
-Spec: none. Paper: none. The format: traces/README.md.
+The format: traces/README.md.
 """
 
 import contextlib

@@ -1,7 +1,6 @@
 """Small packets in bundles: many in one datagram.
 
-Spec: none; a channel that keeps the order may hand over several packets at once.
-Paper: none.
+A channel that keeps the order may hand over several packets at once.
 """
 
 from __future__ import annotations

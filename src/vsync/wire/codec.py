@@ -8,7 +8,7 @@ are written, and that each value has one encoding only.  What its fields must sa
 ``FORMAT.md``, beside this module, says the same to who writes another decoder.  To add a packet is to add its class,
 with a tag that no class ever had, to ``vsync.messages`` and to ``Packets`` here, and its line to ``FORMAT.md``.
 
-Spec: none; the machines exchange values.
+The machines exchange values.
 Paper: Birman and Joseph 1987, section 4.
 """
 

@@ -8,7 +8,7 @@ A packet may contain every message that its sender holds, or all groups. Two thi
 
 Both need links that keep the order. The protocols above do not notice.
 
-Spec: none; there, a packet is a set of messages, and a message has no content.
+There, a packet is a set of messages, and a message has no content.
 Paper: Birman and Joseph 1987, section 4 (fragments).
 """
 

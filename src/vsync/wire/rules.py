@@ -1,7 +1,6 @@
 """What must hold of a packet, whatever the state of its receiver, and types do not say.
 
 Spec: the types of the packets, in the modules that send them.
-Paper: none.
 """
 
 from __future__ import annotations

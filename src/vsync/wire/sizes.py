@@ -1,7 +1,6 @@
 """How many bytes a process may hand in at once, and how many a message has.
 
-Spec: none; there, a message has no content.
-Paper: none.
+There, a message has no content.
 """
 
 from __future__ import annotations

@@ -96,7 +96,7 @@ def story(name: str) -> Callable[[], None]:
     def played() -> None:
         done = perform(read_scenario(traces_directory() / "scenarios" / f"{name}.story"))
         assert not done.unmet
-        assert done.judgement.accepted
+        assert done.check_result.accepted
 
     return played
 

@@ -138,7 +138,7 @@ def test_a_bug_breaks_the_guarantee(steps: str, plant: Callable[[Planting], None
     planting = Planting()
     try:
         plant(planting)
-        broken = {violation.guarantee for violation in played(steps).judgement.violations}
+        broken = {violation.guarantee for violation in played(steps).check_result.violations}
     finally:
         planting.undo()
     assert broken == {guarantee}

@@ -19,7 +19,7 @@ NODES = (1, 2, 3)
 one, some = st.sampled_from(NODES), st.lists(st.sampled_from(NODES), unique=True, min_size=1)
 
 
-class Lives(RuleBasedStateMachine):
+class SiteSupervisor(RuleBasedStateMachine):
     """Three nodes that restart at any time. Each hears anything that another one has ever said, or nothing of it."""
 
     @initialize(new=st.booleans())
@@ -71,7 +71,7 @@ class Lives(RuleBasedStateMachine):
 
 def test_there_is_one_system_and_each_site_has_one_life() -> None:
     """That holds if the cluster is said to be new, too."""
-    run_state_machine_as_test(Lives)
+    run_state_machine_as_test(SiteSupervisor)
 
 
 @pytest.mark.parametrize(("decision", "bug", "broken"), [
@@ -84,4 +84,4 @@ def test_the_planted_bugs_of_the_specification_are_found(decision, bug, broken, 
     monkeypatch.setattr(DiscoveryMachine, decision, bug)
     searching = settings(max_examples=2000, phases=[Phase.generate], report_multiple_bugs=False)
     with pytest.raises(AssertionError, match=broken):
-        run_state_machine_as_test(Lives, settings=searching)
+        run_state_machine_as_test(SiteSupervisor, settings=searching)

@@ -8,7 +8,7 @@ import vsync
 from support.node_clusters import Live, Member, story, until
 from vsync import tools
 from vsync.errors import InputError
-from vsync.node.orders import evict
+from vsync.node.operator_commands import evict
 from vsync.testing import simulate
 from vsync.types import Address
 

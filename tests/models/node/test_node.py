@@ -10,7 +10,7 @@ import pytest
 
 import vsync
 from support.node_clusters import EMBEDDED, Live, Log, Member, story, until
-from vsync.check.judge import GuaranteeViolated
+from vsync.check.checker import GuaranteeViolated
 from vsync.dev.mutants.catalogue import CODE
 from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
 from vsync.node.running import served

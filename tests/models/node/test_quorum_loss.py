@@ -12,10 +12,10 @@ from models.node.test_node import VIRTUAL, counting
 from support.node_clusters import Live, Member, story, until
 from vsync.engines.agreement import _judge_protocol
 from vsync.errors import InputError
+from vsync.node.force_quorum import loss_at
 from vsync.node.memory import Memory
 from vsync.node.network import Network
 from vsync.node.settings import settings_of
-from vsync.node.write_off import loss_at
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
 

@@ -24,7 +24,7 @@ from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.lent import Lent
-from vsync.sim.campaign import configuration_for, judged_run
+from vsync.sim.campaign import checked_run, configuration_for
 from vsync.types import Address
 
 ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
@@ -157,6 +157,6 @@ def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(heartbeats, "FEW", few)
     for seed in range(100 * few, 100 * few + 20):
         if seed % 5:
-            assert not judged_run(configuration_for(seed), seed, recording=False).failure, seed
+            assert not checked_run(configuration_for(seed), seed, recording=False).failure, seed
         else:
             assert not run_nodes(node_configuration_for(seed), seed).run.failure, seed

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from vsync.engines.protocol import judge_protocol_with_tlc
+from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.sim import moves
 from vsync.sim.moves import Move
@@ -84,7 +84,7 @@ def test_a_take_over_that_forgets_the_proposal_is_noticed(monkeypatch: pytest.Mo
     views = second_views(lines)
     assert len(views) == 2
     assert views[0] != views[1]
-    judgement = judge_protocol_with_tlc([lines])[0]
-    assert not judgement.accepted
-    assert judgement.line is not None
-    assert lines[judgement.line - 2]["action"] in {"SiteViews!ReceiveResponse", "SiteViews!Propose"}
+    check_result = check_protocol_with_tlc([lines])[0]
+    assert not check_result.accepted
+    assert check_result.line is not None
+    assert lines[check_result.line - 2]["action"] in {"SiteViews!ReceiveResponse", "SiteViews!Propose"}

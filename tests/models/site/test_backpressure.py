@@ -13,7 +13,7 @@ from vsync.errors import LocalProtocolError
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, UNSTABLE_MAX, CbcastListsMachine
 from vsync.protocols.waiting_requests import REQUESTS_BYTES_MIN, REQUESTS_MAX, TOGETHER_MAX
 from vsync.sim import moves
-from vsync.sim.campaign import judged_run
+from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.world import Line, World
 from vsync.types import Address, View
@@ -136,4 +136,4 @@ def test_what_waits_goes_to_those_who_are_members_when_it_begins() -> None:
         delays=6, process_crashes=0, site_crashes=0, wrong_suspicions=0, storm_ms=120, recoveries=0, migrations=0,
         with_state=0,
     )  # fmt: skip
-    assert not judged_run(busy, 2, recording=False).failure
+    assert not checked_run(busy, 2, recording=False).failure

@@ -15,18 +15,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-import vsync.linked_site
 import vsync.protocols.site_views
+import vsync.site.linked_site
 from vsync.effects import Cease, RecordSiteView, SendDatagram, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
-from vsync.linked_site import LINK, LinkedSite
 from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, Report, StateBlock
 from vsync.sim import moves
-from vsync.sim.campaign import Run, configuration_for, judged_run, written_run
+from vsync.sim.campaign import Run, checked_run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import replay
 from vsync.sim.world import World
 from vsync.site import Site
+from vsync.site.linked_site import LINK, LinkedSite
 from vsync.traces.format import open_trace
 from vsync.types import Address, Kind, SiteView, View
 from vsync.wire.bundles import unbundled
@@ -51,7 +51,7 @@ def rough(seed: int, **given: Any) -> Configuration:
 
 
 def ran(seed: int, **given: Any) -> Run:
-    return judged_run(rough(seed, **given), seed, recording=False)
+    return checked_run(rough(seed, **given), seed, recording=False)
 
 
 def test_a_lossy_network_costs_no_guarantee() -> None:
@@ -167,7 +167,7 @@ def test_a_multicast_is_encoded_once(monkeypatch: pytest.MonkeyPatch) -> None:
         encoded.append(value)
         return encode(value, bytes_max)
 
-    monkeypatch.setattr(vsync.linked_site, "encode", counted)
+    monkeypatch.setattr(vsync.site.linked_site, "encode", counted)
     payload = JoinRequest()
     others = [Address(number, 1) for number in range(2, 9)]
     out = linked(OLD).outgoing([SendToSite(to=to, payload=payload) for to in others], 0)

@@ -2,7 +2,7 @@
 
 The model plays with sets of names only: who comes, who goes, and who was there before.
 
-Spec: none of its own; a function of the views of SiteViews and Flush.
+A function of the views of SiteViews and Flush.
 """
 
 from __future__ import annotations

@@ -427,7 +427,7 @@ def test_the_rules_are_the_moves() -> None:
     """The state machine has a rule for each move of the environment, with the same name.
 
     Founding comes first; what is slow, or stands still, is the order of the arrivals; the moves of datagrams and cuts
-    belong to the simulator (``tests/models/site/test_linked_site.py``), those of nodes to ``tests/models/test_worlds.py``.
+    belong to the simulator (``test_linked_site.py``), and those of whole nodes to ``vsync.dev.nodes``.
     """
     members = vars(SystemSearch).items()
     rules = {name for name, member in members if hasattr(member, "hypothesis_stateful_rule")}

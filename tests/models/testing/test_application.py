@@ -15,7 +15,7 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import run_state_machine_as_test
 
-from vsync.check.judge import GuaranteeViolated, judge_file
+from vsync.check.checker import GuaranteeViolated, check_file
 from vsync.errors import InputError, LocalProtocolError
 from vsync.protocols.flush import FlushMachine
 from vsync.sim.moves import Multicast, move_as_json, move_from_json
@@ -92,8 +92,8 @@ def test_updates_by_cbcast_are_found_out(tmp_path: Path) -> None:
     with pytest.raises((ReplicasDiffer, GuaranteeViolated), match="has the state") as found:
         run_state_machine_as_test(HastyCarsMachine, settings=HUNT)
     assert "vsync show .hypothesis/vsync/HastyCarsMachine-" in "".join(found.value.__notes__)
-    judgement = judge_file(tmp_path / ".hypothesis" / "vsync" / "HastyCarsMachine.jsonl")
-    assert {violation.guarantee for violation in judgement.violations} <= {"StateAtJoin"}
+    check_result = check_file(tmp_path / ".hypothesis" / "vsync" / "HastyCarsMachine.jsonl")
+    assert {violation.guarantee for violation in check_result.violations} <= {"StateAtJoin"}
 
 
 class StillbornCars(Cars):
@@ -236,7 +236,7 @@ def test_the_fixture_keeps_the_trace_of_a_group_that_fails_while_it_is_founded(t
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp", "kept", "test_story.py"]
     done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=tmp_path)
     assert "draws what happened" in done.stdout
-    assert "ZeroDivisionError" in judge_file(tmp_path / "kept" / "test_story0" / "group-1.jsonl").notes[0]
+    assert "ZeroDivisionError" in check_file(tmp_path / "kept" / "test_story0" / "group-1.jsonl").notes[0]
 
 
 @pytest.mark.parametrize(("cars", "failed"), [("Cars", 0), ("HastyCars", 1)])

@@ -6,7 +6,7 @@ import pytest
 
 from vsync import Refused, tools
 from vsync.errors import InputError
-from vsync.node.orders import force_restart, waiting_to_restart
+from vsync.node.operator_commands import force_restart, waiting_to_restart
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
 from vsync.tools.log import Mark

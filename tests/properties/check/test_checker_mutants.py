@@ -19,8 +19,8 @@ from hypothesis import strategies as st
 from support.formulas import first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
 from vsync.check import groups, membership, multicasts, no_loss, order, properties, seen_failures, total_order
+from vsync.check.checker import TraceChecker
 from vsync.check.histories import Delivery, Multicast
-from vsync.check.judge import Judge
 from vsync.locate import traces_directory
 from vsync.traces.format import PROMISED, Multicasted, ServiceEvent, open_trace
 from vsync.traces.groups import named_groups
@@ -275,7 +275,7 @@ def a_crash_excuses_everybody(patch: pytest.MonkeyPatch) -> None:
 
 def wrong(merged: list[ServiceEvent]) -> set[str]:
     """The guarantees for which the judge and the formulas name different events."""
-    judge = Judge(groups=named_groups(merged), promised=PROMISED)
+    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
     found = {((each.group, each.guarantee), each.line) for event in merged for each in judge.observe(event)}
     return {name for (_, name), _ in found ^ set(first_false(merged).items())}
 

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from vsync.check.judge import judge_events, judge_file
-from vsync.check.judgement import Judgement, Status, TlcJudgement, disagreement
+from vsync.check.checker import check_events, check_file
 from vsync.check.properties import FOLLOWS, GUARANTEES
-from vsync.engines.service import judge_files_with_tlc, judge_with_tlc
+from vsync.check.results import CheckResult, Status, TlcCheckResult, disagreement
+from vsync.engines.service import check_with_tlc, judge_files_with_tlc
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, View, open_trace
@@ -41,7 +41,7 @@ def breaks(path: Path) -> set[str]:
 
 
 @pytest.fixture(scope="module")
-def by_tlc() -> dict[Path, TlcJudgement]:
+def by_tlc() -> dict[Path, TlcCheckResult]:
     """TLC's verdicts on all traces, from one run."""
     paths = [*GOOD, *BAD]
     return dict(zip(paths, judge_files_with_tlc(paths), strict=True))
@@ -50,29 +50,29 @@ def by_tlc() -> dict[Path, TlcJudgement]:
 @pytest.mark.parametrize("path", GOOD, ids=named)
 def test_a_good_trace_is_accepted(path: Path) -> None:
     """A good trace violates no guarantee, and puts several to the test."""
-    judgement = judge_file(path)
-    assert judgement.violations == ()
-    assert len(judgement.with_status(Status.HELD)) >= 3
+    check_result = check_file(path)
+    assert check_result.violations == ()
+    assert len(check_result.with_status(Status.HELD)) >= 3
 
 
 @pytest.mark.parametrize("path", BAD, ids=named)
 def test_a_bad_trace_is_rejected_for_exactly_what_it_breaks(path: Path) -> None:
     """A bad trace violates the guarantee of its directory, and otherwise only some that follow from it."""
-    judgement = judge_file(path)
-    found = {violation.guarantee for violation in judgement.violations}
+    check_result = check_file(path)
+    found = {violation.guarantee for violation in check_result.violations}
     assert found == breaks(path)
     assert path.parent.name == SEVERAL or {directory(name) for name in found} == {path.parent.name}
-    for name in judgement.with_status(Status.FOLLOWS):
+    for name in check_result.with_status(Status.FOLLOWS):
         assert any(name in FOLLOWS.get(weaker, ()) for weaker in found)
 
 
 @pytest.mark.parametrize("path", [*GOOD, *BAD], ids=named)
-def test_tlc_says_the_same(path: Path, by_tlc: dict[Path, TlcJudgement]) -> None:
+def test_tlc_says_the_same(path: Path, by_tlc: dict[Path, TlcCheckResult]) -> None:
     """TLC finds the same formulas false as the checkers, at the same events."""
-    assert disagreement(judge_file(path), by_tlc[path]) is None
+    assert disagreement(check_file(path), by_tlc[path]) is None
 
 
-def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcJudgement], tmp_path: Path) -> None:
+def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcCheckResult], tmp_path: Path) -> None:
     """View numbers beyond 32 bits, such as milliseconds, give the same verdicts."""
     shifted = {}
     for path in [path for path in (*GOOD, *BAD) if re.search('"(view|id)": ?[0-9]', path.read_text(encoding="utf-8"))]:
@@ -80,8 +80,8 @@ def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcJud
         shifted[path] = tmp_path / f"{len(shifted)}.jsonl"
         shifted[path].write_text(text, encoding="utf-8")
     said = judge_files_with_tlc(list(shifted.values()))
-    for path, judgement in zip(shifted, said, strict=True):
-        assert judgement == by_tlc[path], path
+    for path, check_result in zip(shifted, said, strict=True):
+        assert check_result == by_tlc[path], path
 
 
 def _later(number: re.Match[str]) -> str:
@@ -93,10 +93,10 @@ def test_each_guarantee_says_no_and_yes() -> None:
     rejects: defaultdict[str, int] = defaultdict(int)
     for path in BAD:
         if path.parent.name != SEVERAL:
-            for violation in judge_file(path).violations:
+            for violation in check_file(path).violations:
                 rejects[violation.guarantee] += 1
     assert {name for name in GUARANTEES if rejects[name] >= 2} == GUARANTEES.keys()
-    held = {name for path in GOOD for name in judge_file(path).with_status(Status.HELD)}
+    held = {name for path in GOOD for name in check_file(path).with_status(Status.HELD)}
     assert held == GUARANTEES.keys()
 
 
@@ -105,20 +105,20 @@ def test_one_delivery_moved_across_a_view_is_noticed() -> None:
     path = traces_directory() / "foreign" / "one_process_after_the_other.jsonl"
     with open_trace(path) as reader:
         events: list[ServiceEvent] = list(merge(reader))
-    assert judge_events(events).accepted
+    assert check_events(events).accepted
     install = next(i for i, e in enumerate(events) if e.kind == "install" and e.process == "beta:7800" and i > 9)
     last = max(i for i, e in enumerate(events[:install]) if isinstance(e, Delivered) and e.process == "beta:7800")
     moved = [*events[:last], *events[last + 1 : install + 1], events[last], *events[install + 1 :]]
-    found = {violation.guarantee for violation in judge_events(moved).violations}
+    found = {violation.guarantee for violation in check_events(moved).violations}
     assert found == {"VirtualSynchrony", "SameViewDelivery"}
-    assert disagreement(judge_events(moved), judge_with_tlc([list(merge(moved))])[0]) is None
+    assert disagreement(check_events(moved), check_with_tlc([list(merge(moved))])[0]) is None
 
 
 def test_groups_are_judged_apart_and_messages_together() -> None:
     """Guarantees about views are judged for each group, those about messages once for all groups."""
-    judgement = judge_file(traces_directory() / "bad" / "clean_failure" / "in_one_of_two_groups.jsonl")
+    check_result = check_file(traces_directory() / "bad" / "clean_failure" / "in_one_of_two_groups.jsonl")
     said = defaultdict(list)
-    for finding in judgement.findings:
+    for finding in check_result.findings:
         said[finding.guarantee].append((finding.group, finding.status))
     assert said["CleanFailure"] == [("g1.1.1", Status.NOT_JUDGED), ("g2.1.2", Status.VIOLATED)]
     assert said["SendingViewDelivery"] == [("g1.1.1", Status.HELD), ("g2.1.2", Status.FOLLOWS)]
@@ -127,10 +127,10 @@ def test_groups_are_judged_apart_and_messages_together() -> None:
 
 def test_a_client_has_no_sending_view_and_its_message_one_view() -> None:
     """A client's multicast puts Same View Delivery to the test, but not Sending View Delivery."""
-    judgement = judge_file(
+    check_result = check_file(
         traces_directory() / "bad" / "same_view_delivery" / "client_calls_during_a_view_change.jsonl"
     )
-    findings = {finding.guarantee: finding.status for finding in judgement.findings}
+    findings = {finding.guarantee: finding.status for finding in check_result.findings}
     assert findings["SendingViewDelivery"] is Status.NOT_JUDGED
     assert findings["SameViewDelivery"] is Status.VIOLATED
 
@@ -143,22 +143,22 @@ def test_groups_need_no_clock(tmp_path: Path) -> None:
         apart.write_text(
             header + "".join(sorted(lines, key=lambda line: str(json.loads(line)["process"]), reverse=True))
         )
-        assert judge_file(apart).violations == ()
+        assert check_file(apart).violations == ()
 
 
 def test_a_verdict_can_be_limited(tmp_path: Path) -> None:
     """Only guarantees that the caller asks for and the header claims are judged."""
     path = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
-    judgement = judge_file(path, guarantees=["VirtualSynchrony", "NoDuplication"])
-    assert judgement.accepted
-    assert judgement.with_status(Status.HELD) == ("NoDuplication",)
+    check_result = check_file(path, guarantees=["VirtualSynchrony", "NoDuplication"])
+    assert check_result.accepted
+    assert check_result.with_status(Status.HELD) == ("NoDuplication",)
     header, _, events = path.read_text().partition("\n")
     claimed = tmp_path / "claimed.jsonl"
     claimed.write_text(json.dumps({**json.loads(header), "guarantees": ["NoDuplication"]}) + "\n" + events)
-    assert judge_file(claimed).accepted
+    assert check_file(claimed).accepted
     assert judge_files_with_tlc([claimed])[0].accepted
     with pytest.raises(InputError, match="came Fifo: choose from SelfInclusion"):
-        judge_file(path, guarantees=["Fifo"])
+        check_file(path, guarantees=["Fifo"])
 
 
 def test_what_is_not_judged_has_a_reason() -> None:
@@ -167,7 +167,7 @@ def test_what_is_not_judged_has_a_reason() -> None:
         Installed(line=2, process="p", view=View(id=1, members=("p",))),
         Multicasted(line=3, process="p", message="a"),
     ]
-    findings = {finding.guarantee: finding for finding in judge_events(alone).findings}
+    findings = {finding.guarantee: finding for finding in check_events(alone).findings}
     assert findings["VirtualSynchrony"].reason == "no event of this kind is recorded: deliver"
     assert findings["LocalMonotonicity"].reason.startswith("it was not put to the test: no process installs a second")
     assert all(f.reason for f in findings.values() if f.status is Status.NOT_JUDGED)
@@ -175,16 +175,16 @@ def test_what_is_not_judged_has_a_reason() -> None:
 
 def test_judges_that_differ_say_in_what() -> None:
     """A disagreement names the guarantee and the verdict of each judge."""
-    held = judge_events([])
-    broken = TlcJudgement(first_events={("", "FIFO"): 7})
+    held = check_events([])
+    broken = TlcCheckResult(first_events={("", "FIFO"): 7})
     assert disagreement(held, broken) == "FIFO: held against violated at line 7"
     assert disagreement(held, held) is None
-    assert isinstance(held, Judgement)
+    assert isinstance(held, CheckResult)
 
 
 def test_a_verdict_is_json() -> None:
     """A verdict can be written as JSON."""
-    verdict = json.loads(json.dumps(judge_file(BAD[0]).as_json()))
+    verdict = json.loads(json.dumps(check_file(BAD[0]).as_json()))
     assert verdict["accepted"] is False
     assert [f for f in verdict["findings"] if f["status"] == "violated"]
 
@@ -199,4 +199,4 @@ def test_one_delivery_that_breaks_a_guarantee_in_two_groups_is_the_reason_in_bot
         Delivered(line=6, process="b", message="m"),
         Delivered(line=7, process="r", message="m"),
     ]
-    assert {violation.guarantee for violation in judge_events(events).violations} == {"InitialViewEvent"}
+    assert {violation.guarantee for violation in check_events(events).violations} == {"InitialViewEvent"}

@@ -13,12 +13,12 @@ from hypothesis import strategies as st
 
 from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
+from vsync.check.checker import TraceChecker, check_events, check_file
 from vsync.check.explain import Explanation, contradicting, explanation, explanations
-from vsync.check.judge import Judge, judge_events, judge_file
-from vsync.check.judgement import Status
 from vsync.check.minimise import Breaks, minimised, write_minimised
 from vsync.check.orders import abcasts_together, contradiction, delivering, merging, uniform_deliveries
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.results import Status
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.traces.format import Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
@@ -36,7 +36,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Record:
     """An accepted run of over a thousand events."""
     record = long_run(tmp_path_factory.mktemp("run") / "run.jsonl")
     assert len(record.events) > 1000
-    assert judge_events(record.events).accepted
+    assert check_events(record.events).accepted
     return record
 
 
@@ -45,7 +45,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Record:
 
 def broken(events: Sequence[ServiceEvent], violation: Violation) -> bool:
     """Whether these events alone break the guarantee of a violation."""
-    judge = Judge(guarantees=(violation.guarantee,), groups=named_groups(events))
+    judge = TraceChecker(guarantees=(violation.guarantee,), groups=named_groups(events))
     return any(v.group == violation.group for event in merge(events) for v in judge.observe(event))
 
 
@@ -104,7 +104,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
     count = 0
     for path in BAD:
         _, record = record_of(path)
-        for violation in judge_file(path).violations:
+        for violation in check_file(path).violations:
             if violation.guarantee == guarantee:
                 count += 1
                 found = explanation(record, violation)
@@ -119,7 +119,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
 def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp_path: Path) -> None:
     """One violation among over a thousand events is found, explained by at most ten events, and minimised."""
     record = Record(PLANTED[guarantee](run))
-    violation = next(v for v in judge_events(record.events).violations if v.guarantee == guarantee)
+    violation = next(v for v in check_events(record.events).violations if v.guarantee == guarantee)
     found = explanation(record, violation)
     assert found.because
     assert_smallest(record, found.lines, violation)
@@ -129,17 +129,17 @@ def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp
     for file in files:
         write_minimised(file, header, record, small, guarantee)
     assert files[0].read_bytes() == files[1].read_bytes()
-    judgement = judge_file(files[0])
-    assert guarantee in {v.guarantee for v in judgement.violations}
-    whole = {name for _, name in judge_events(record.events).first_events}
-    assert {name for _, name in judgement.first_events} <= whole
+    check_result = check_file(files[0])
+    assert guarantee in {v.guarantee for v in check_result.violations}
+    whole = {name for _, name in check_events(record.events).first_events}
+    assert {name for _, name in check_result.first_events} <= whole
     assert len(small) <= 3 * EVENTS_MAX
 
 
 def test_a_shorter_chain_is_preferred() -> None:
     """The explanation has the shortest chain from a cause to its effect."""
     _, record = record_of(traces_directory() / "bad" / "causal" / "third_of_a_chain_first.jsonl")
-    violation = judge_events(record.events).violations[0]
+    violation = check_events(record.events).violations[0]
     assert len(contradicting(record, violation)) == 5
 
 
@@ -150,7 +150,7 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
     """Leaving out a delivery can make a new violation, which is no explanation of the trace."""
     _, record = record_of(FOREIGN)
     breaks = Breaks(record, "VirtualSynchrony", "")
-    violation = next(v for v in judge_events(record.events).violations if v.guarantee == "VirtualSynchrony")
+    violation = next(v for v in check_events(record.events).violations if v.guarantee == "VirtualSynchrony")
     both = next(e for e in record.events if isinstance(e, Delivered) and e.message == "alpha-1")
     assert len(record.deliveries[both.group, both.message]) == 3
     installs = [e.line for e in record.only(violation.lines) if isinstance(e, Installed)]
@@ -164,7 +164,7 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
 def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
     """Explanations of random histories suffice, and are true of the history."""
     record = Record(events)
-    for violation in judge_events(events).violations:
+    for violation in check_events(events).violations:
         part = record.only(contradicting(record, violation))
         assert broken(part, violation)
         assert true_of(record, part, violation, turns(record.events, violation.group))
@@ -216,7 +216,7 @@ def test_z3_and_the_judge_agree_about_orders(events: list[ServiceEvent]) -> None
     """
     events = [event for event in events if not isinstance(event, ToldSafe)]
     merged = list(merge(events))
-    found = judge_events(events)
+    found = check_events(events)
     broken_ones = set(found.first_events)
     recorded = {event.kind for event in events} >= {"multicast", "deliver"}
     if recorded:
@@ -289,7 +289,7 @@ def test_explain_minimises(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
     assert result["minimised"]["guarantee"] == "VirtualSynchrony"
     bytes_written = small.read_bytes()
     assert len(bytes_written.splitlines()) == len(result["minimised"]["lines"]) + 1 < 10
-    assert [v.guarantee for v in judge_file(small).violations] == ["VirtualSynchrony"]
+    assert [v.guarantee for v in check_file(small).violations] == ["VirtualSynchrony"]
     assert main(["explain", str(FOREIGN), "--minimise", "-o", str(small)]) == 1
     assert small.read_bytes() == bytes_written
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from vsync.check.checker import check_events
 from vsync.check.explain import explanation
-from vsync.check.judge import judge_events
 from vsync.cli.explain import told
 from vsync.dev.mutants.examples import EVENTS_MIN, LONG, SMALL, long_example
 from vsync.locate import traces_directory
@@ -69,7 +69,7 @@ other messages of that view.
 def test_the_words_of_small_examples(guarantee: str) -> None:
     """Small bad traces are explained with exactly these words."""
     _, record = record_of(traces_directory() / "bad" / f"{SMALL[guarantee]}.jsonl")
-    (violation,) = judge_events(record.events).violations
+    (violation,) = check_events(record.events).violations
     assert told(explanation(record, violation)).plain == WORDS[guarantee]
 
 

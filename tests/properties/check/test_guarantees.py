@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 
 from support.formulas import FORMULAS, History, first_false
 from support.random_histories import NAMES, bent, by_process, disordered, failing, legal, legal_of_groups, noise
+from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events
 from vsync.check.histories import Histories
-from vsync.check.judge import GuaranteeViolated, Judge, judge_events
-from vsync.check.judgement import Judgement, Status, disagreement, lacking
 from vsync.check.properties import FOLLOWS, GUARANTEES
-from vsync.engines.service import judge_with_tlc
+from vsync.check.results import CheckResult, Status, disagreement, lacking
+from vsync.engines.service import check_with_tlc
 from vsync.locate import spec_file
 from vsync.traces.format import PROMISED, Delivered, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.groups import named_groups
@@ -27,7 +27,7 @@ ANY_ORDER = ANY.flatmap(lambda events: st.sampled_from((events, by_process(event
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
     """A checker reports the event that ends the shortest prefix on which the formula is false."""
     merged = list(merge(events))
-    judge = Judge(groups=named_groups(merged), promised=PROMISED)
+    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
     found = {(each.group, each.guarantee): each.line for event in merged for each in judge.observe(event)}
     assert found == first_false(merged)
 
@@ -36,8 +36,8 @@ def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEv
 @settings(max_examples=200, deadline=None)
 def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[ServiceEvent]) -> None:
     """Histories of correct systems are accepted, also if their logs are concatenated process by process."""
-    assert judge_events(events).violations == ()
-    assert judge_events(by_process(events)).violations == ()
+    assert check_events(events).violations == ()
+    assert check_events(by_process(events)).violations == ()
 
 
 @given(ANY, st.permutations(NAMES), st.permutations(NAMES))
@@ -46,7 +46,7 @@ def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
     events: list[ServiceEvent], one: list[str], other: list[str]
 ) -> None:
     """In whichever order the logs of the processes stand, the same guarantees are broken."""
-    judgements = [judge_events(by_process(events, names)) for names in (one, other)]
+    judgements = [check_events(by_process(events, names)) for names in (one, other)]
     assert judgements[0].first_events.keys() == judgements[1].first_events.keys()
     assert judgements[0].accepted == judgements[1].accepted
 
@@ -68,7 +68,7 @@ def test_tlc_and_the_checkers_agree() -> None:
         batch.append(list(merge(events)))
 
     collect()
-    verdicts = judge_with_tlc(batch, promised=PROMISED)
+    verdicts = check_with_tlc(batch, promised=PROMISED)
     differences = [
         (number, difference)
         for number, (events, verdict) in enumerate(zip(batch, verdicts, strict=True))
@@ -78,11 +78,11 @@ def test_tlc_and_the_checkers_agree() -> None:
     assert len({name for verdict in verdicts for _, name in verdict.first_events}) >= 20
 
 
-def _judged(merged: list[ServiceEvent]) -> Judgement:
-    judge = Judge(groups=named_groups(merged), promised=PROMISED)
+def _judged(merged: list[ServiceEvent]) -> CheckResult:
+    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
     for event in merged:
         judge.observe(event)
-    return judge.judgement()
+    return judge.result()
 
 
 @given(ANY_ORDER)
@@ -132,7 +132,7 @@ def _causal(events: list[ServiceEvent]) -> bool:
 def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> None:
     """The lines of a violation exist, and its sentence names the line that breaks the guarantee."""
     lines = {event.line for event in events}
-    for finding in judge_events(events).findings:
+    for finding in check_events(events).findings:
         if finding.violation is not None:
             assert set(finding.violation.lines) <= lines
             assert f"line {finding.violation.line}" in finding.violation.sentence
@@ -181,14 +181,14 @@ def test_what_follows_is_a_guarantee_and_never_goes_in_a_circle() -> None:
 
 def test_a_judge_raises_when_asked_to() -> None:
     """In a test, the judge can raise an exception at the event that breaks a guarantee."""
-    judge = Judge(raising=True)
+    judge = TraceChecker(raising=True)
     with pytest.raises(GuaranteeViolated, match="p delivers a at line 2"):
         judge.observe(Delivered(line=2, process="p", message="a"))
 
 
 def test_what_is_not_recorded_is_not_judged() -> None:
     """Without multicasts in the trace, Delivery Integrity is not judged."""
-    judgement = judge_events([Delivered(line=2, process="p", message="a")])
-    assert judgement.accepted
-    assert judgement.with_status(Status.HELD) == ("NoDuplication",)
+    check_result = check_events([Delivered(line=2, process="p", message="a")])
+    assert check_result.accepted
+    assert check_result.with_status(Status.HELD) == ("NoDuplication",)
     assert "multicast" in lacking("DeliveryIntegrity", {"deliver"})

@@ -15,10 +15,10 @@ from properties.check.test_guarantees import ANY_ORDER
 from properties.check.test_regular import BAD, GOOD, named, run_of
 from support.random_histories import bent, legal, legal_of_groups
 from vsync.check import examination
+from vsync.check.checker import check_file
 from vsync.check.examination import Examination
-from vsync.check.judge import judge_file
-from vsync.check.judgement import Status
 from vsync.check.profiles import PROFILES
+from vsync.check.results import Status
 from vsync.check.sieve.membership import plain_groups
 from vsync.errors import InputError
 from vsync.jobs.time_limit import time_limit
@@ -34,7 +34,7 @@ RUNS = st.one_of(legal(), legal_of_groups(), RECORDED)
 def sifted(path: Path, *asked, **terms):
     """The verdict, as if the trace were long."""
     with patch.object(examination, "SHORT_MAX", 0), patch.object(ledger, "AT_HAND_MAX", 0):
-        return judge_file(path, *asked, **terms)
+        return check_file(path, *asked, **terms)
 
 
 def written(events, folder: str, **header) -> Path:
@@ -46,11 +46,11 @@ def written(events, folder: str, **header) -> Path:
 
 def compare(path: Path) -> None:
     """Each violation is found, also when no other guarantee is asked for; and nothing holds that was not tested."""
-    whole, part = judge_file(path), sifted(path)
+    whole, part = check_file(path), sifted(path)
     assert part.first_events.keys() <= whole.first_events.keys()
     assert part.accepted == whole.accepted
     for name in {name for _, name in whole.first_events}:
-        alone, all_of_it = sifted(path, [name]), judge_file(path, [name])
+        alone, all_of_it = sifted(path, [name]), check_file(path, [name])
         for each in alone.findings:
             if (each.group, each.guarantee) in all_of_it.first_events:
                 assert each.violation or "the trace is long" in each.reason, each
@@ -70,7 +70,7 @@ def test_the_sieve_finds_what_the_judges_find(events, profile: str) -> None:
 def test_the_sieve_on_the_traces_of_this_project(path: Path) -> None:
     """It names the same guarantees."""
     compare(path)
-    assert sifted(path).with_status(Status.VIOLATED) == judge_file(path).with_status(Status.VIOLATED)
+    assert sifted(path).with_status(Status.VIOLATED) == check_file(path).with_status(Status.VIOLATED)
 
 
 @given(st.one_of(ANY_ORDER, RUNS, bent(RECORDED)), st.sampled_from(["primary", "primary", *PROFILES]))
@@ -104,7 +104,7 @@ def test_what_was_not_recorded_accuses_nobody(events, data) -> None:
         kept += own
     with tempfile.TemporaryDirectory() as folder:
         path = written(kept, folder, incomplete=tuple(sorted(cut)) if by_header else None)
-        assert judge_file(path).violations == sifted(path).violations == ()
+        assert check_file(path).violations == sifted(path).violations == ()
 
 
 @given(RUNS)
@@ -118,7 +118,7 @@ def test_a_right_system_holds_without_the_numbers_of_its_views(events) -> None:
             if line.get("event") == "install":
                 del line["view"]["id"]
         path.write_text("".join(json.dumps(line) + "\n" for line in lines))
-        assert judge_file(path).violations == ()
+        assert check_file(path).violations == ()
 
 
 ODD = st.sampled_from(
@@ -225,8 +225,8 @@ def test_counting_goes_on_after_two_views_with_one_number(tmp_path: Path) -> Non
     views = [("a", 1, "a"), ("c", 2, "ac"), ("a", 2, "a")]
     lines = [{"event": "install", "process": p, "view": {"id": n, "members": [*members]}} for p, n, members in views]
     with time_limit(5, of_processor=True):
-        judgement = judge_file(written([*lines, {"event": "leave", "process": "a"}], str(tmp_path)))
-    assert [(f.guarantee, f.times) for f in judgement.findings if f.times] == [("PrimaryComponentMembership", 1)]
+        check_result = check_file(written([*lines, {"event": "leave", "process": "a"}], str(tmp_path)))
+    assert [(f.guarantee, f.times) for f in check_result.findings if f.times] == [("PrimaryComponentMembership", 1)]
 
 
 def test_the_judges_get_few_events_of_a_long_trace(tmp_path: Path) -> None:
@@ -239,5 +239,5 @@ def test_the_judges_get_few_events_of_a_long_trace(tmp_path: Path) -> None:
             lines += [{"event": "deliver", "process": p, "message": n}] * (p == "a" or n % 30 != 2)
         lines.append({"event": "install", "process": p, "view": {"id": 2, "members": [*"ab"]}})
     examined = Examination(written(lines, str(tmp_path)))
-    assert [(f.guarantee, f.times) for f in examined.judgement.findings if f.times] == [("VirtualSynchrony", 100)]
+    assert [(f.guarantee, f.times) for f in examined.check_result.findings if f.times] == [("VirtualSynchrony", 100)]
     assert len(examined.events) < 30

@@ -21,12 +21,12 @@ from hypothesis import strategies as st
 from support.formulas import first_false
 from support.random_histories import bent, by_process, disordered, legal, legal_of_groups, numbered
 from vsync.check import open_views, view_conditions
-from vsync.check.judge import Judge, judge_events, judge_file, judge_irregular_file, judge_regular_file
-from vsync.check.judgement import Judgement
-from vsync.check.live import LiveJudge
+from vsync.check.checker import TraceChecker, check_events, check_file, judge_irregular_file, judge_regular_file
+from vsync.check.live import LiveChecker
 from vsync.check.one_order import OneOrder, Place
 from vsync.check.open_views import Irregular
-from vsync.check.regular import RegularJudge
+from vsync.check.regular import RegularChecker
+from vsync.check.results import CheckResult
 from vsync.dev.bench.long_trace import events_of_run
 from vsync.locate import traces_directory
 from vsync.sim.campaign import configuration_for
@@ -64,18 +64,18 @@ def read(path: Path) -> list[ServiceEvent]:
         return list(merge(reader))
 
 
-def accepted(events: Iterable[ServiceEvent]) -> Judgement | None:
+def accepted(events: Iterable[ServiceEvent]) -> CheckResult | None:
     """The judge's verdict on a regular trace; None for any other trace."""
-    judge = RegularJudge()
+    judge = RegularChecker()
     try:
         for event in merge(events, judge.multicast):
             judge.observe(event)
-        return judge.judgement()
+        return judge.result()
     except Irregular:
         return None
 
 
-def assert_same(quick: Judgement, thorough: Judgement) -> None:
+def assert_same(quick: CheckResult, thorough: CheckResult) -> None:
     """Check that both judges give the same verdicts and, except for two guarantees, the same counts."""
     assert quick.counts == thorough.counts
     for one, other in zip(quick.findings, thorough.findings, strict=True):
@@ -92,7 +92,7 @@ def test_what_it_accepts_breaks_no_formula(events: list[ServiceEvent]) -> None:
     quick = accepted(events)
     if quick is not None:
         assert first_false(merge(events)) == {}
-        assert_same(quick, judge_events(events))
+        assert_same(quick, check_events(events))
 
 
 @lru_cache
@@ -110,21 +110,21 @@ def test_what_it_accepts_of_bent_runs_is_accepted_by_the_thorough_judge(events: 
     """The same holds for recorded runs in which a few events are left out, repeated, moved or changed."""
     quick = accepted(events)
     if quick is not None:
-        assert_same(quick, judge_events(events))
+        assert_same(quick, check_events(events))
 
 
 @given(st.one_of(HISTORIES, bent(st.sampled_from(range(2, 8)).map(lambda seed: list(run_of(seed))))))
 @settings(max_examples=200, deadline=None)
 def test_the_live_judge_says_what_the_thorough_one_says(events: list[ServiceEvent]) -> None:
     """Each violation comes at the same event, and the verdict is the same to the last count, also in between."""
-    live, thorough = LiveJudge(Header()), Judge()
+    live, thorough = LiveChecker(Header()), TraceChecker()
     for line, event in enumerate(events, start=2):
         assert live.observe(json.loads(encoded(event_fields(event)))) == thorough.observe(
             attrs.evolve(event, line=line)
         )
         if line % 20 == 0:
-            assert live.judgement() == thorough.judgement()
-    assert live.judgement() == thorough.judgement()
+            assert live.result() == thorough.result()
+    assert live.result() == thorough.result()
 
 
 @given(legal())
@@ -143,7 +143,7 @@ def test_a_good_trace_is_judged_alike_by_both(path: Path) -> None:
         assert_same(judge_regular_file(path), thorough)
     except Irregular:
         assert path.parent.name in ("service", "just_legal")
-        assert judge_file(path) == thorough
+        assert check_file(path) == thorough
 
 
 @pytest.mark.parametrize("path", BAD, ids=named)
@@ -153,7 +153,7 @@ def test_a_bad_trace_is_judged_by_the_thorough_judge(path: Path) -> None:
     if thorough.violations:
         with pytest.raises(Irregular):
             judge_regular_file(path)
-    assert judge_file(path).first_events == thorough.first_events
+    assert check_file(path).first_events == thorough.first_events
 
 
 # ------------------------------------------------------------------------------------------ what is kept
@@ -180,7 +180,7 @@ def test_memory_does_not_grow_with_the_trace() -> None:
     """After a run six times as long, the judge keeps no more than before, except names of processes."""
 
     def kept(turns: int) -> list[int]:
-        judge = RegularJudge()
+        judge = RegularChecker()
         for event in merge(rounds(turns), judge.multicast):
             judge.observe(event)
         (group,) = judge._groups.values()
@@ -272,13 +272,13 @@ def who_has_left_is_needed_no_more(patch: pytest.MonkeyPatch) -> None:
 
 @mistake
 def crashed_senders_are_forgotten_at_once(patch: pytest.MonkeyPatch) -> None:
-    right = RegularJudge._forget_senders
+    right = RegularChecker._forget_senders
 
     def forget_senders(self: Any) -> None:
         self._needed.clear()
         right(self)
 
-    patch.setattr(RegularJudge, "_forget_senders", forget_senders)
+    patch.setattr(RegularChecker, "_forget_senders", forget_senders)
 
 
 @mistake
@@ -312,13 +312,13 @@ def abcasts_are_forgotten_before_what_they_follow(patch: pytest.MonkeyPatch) -> 
 
 @mistake
 def the_past_is_that_since_the_message_before(patch: pytest.MonkeyPatch) -> None:
-    right = RegularJudge._hears
+    right = RegularChecker._hears
 
     def hears(self: Any, process: Any, message: Any) -> None:
         message.past = message.news
         right(self, process, message)
 
-    patch.setattr(RegularJudge, "_hears", hears)
+    patch.setattr(RegularChecker, "_hears", hears)
 
 
 @mistake
@@ -390,13 +390,13 @@ WRITTEN = {
 
 def wrongly_accepted(events: list[ServiceEvent]) -> bool:
     """Whether the judge accepts a history that breaks a guarantee."""
-    return accepted(events) is not None and bool(judge_events(events).violations)
+    return accepted(events) is not None and bool(check_events(events).violations)
 
 
 @pytest.mark.parametrize("events", WRITTEN.values(), ids=WRITTEN)
 def test_without_a_mistake_none_is_accepted(events: list[ServiceEvent]) -> None:
     """Each of these histories breaks a guarantee, and the judge does not accept it."""
-    assert judge_events(events).violations
+    assert check_events(events).violations
     assert accepted(events) is None
 
 

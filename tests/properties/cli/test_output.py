@@ -13,7 +13,7 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from support.command_line import HEADER, VIEW, Spoken, written
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli.layout import models_as_expected, wrapped
 from vsync.locate import traces_directory
 
@@ -47,7 +47,7 @@ def test_a_bad_trace_is_answered_on_a_screen(screen: Spoken) -> None:
     """First comes the verdict, then the explanation, then a command that shows it."""
     for trace in [*BAD, BROKEN_TWICE]:
         assert screen("check", trace) == 1
-        broken = [violation.guarantee for violation in judge_file(trace).violations]
+        broken = [violation.guarantee for violation in check_file(trace).violations]
         assert whole(screen.out).startswith(f"{trace}: violated: {', '.join(broken)} (")
         assert "However" in screen.out
         assert f"  vsync show {trace}" in screen.out
@@ -86,7 +86,7 @@ def test_of_many_violations_the_shortest_are_explained(screen: Spoken, tmp_path:
     trace = tmp_path / "all.jsonl"
     lines = [line for bad in BAD for line in bad.read_text().splitlines(keepends=True)[1:] if '"crash"' not in line]
     trace.write_text(HEADER + "".join(lines))
-    assert len(judge_file(trace).violations) > 5
+    assert len(check_file(trace).violations) > 5
     assert screen("check", trace) == 1
     assert re.search(r"violated: \w+, \w+, \w+ and \d+ more", whole(screen.out))
     assert "Also violated:" in screen.out

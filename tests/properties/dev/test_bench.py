@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from vsync.check.judge import judge_irregular_file, judge_regular_file
-from vsync.check.judgement import Status
+from vsync.check.checker import judge_irregular_file, judge_regular_file
+from vsync.check.results import Status
 from vsync.cli import main
 from vsync.dev.bench import machines
 from vsync.dev.bench.alone import DECODE, JUDGE, measured_alone
@@ -30,11 +30,11 @@ def long_trace(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_the_long_trace_is_legal_and_puts_most_guarantees_to_the_test(long_trace: Path) -> None:
     """The long trace has the right number of events, is regular, and gets the same verdict from both judges."""
-    judgement = judge_regular_file(long_trace)
-    assert judgement.counts.events == 1500
-    assert judgement.counts.groups >= 6
-    assert judgement.violations == judge_irregular_file(long_trace).violations == ()
-    assert len(judgement.with_status(Status.HELD)) >= 22
+    check_result = judge_regular_file(long_trace)
+    assert check_result.counts.events == 1500
+    assert check_result.counts.groups >= 6
+    assert check_result.violations == judge_irregular_file(long_trace).violations == ()
+    assert len(check_result.with_status(Status.HELD)) >= 22
 
 
 def test_a_process_of_its_own_says_what_it_took(long_trace: Path) -> None:

@@ -12,9 +12,9 @@ import attrs
 import pytest
 
 from vsync.check import membership, multicasts, no_loss, properties, total_order
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli import main
-from vsync.dev.negatives import OPERATORS, UNCHANGED, JudgedNegative, applied, judged, negatives_of, spread
+from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, applied, judged, negatives_of, spread
 from vsync.locate import traces_directory
 from vsync.traces.record import record_of
 
@@ -24,7 +24,7 @@ EACH = 1
 
 
 @pytest.fixture(scope="module")
-def sample(tmp_path_factory: pytest.TempPathFactory) -> list[JudgedNegative]:
+def sample(tmp_path_factory: pytest.TempPathFactory) -> list[CheckedNegative]:
     """The good traces of service events, unchanged and changed, with the verdicts of both judges."""
     directory = tmp_path_factory.mktemp("negatives")
     changed = []
@@ -34,12 +34,12 @@ def sample(tmp_path_factory: pytest.TempPathFactory) -> list[JudgedNegative]:
     return judged(changed, cores=1)
 
 
-def test_both_judges_say_the_same(sample: list[JudgedNegative]) -> None:
+def test_both_judges_say_the_same(sample: list[CheckedNegative]) -> None:
     """On each changed trace, both judges find the same guarantees violated, by the same events."""
     assert [(each.negative, each.disagreement) for each in sample if each.disagreement] == []
 
 
-def test_each_kind_of_change_is_found_out(sample: list[JudgedNegative]) -> None:
+def test_each_kind_of_change_is_found_out(sample: list[CheckedNegative]) -> None:
     """Unchanged traces hold, and each kind of change gives some traces that are rejected."""
     rejected = Counter(each.negative.operator for each in sample if each.rejected)
     legal = Counter(each.negative.operator for each in sample if not each.rejected)
@@ -49,9 +49,9 @@ def test_each_kind_of_change_is_found_out(sample: list[JudgedNegative]) -> None:
     assert sum(legal.values()) > legal[UNCHANGED]
 
 
-def test_most_guarantees_are_broken(sample: list[JudgedNegative]) -> None:
+def test_most_guarantees_are_broken(sample: list[CheckedNegative]) -> None:
     """The changes break most guarantees; the others need a longer trace, or several changes."""
-    broken = {violation.guarantee for each in sample for violation in each.judgement.violations}
+    broken = {violation.guarantee for each in sample for violation in each.check_result.violations}
     assert len(properties.GUARANTEES.keys() - broken) <= 5
 
 
@@ -80,11 +80,11 @@ def abcasts_in_any_order(patch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.parametrize("plant", [heard_from_anybody, any_rank_will_do, one_event_late, abcasts_in_any_order])
 def test_a_mistake_in_a_judge_is_a_disagreement(
-    plant: Callable[[pytest.MonkeyPatch], None], sample: list[JudgedNegative], monkeypatch: pytest.MonkeyPatch
+    plant: Callable[[pytest.MonkeyPatch], None], sample: list[CheckedNegative], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """With a planted bug in the streaming judge, the judges disagree on some changed trace."""
     plant(monkeypatch)
-    again = [attrs.evolve(each, judgement=judge_file(each.negative.path)) for each in sample]
+    again = [attrs.evolve(each, check_result=check_file(each.negative.path)) for each in sample]
     assert [each for each in again if each.disagreement]
 
 

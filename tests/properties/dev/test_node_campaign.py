@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.dev.coverage import released_traces
 from vsync.dev.nodes import campaign
@@ -35,7 +35,7 @@ from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.sim import moves
 from vsync.sim.campaign import run_campaign
-from vsync.sim.outset import world_of
+from vsync.sim.initial_world import world_of
 from vsync.sim.replay import replay
 from vsync.sim.wrong_calls import WRONG_CALLS, call_wrongly
 from vsync.site import Site
@@ -325,7 +325,7 @@ def test_what_a_site_keeps_is_measured_whole() -> None:
 @pytest.mark.parametrize("path", released_traces(), ids=lambda path: path.name)
 def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -> None:
     """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a guarantee of progress."""
-    assert judge_file(path).accepted
+    assert check_file(path).accepted
     with open_trace(path) as reader:
         steps = list(replay(reader))
     assert all(step.exact for step in steps), steps[-1]

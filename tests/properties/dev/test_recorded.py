@@ -10,7 +10,7 @@ from vsync.cli import main
 from vsync.dev.recorded.catalogue import recipes
 from vsync.dev.recorded.draft import Draft
 from vsync.dev.recorded.recipes import RUNS, state_of, write, written
-from vsync.engines.agreement import judge_by_spec
+from vsync.engines.agreement import check_by_spec
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 
@@ -61,7 +61,7 @@ def test_of_an_older_version_the_service_events_are_judged() -> None:
 
     In one of them a member joins, and is the only one left before the others have installed the view with it.
     """
-    judged = judge_by_spec(OLD, cores=1)
+    judged = check_by_spec(OLD, cores=1)
     assert len(OLD) == 3
     for path, each in zip(OLD, judged, strict=True):
         broken = {name for _, name in each.service.first_events}

@@ -17,7 +17,7 @@ import pytest
 from hypothesis import settings
 
 from support.paths import ROOT
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.check.properties import GUARANTEES
 from vsync.cli import main
 from vsync.cli.commands import BEFORE_DEV, DEV, EVERYDAY, module_of
@@ -122,7 +122,7 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_the_page_on_testing(elsewhere: Path) -> None:
     """The examples run; the first test fails with the error on the page, and the others pass."""
     *_, names = run_blocks("src/vsync/testing/README.md")
-    assert judge_file(elsewhere / "story.jsonl").accepted
+    assert check_file(elsewhere / "story.jsonl").accepted
     machine, chosen = names["CounterMachine"], names["TestCounter"].settings
     with pytest.raises(ReplicasDiffer):
         machine.search(settings(chosen, derandomize=True, database=None))

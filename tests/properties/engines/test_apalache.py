@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.engines.apalache import EngineMissing, find_apalache
 from vsync.engines.itf import ItfMap, read_itf, service_events
@@ -194,8 +194,8 @@ def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path)
     [result] = run_symbolic_models(models("APFlush_InstallsAfterFlush"))
     path = write_counterexample(result, tmp_path / "found")
     assert path is not None
-    judgement = judge_file(path)
-    assert {violation.guarantee for violation in judgement.violations} == {"VirtualSynchrony"}
+    check_result = check_file(path)
+    assert {violation.guarantee for violation in check_result.violations} == {"VirtualSynchrony"}
     assert (tmp_path / "found" / "APFlush_InstallsAfterFlush.itf.json").read_bytes() == ITF.read_bytes()
     assert main(["check", str(path)]) == 1
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from vsync.engines.agreement import judge_by_spec
-from vsync.engines.protocol import ProtocolJudgement, judge_protocol_with_tlc
+from vsync.engines.agreement import check_by_spec
+from vsync.engines.protocol import ProtocolJudgement, check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.configuration import Configuration
@@ -81,7 +81,7 @@ def judged(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolJudgement
         "over links": [over_links(seed) for seed in range(8)],
         "changed": [lines for lines, _ in changed],
     }
-    verdicts = iter(judge_protocol_with_tlc([trace for kind in traces.values() for trace in kind]))
+    verdicts = iter(check_protocol_with_tlc([trace for kind in traces.values() for trace in kind]))
     return {kind: list(islice(verdicts, len(of_kind))) for kind, of_kind in traces.items()}
 
 
@@ -122,7 +122,7 @@ def test_a_changed_variable_is_found_where_it_is(
 def test_a_trace_without_protocol_events_has_nothing_to_judge() -> None:
     """In a trace of service events alone, this judge counts no steps."""
     lines: Lines = [{"event": "crash", "process": "a"}]
-    assert judge_protocol_with_tlc([lines]) == [ProtocolJudgement(accepted=True, steps=0)]
+    assert check_protocol_with_tlc([lines]) == [ProtocolJudgement(accepted=True, steps=0)]
 
 
 @pytest.mark.parametrize(
@@ -141,7 +141,7 @@ def test_a_trace_without_protocol_events_has_nothing_to_judge() -> None:
 def test_a_line_that_cannot_be_read_is_named(line: dict[str, Any]) -> None:
     """The error for a malformed protocol event names its line."""
     with pytest.raises(InputError, match="line 3"):
-        judge_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, line]])
+        check_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, line]])
 
 
 def test_steps_of_an_earlier_protocol_are_not_judged() -> None:
@@ -151,7 +151,7 @@ def test_steps_of_an_earlier_protocol_are_not_judged() -> None:
         "pending": [], "asked": {},
     }  # fmt: skip
     step = {"action": "StateTransfer!ReceiveDone", "process": "1.1.1", "group": "g1.1.1", "arguments": {"q": "2.1.1"}}
-    assert judge_protocol_with_tlc([[step | {"variables": variables}]]) == [
+    assert check_protocol_with_tlc([[step | {"variables": variables}]]) == [
         ProtocolJudgement(accepted=True, steps=0, unjudged=1)
     ]
 
@@ -159,7 +159,7 @@ def test_steps_of_an_earlier_protocol_are_not_judged() -> None:
 def test_steps_that_no_trace_module_knows_are_counted() -> None:
     """Steps that cannot be judged are counted and reported."""
     line = {"action": "Unheard!Of", "site": "1.1", "arguments": {}, "variables": {}}
-    assert judge_protocol_with_tlc([[line, line]]) == [ProtocolJudgement(accepted=True, steps=0, unjudged=2)]
+    assert check_protocol_with_tlc([[line, line]]) == [ProtocolJudgement(accepted=True, steps=0, unjudged=2)]
 
 
 def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -> None:
@@ -169,7 +169,7 @@ def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -
     for name, steps in (("good", lines), ("lacking", [lines[0], lacking])):
         written = [{"format": "vsync-trace", "version": 1, "protocols": PROTOCOLS}, *steps]
         (tmp_path / name).write_text("".join(f"{json.dumps(line)}\n" for line in written))
-    judged = judge_by_spec([tmp_path / "good", tmp_path / "lacking"])
+    judged = check_by_spec([tmp_path / "good", tmp_path / "lacking"])
     assert [each.unusable != "" for each in judged] == [False, True]
     assert judged[0].protocol is not None
     assert judged[0].protocol.accepted

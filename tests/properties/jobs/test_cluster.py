@@ -18,7 +18,7 @@ import dask
 import pytest
 from distributed import Client, LocalCluster
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.errors import EngineError, InputError
 from vsync.jobs import cluster
 from vsync.sim.campaign import Report, run_campaign
@@ -86,7 +86,7 @@ def test_the_trace_of_a_run_that_fails_there_is_kept_here(scheduler: str, tmp_pa
     for run in report.failures:
         assert run.trace == tmp_path / "kept" / f"seed-{run.seed}.jsonl"
         assert "NoDuplication is violated" in run.failure
-        assert not judge_file(run.trace).accepted
+        assert not check_file(run.trace).accepted
 
 
 def _other_fingerprint() -> None:

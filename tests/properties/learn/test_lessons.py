@@ -59,7 +59,7 @@ def test_both_judges_agree_on_each_lab(vsync):
         assert lesson.lab.guarantee in [found["guarantee"] for found in each["spec"]["violated"]]
     trace = Trace("04-causal-broken.jsonl")
     assert "However" in "".join(ElementTree.fromstring(trace._repr_html_()).itertext())
-    assert "violated: Causal" in trace.judgement._repr_html_()
+    assert "violated: Causal" in trace.check_result._repr_html_()
 
 
 @pytest.mark.parametrize("name", EXERCISES)

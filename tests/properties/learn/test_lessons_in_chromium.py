@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 from properties.learn.test_lessons import ALL, SOLUTIONS
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.learn.lesson import sections_of
 from vsync.learn.server import Server
 
@@ -121,7 +121,7 @@ class Student:
         self.page.get_by_text("Your moves, as").click()
         with self.page.expect_download() as saved:
             self.page.get_by_text("Save this run").click()
-        assert judge_file(saved.value.path()).counts.crashes == 1
+        assert check_file(saved.value.path()).counts.crashes == 1
         self.goes_to("", "Virtual synchrony")
         self.page.set_input_files("input[type=file]", saved.value.path())
         self.sees("B2 installs")

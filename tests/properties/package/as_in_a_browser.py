@@ -44,8 +44,8 @@ def modules_of(room):
 
 def run_judge_and_draw(directory):
     """Simulates a run, judges its trace, and one that is bad, explains and draws that; returns the picture."""
+    from vsync.check.checker import check_events, check_file
     from vsync.check.explain import explanations
-    from vsync.check.judge import judge_events, judge_file
     from vsync.show.layout import laid_out
     from vsync.show.svg import as_file
     from vsync.sim.campaign import run_campaign, written_run
@@ -54,15 +54,15 @@ def run_judge_and_draw(directory):
 
     trace = directory / "run.jsonl"
     written_run(Configuration(sites=3, processes=3, multicasts=6), 7, trace)
-    assert judge_file(trace).accepted
+    assert check_file(trace).accepted
     assert run_campaign(range(2), cores=1, keep=directory).runs == 2
 
     lines = trace.read_text(encoding="utf-8").splitlines(keepends=True)
     delivery = next(number for number, line in enumerate(lines) if '"event":"deliver"' in line)
     trace.write_text("".join([*lines[:delivery], lines[delivery], *lines[delivery:]]), encoding="utf-8")
     _, record = record_of(trace)
-    judgement = judge_events(record.events)
-    found = explanations(record, judgement)
+    check_result = check_events(record.events)
+    found = explanations(record, check_result)
     assert [each.guarantee for each in found] == ["NoDuplication"]
     diagram = laid_out(record, record.events, marked=[event.line for event in found[0].events])
     return as_file(diagram, record, "a run", found[0])

@@ -12,7 +12,7 @@ from vsync.show.markup import escape, quoteattr
 
 SOURCE = Path(vsync.__file__).parent
 PROGRAM = Path(__file__).with_name("as_in_a_browser.py")
-ROOMS = ["traces", "check", "show", "wire", "protocols", "layers", "site", "linked_site", "sim"]
+ROOMS = ["traces", "check", "show", "wire", "protocols", "site", "sim"]
 
 
 def run_in_a_browser(*rooms):
@@ -30,7 +30,7 @@ def test_a_run_is_made_judged_and_drawn_as_in_a_browser():
 
 def test_judges_and_pictures_need_attrs_and_msgspec_alone():
     """Whoever only judges and draws traces loads no other package."""
-    program = "import sys, vsync.check.judge, vsync.check.explain, vsync.show.page, vsync.show.svg\n"
+    program = "import sys, vsync.check.checker, vsync.check.explain, vsync.show.page, vsync.show.svg\n"
     program += "print({name.partition('.')[0] for name in sys.modules} - sys.stdlib_module_names)"
     environment = {"PYTHONPATH": str(SOURCE.parent)}
     words = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]

@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 import vsync
-from vsync import moved
+from vsync import compat
 
 SOURCE = Path(vsync.__file__).parent
 
 PLAN = (
-    "moved errors locate types actions symbol_table messages effects requests jobs traces check show wire protocols "
-    "layers site linked_site engines node tools sim testing examples prove dev learn cli __main__"
+    "compat errors locate types actions symbol_table messages effects requests jobs traces check show wire protocols "
+    "site engines node tools sim testing examples prove dev learn cli __main__"
 )
 """What stands in src/vsync/, from the ground up."""
 ROOMS = PLAN.split()
@@ -66,15 +66,15 @@ def test_an_import_upward_is_seen(tmp_path):
     (tmp_path / "attic.py").write_text("")
     assert list(upward_imports(tmp_path)) == [
         "attic.py: attic is no room of the plan",
-        "traces/format.py imports vsync.check.judge",
+        "traces/format.py imports vsync.check.checker",
         "types.py imports vsync.sim.world",
     ]
 
 
-@pytest.mark.parametrize("old", sorted(moved._NEW))
+@pytest.mark.parametrize("old", sorted(compat.MODULES))
 def test_a_moved_module_is_the_same_by_either_name(old):
     """The old name gives the same module object, so its classes are the same, too."""
-    new = moved.new_name(old)
+    new = compat.new_name(old)
     assert importlib.import_module(old) is importlib.import_module(new)
 
 
@@ -85,7 +85,7 @@ def test_a_module_of_a_moved_package_is_loaded_once():
 
 def test_what_has_not_moved_has_no_new_name():
     """A module that has not moved has no new name, nor has one that never existed."""
-    assert moved.new_name("vsync.site") is None
+    assert compat.new_name("vsync.site") is None
     with pytest.raises(ModuleNotFoundError):
         importlib.import_module("vsync.nowhere")
 

@@ -11,7 +11,7 @@ import re
 import pytest
 
 from vsync.actions import ACTIONS
-from vsync.engines.protocol import WRITERS, judge_protocol_with_tlc
+from vsync.engines.protocol import WRITERS, check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.locate import spec_file
 from vsync.protocols.abcast import AbcastMachine
@@ -194,7 +194,7 @@ def test_an_action_that_no_trace_module_knows_is_refused_with_its_line(action: s
     """An action that cannot be judged is refused, with its line."""
     step = {"action": action, "site": "1.1", "arguments": {}, "variables": {}}
     with pytest.raises(InputError, match="line 3"):
-        judge_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, step]])
+        check_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, step]])
 
 
 def test_trace_modules_judge_only_actions_that_there_are() -> None:

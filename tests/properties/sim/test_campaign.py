@@ -12,16 +12,16 @@ import attrs
 import pytest
 
 from support.command_line import Spoken
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.cli.layout import counted
 from vsync.effects import Deliver
-from vsync.engines.agreement import judge_by_spec
+from vsync.engines.agreement import check_by_spec
 from vsync.errors import EngineError, InputError
 from vsync.jobs.workers import results_of
 from vsync.protocols.groups import GroupsMachine
 from vsync.sim import campaign
-from vsync.sim.campaign import Report, configuration_for, judged_run, run_campaign, written_run
+from vsync.sim.campaign import Report, checked_run, configuration_for, run_campaign, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import replay
 from vsync.sim.simulation import Simulation
@@ -73,22 +73,22 @@ def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
         configuration = attrs.evolve(configuration_for(seed), site_crashes=3)
         seen: dict[bool, list[Any]] = {True: [], False: []}
         ends = [
-            judged_run(configuration, seed, recording=recording, on_line=seen[recording].append)
+            checked_run(configuration, seed, recording=recording, on_line=seen[recording].append)
             for recording in (True, False)
         ]
         assert [line for line in seen[True] if "event" in line] == seen[False]
         assert ends[0].outcome is not None
         assert ends[1].outcome is not None
         assert ends[0].outcome.virtual_ms == ends[1].outcome.virtual_ms
-        assert ends[0].judgement.counts == ends[1].judgement.counts
+        assert ends[0].check_result.counts == ends[1].check_result.counts
 
 
 def test_a_judgement_made_live_is_that_of_the_file(tmp_path: Path) -> None:
     """A run gets the same verdict while it runs as its trace does afterwards."""
     run = written_run(configuration_for(5), 5, tmp_path / "5.jsonl")
-    afterwards = judge_file(tmp_path / "5.jsonl")
-    assert run.judgement.findings == afterwards.findings
-    assert run.judgement.counts == afterwards.counts
+    afterwards = check_file(tmp_path / "5.jsonl")
+    assert run.check_result.findings == afterwards.findings
+    assert run.check_result.counts == afterwards.counts
 
 
 def _forgetful(deliver: Callable[..., Any]) -> Callable[..., Any]:
@@ -109,8 +109,8 @@ def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.M
     for run in report.failures:
         assert any(name in run.failure for name in ("ReliableFIFO", "ReliableCausal", "Atomicity"))
         assert run.trace == keep / f"seed-{run.seed}.jsonl"
-        assert not judge_file(run.trace).accepted
-        violation = run.judgement.violations[0]
+        assert not check_file(run.trace).accepted
+        violation = run.check_result.violations[0]
         assert str(violation.line) in run.failure
     assert [run.seed for run in report.failures] == sorted(run.seed for run in report.failures)
     assert report.as_json()["failures"][0]["guarantees"]
@@ -171,7 +171,7 @@ def test_a_run_that_comes_to_no_end_fails(keep: Path, monkeypatch: pytest.Monkey
     monkeypatch.setattr(Simulation, "CALM_MS_MAX", 2000)
     reports = (run_campaign([seed], cores=1, keep=keep) for seed in range(100))
     run = next(run for report in reports for run in report.failures)
-    assert run.judgement.accepted
+    assert run.check_result.accepted
     assert "not settled" in run.failure
 
 
@@ -182,7 +182,7 @@ def test_the_disk_is_not_the_implementation(keep: Path, tmp_path: Path) -> None:
         raise OSError(28, "No space left on device")
 
     with pytest.raises(OSError, match="No space"):
-        judged_run(Configuration(), 1, on_line=full)
+        checked_run(Configuration(), 1, on_line=full)
     with pytest.raises(InputError, match="expected a place to write a trace to"):
         run_campaign(SEEDS, cores=1, keep=keep, sample=SEEDS, samples=tmp_path / "missing" / "missing")
 
@@ -191,12 +191,12 @@ def test_samples_are_accepted_by_the_specification(keep: Path, tmp_path: Path) -
     """TLC accepts the service and protocol events of sampled runs, and says how many it has judged."""
     report = run_campaign(SMALL, cores=1, keep=keep, sample=SMALL, samples=tmp_path)
     traces = [run.trace for run in report.samples if run.trace is not None]
-    judged = judge_by_spec(traces, cores=1)
+    judged = check_by_spec(traces, cores=1)
     for run, said in zip(report.samples, judged, strict=True):
         assert said.accepted
         assert said.protocol is not None
         assert said.protocol.steps == sum(count for name, count in run.counts.items() if name.startswith("action "))
-        assert not said.disagreement(run.judgement)
+        assert not said.disagreement(run.check_result)
 
 
 def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) -> None:
@@ -209,12 +209,12 @@ def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) 
 
 def test_sums_are_the_sums_of_the_runs() -> None:
     """The counts of a report are the sums over its runs."""
-    runs = [judged_run(configuration_for(seed), seed) for seed in SEEDS]
+    runs = [checked_run(configuration_for(seed), seed) for seed in SEEDS]
     report = Report()
     for run in runs:
         report.add(run)
     sums = report.as_json()
-    assert sums["events"] == sum(run.judgement.counts.events for run in runs)
+    assert sums["events"] == sum(run.check_result.counts.events for run in runs)
     assert sums["faults"]["process crashes"] == sum(run.counts.get("move crash_process", 0) for run in runs)
     assert sums["cases"]["VirtualSynchrony"] > 0
 

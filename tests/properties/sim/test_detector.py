@@ -10,7 +10,7 @@ import pytest
 from vsync.effects import SetTimerFor
 from vsync.messages import Heartbeat
 from vsync.protocols.failure_detector import BEAT, FailureDetectorMachine, Pace
-from vsync.sim.campaign import configuration_for, judged_run, written_run
+from vsync.sim.campaign import checked_run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import replay
 from vsync.site import Site
@@ -26,9 +26,9 @@ def test_runs_come_to_rest_and_keep_all_guarantees() -> None:
     """Crashed sites are found, working ones are trusted at the end, and no guarantee is violated."""
     settled = 0
     for seed in range(25):
-        run = judged_run(attrs.evolve(configuration_for(seed), detector=True), seed, recording=False)
+        run = checked_run(attrs.evolve(configuration_for(seed), detector=True), seed, recording=False)
         assert run.error == ""
-        assert not run.judgement.violations
+        assert not run.check_result.violations
         assert run.outcome is not None
         assert run.outcome.settled or run.outcome.blocked
         settled += run.outcome.settled
@@ -49,7 +49,7 @@ def test_runs_are_replayed(seed: int, tmp_path: Path) -> None:
 def test_nobody_is_suspected_while_all_goes_well() -> None:
     """Without faults, and with latencies up to 20 ms, no site is suspected."""
     for seed in range(5):
-        run = judged_run(QUIET, seed, recording=True)
+        run = checked_run(QUIET, seed, recording=True)
         assert "action SiteViews!Suspect" not in run.counts
         assert run.settled
 
@@ -57,9 +57,9 @@ def test_nobody_is_suspected_while_all_goes_well() -> None:
 def test_a_site_that_crashes_is_suspected_by_its_detector_alone(monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the time-outs of the detector, a crash is never noticed, and the run does not settle."""
     crash = attrs.evolve(QUIET, site_crashes=1, sites=5)
-    assert judged_run(crash, 1, recording=False).settled
+    assert checked_run(crash, 1, recording=False).settled
     monkeypatch.setattr(FailureDetectorMachine, "overdue", lambda self, site: False)
-    blind = judged_run(crash, 1, recording=False)
+    blind = checked_run(crash, 1, recording=False)
     assert not blind.settled
 
 

@@ -11,7 +11,7 @@ import pytest
 from vsync.errors import InputError
 from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.sim import moves
-from vsync.sim.campaign import judged_run, written_run
+from vsync.sim.campaign import checked_run, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import FAULTS, faults_of
 from vsync.sim.replay import replay
@@ -33,7 +33,7 @@ def test_each_fault_strikes_and_no_guarantee_is_broken() -> None:
     """A few rough runs have all kinds of faults, and still hold and settle."""
     struck: Counter[str] = Counter()
     for seed in range(24):
-        run = judged_run(attrs.evolve(ROUGH, links=seed % 3 == 0), seed, recording=False)
+        run = checked_run(attrs.evolve(ROUGH, links=seed % 3 == 0), seed, recording=False)
         assert not run.failure
         struck.update(faults_of(run.counts))
     assert all(struck[name] for name in FAULTS), struck
@@ -69,7 +69,9 @@ def test_a_site_that_stands_still_does_nothing() -> None:
 def test_a_long_pause_leads_to_exclusion_and_a_short_one_does_not() -> None:
     """A site that pauses for long is excluded, because it looks like a crashed one."""
     paused = attrs.evolve(IDLE, pauses=1, detector=False)
-    ends = Counter(judged_run(paused, seed, recording=False).counts.get("excluded in a pause", 0) for seed in range(20))
+    ends = Counter(
+        checked_run(paused, seed, recording=False).counts.get("excluded in a pause", 0) for seed in range(20)
+    )
     assert ends[0] > 2
     assert ends[1] > 2
 
@@ -79,7 +81,7 @@ def test_a_site_that_is_only_slow_is_not_taken_for_failed(monkeypatch: pytest.Mo
     slow = attrs.evolve(IDLE, overloads=2)
 
     def suspected(seed: int) -> int:
-        return judged_run(slow, seed).counts.get("action SiteViews!Suspect", 0)
+        return checked_run(slow, seed).counts.get("action SiteViews!Suspect", 0)
 
     seeds = (153, 361, 773)
     assert not any(map(suspected, seeds))

@@ -14,10 +14,10 @@ from msgspec.structs import replace
 import vsync.protocols.directory
 from vsync.cli import main
 from vsync.cli.scenario import meant
-from vsync.dev.coverage import gaps_of_traces, judged_traces, load_explained
+from vsync.dev.coverage import checked_traces, gaps_of_traces, load_explained
 from vsync.dev.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
 from vsync.dev.mutants.cbcast_lists import takes_one_for_all
-from vsync.engines.agreement import judge_by_spec
+from vsync.engines.agreement import check_by_spec
 from vsync.engines.exercised import Exercised
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -86,8 +86,8 @@ def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification() -
     And TLC evaluates each expression of each action for some of them; where it does not, there is a reason.
     """
     exercised, explained = Exercised(), load_explained()
-    judged = judge_by_spec(judged_traces(explained), cores=1, on_evaluated=exercised.evaluated)
-    told = zip(judged_traces(explained), judged, strict=True)
+    judged = check_by_spec(checked_traces(explained), cores=1, on_evaluated=exercised.evaluated)
+    told = zip(checked_traces(explained), judged, strict=True)
     assert [(path, j.rejection, j.unusable) for path, j in told if not j.accepted or j.unusable] == []
     assert all(j.protocol is not None and j.protocol.steps > 20 for j in judged)
     assert [*gaps_of_traces(exercised, explained).sentences()] == []

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from support.random_histories import disordered, noise
-from vsync.check.judge import judge_events, judge_file
+from vsync.check.checker import check_events, check_file
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import (
@@ -106,8 +106,8 @@ def test_the_example_of_the_manual_is_accepted_and_then_is_not() -> None:
     lines = found.group(1).splitlines(keepends=True)
     for line in lines:
         SCHEMA.validate(json.loads(line))
-    assert judge_events(read("".join(lines))[0]).accepted
-    (violation,) = judge_events(read("".join(lines[:7] + lines[8:]))[0]).violations
+    assert check_events(read("".join(lines))[0]).accepted
+    (violation,) = check_events(read("".join(lines[:7] + lines[8:]))[0]).violations
     assert (violation.guarantee, violation.line) == ("VirtualSynchrony", 6)
     assert violation.lines == (2, 5, 6, 7, 9)
 
@@ -192,12 +192,12 @@ def test_an_absurdly_long_line_is_refused() -> None:
 def test_a_path_that_is_no_trace_is_refused(tmp_path: Path) -> None:
     """A missing file and a directory are refused without a traceback."""
     with pytest.raises(InputError, match="no such file"):
-        judge_file(tmp_path / "missing.jsonl")
+        check_file(tmp_path / "missing.jsonl")
     with pytest.raises(InputError, match="it is a directory"):
-        judge_file(tmp_path)
+        check_file(tmp_path)
     (tmp_path / "empty.jsonl").touch()
     with pytest.raises(InputError, match="there is nothing"):
-        judge_file(tmp_path / "empty.jsonl")
+        check_file(tmp_path / "empty.jsonl")
 
 
 @pytest.mark.parametrize("end", ['{"event":"del', '{"event":"mark","process":"p","label":"\u00e9'.encode()[:-1]])
@@ -205,9 +205,9 @@ def test_a_trace_whose_writer_crashed_is_judged_up_to_there(tmp_path: Path, end:
     """An incomplete last line is ignored, and the verdict says so."""
     path = tmp_path / "trace.jsonl"
     path.write_bytes(event(event="multicast", message="a").encode() + (end.encode() if isinstance(end, str) else end))
-    judgement = judge_file(path)
-    assert judgement.truncated
-    assert judgement.counts.events == 1
+    check_result = check_file(path)
+    assert check_result.truncated
+    assert check_result.counts.events == 1
 
 
 def test_a_complete_last_line_needs_no_newline() -> None:
@@ -221,10 +221,10 @@ def test_what_is_unknown_is_passed_over_and_counted(tmp_path: Path) -> None:
     """Unknown fields are ignored, and unknown events are counted."""
     path = tmp_path / "trace.jsonl"
     path.write_text(event(event="suspect", suspected="q") + '{"event":"leave","process":"p","clock":12.5}\n')
-    judgement = judge_file(path)
-    assert judgement.unknown == {"suspect": 1}
-    assert judgement.counts.events == 1
-    assert not judgement.truncated
+    check_result = check_file(path)
+    assert check_result.unknown == {"suspect": 1}
+    assert check_result.counts.events == 1
+    assert not check_result.truncated
 
 
 def test_another_form_of_an_event_may_be_one_of_its_own() -> None:
@@ -266,14 +266,14 @@ def test_a_trace_is_read_however_it_is_saved(save: Callable[[str], bytes], tmp_p
     (tmp_path / "plain.jsonl").write_text(text, encoding="utf-8")
     (tmp_path / "saved.jsonl").write_bytes(save(text))
     assert save(text) != text.encode()
-    assert judge_file(tmp_path / "saved.jsonl") == judge_file(tmp_path / "plain.jsonl")
+    assert check_file(tmp_path / "saved.jsonl") == check_file(tmp_path / "plain.jsonl")
 
 
 def test_an_archive_that_is_cut_is_refused(tmp_path: Path) -> None:
     """An incomplete compressed file is refused, and the message says so."""
     (tmp_path / "cut.jsonl.gz").write_bytes(gzip.compress(event(event="leave").encode())[:-8])
     with pytest.raises(InputError, match="end-of-stream"):
-        judge_file(tmp_path / "cut.jsonl.gz")
+        check_file(tmp_path / "cut.jsonl.gz")
 
 
 def test_equal_events_are_equal_bytes() -> None:

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from support.command_line import Spoken
-from vsync.check.judge import judge_file
-from vsync.check.judgement import Status
+from vsync.check.checker import check_file
+from vsync.check.results import Status
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import open_trace
@@ -42,11 +42,11 @@ def joined(files: Sequence[Path], target: Path) -> Path:
 @pytest.mark.parametrize("path", sorted((traces_directory() / "bad").rglob("*.jsonl")), ids=lambda path: path.stem)
 def test_the_logs_of_the_nodes_get_the_verdict_of_the_whole_trace(tmp_path: Path, path: Path) -> None:
     """In whichever order the files are named, they break the same guarantees as the trace that they come from."""
-    broken = {name for _, name in judge_file(path).first_events}
+    broken = {name for _, name in check_file(path).first_events}
     header = json.loads(path.read_text(encoding="utf-8").splitlines()[0])
     files = logs(tmp_path, path, promises=header.get("promises"))
     for order in list(permutations(files))[:24:5]:
-        assert {name for _, name in judge_file(joined(order, tmp_path / "all")).first_events} == broken
+        assert {name for _, name in check_file(joined(order, tmp_path / "all")).first_events} == broken
 
 
 def test_lines_count_through_all_files(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_the_whole_trace_can_be_written(vsync: Spoken, tmp_path: Path) -> None:
 def test_a_node_may_have_a_configuration_of_its_own(tmp_path: Path) -> None:
     """Whatever keys the configuration of a node has, its log is no trace made of several."""
     files = logs(tmp_path, configuration={"joined": 1, "logs": 3})
-    assert judge_file(joined(files, tmp_path / "all")).accepted
+    assert check_file(joined(files, tmp_path / "all")).accepted
     with pytest.raises(InputError, match="it is a trace made of several"):
         joined([tmp_path / "all", files[0]], tmp_path / "again")
 
@@ -158,6 +158,6 @@ def test_a_message_that_came_late_is_not_lost(tmp_path: Path) -> None:
     ]
     path = tmp_path / "late.jsonl"
     path.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
-    assert judge_file(path).with_status(Status.HELD) == ("Atomicity",)
+    assert check_file(path).with_status(Status.HELD) == ("Atomicity",)
     path.write_text("".join(json.dumps(line) + "\n" for line in lines[:-1]), encoding="utf-8")
-    assert not judge_file(path, ["Atomicity"]).with_status(Status.HELD)
+    assert not check_file(path, ["Atomicity"]).with_status(Status.HELD)

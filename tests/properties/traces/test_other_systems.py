@@ -15,10 +15,10 @@ import pytest
 
 import vsync as package
 from properties.docs.test_pages import run_blocks
-from vsync.check import judge
+from vsync.check import checker
+from vsync.check.checker import check_file
 from vsync.check.examination import Examination
 from vsync.check.explain import explanation
-from vsync.check.judge import judge_file
 from vsync.engines.agreement import _lacking_argument
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -77,7 +77,7 @@ def by_a_plain_loop(folder: Path) -> dict[str, bool]:
 def test_real_recordings_are_judged_as_by_a_plain_loop(vsync, system: str, story: str) -> None:
     """Each system keeps its own profile. JGroups does not always keep that of Corosync."""
     assert vsync("import", system, RECORDINGS / system / story, "-o", "t.jsonl") == vsync("check", "t.jsonl") == 0
-    found = {name for _, name in judge_file("t.jsonl", profile="same-view").first_events}
+    found = {name for _, name in check_file("t.jsonl", profile="same-view").first_events}
     expected = by_a_plain_loop(RECORDINGS / system / story)
     assert {name: name in found for name in expected} == expected
 
@@ -91,8 +91,8 @@ def test_two_lines_swapped_in_a_real_log_are_found_where_they_stand(vsync) -> No
             lines[one], lines[two], where = lines[two], lines[one], f"2.log.gz:{one + 1}, {lines[two].split()[0]}]"
         Path(f"{log.name}.gz").write_bytes(gzip.compress("\r\n".join([*lines, ""]).encode("utf-8-sig")))
     assert vsync("import", "corosync", ".", "-o", "t.jsonl") == 0
-    assert "StrongTotalOrder" in {each.guarantee for each in judge_file("t.jsonl").violations}
-    assert any(where in each.sentence for each in judge_file("t.jsonl").violations)
+    assert "StrongTotalOrder" in {each.guarantee for each in check_file("t.jsonl").violations}
+    assert any(where in each.sentence for each in check_file("t.jsonl").violations)
 
 
 def test_what_spuser_prints(vsync) -> None:
@@ -112,7 +112,7 @@ def test_what_spuser_prints(vsync) -> None:
     for order, broken in (("12", []), ("21", ["StrongTotalOrder"])):
         Path("b.log").write_text(view(5, "ab", "b") + view(7, "ab", "b") + "".join(map(said, order)))
         assert vsync("import", "spread", ".", "-o", "t.jsonl") == 0
-        assert [each.guarantee for each in judge_file("t.jsonl").violations] == broken
+        assert [each.guarantee for each in check_file("t.jsonl").violations] == broken
     assert vsync("import", "corosync", ".", "-o", "none.jsonl") == 2
     assert not Path("none.jsonl").exists()
 
@@ -178,7 +178,7 @@ CASES = [
 @pytest.mark.parametrize(("logs", "header", "broken"), CASES)
 def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
-    assert [each.guarantee for each in judge_file(trace(logs, **header)).violations] == broken.split()
+    assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
     for command in ("check", "explain", "show"):
         assert vsync(command, "t.jsonl") == bool(broken)
         assert broken in vsync.out
@@ -222,9 +222,9 @@ def test_zstandard(vsync) -> None:
 
 def test_a_huge_trace_is_streamed_if_it_can_be(monkeypatch) -> None:
     """The verdicts are the same."""
-    monkeypatch.setattr(judge, "HUGE_BYTES", 0)
+    monkeypatch.setattr(checker, "HUGE_BYTES", 0)
     for logs, header, broken in CASES:
-        assert [each.guarantee for each in judge_file(trace(logs, **header)).violations] == broken.split()
+        assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
 
 
 def test_the_recorder_of_the_page(vsync) -> None:
@@ -243,7 +243,7 @@ def test_the_recorder_of_the_page(vsync) -> None:
 
 def test_a_gap_accuses_nobody_where_views_have_no_numbers(tmp_path):
     path = trace("p :pq !a a | q :pq gap a", str(tmp_path / "t.jsonl"), profile="same-view")
-    assert Examination(path).judgement.accepted
+    assert Examination(path).check_result.accepted
 
 
 def test_a_log_that_is_cut_in_a_time_stamp_ends_with_a_gap(tmp_path):
@@ -263,7 +263,7 @@ def test_a_step_without_an_argument_is_named(vsync) -> None:
 
 def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_judge() -> None:
     examined = Examination(trace(HEARSAY))
-    (violation,) = examined.judgement.violations
+    (violation,) = examined.check_result.violations
     assert explanation(examined.record(), violation).because
     assert explanation(examined.record(), violation, events_max=3).however == violation.sentence
 
@@ -271,10 +271,10 @@ def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_judge() -> No
 @pytest.mark.parametrize(("logs", "header", "broken"), [case for case in CASES if case[2]])
 def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
     assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1
-    assert broken in [each.guarantee for each in judge_file("small.jsonl").violations]
+    assert broken in [each.guarantee for each in check_file("small.jsonl").violations]
 
 
 def test_of_many_messages_with_one_name_only_that_is_judged() -> None:
-    judgement = judge_file(trace("p 1:pq" + " !a a" * 60 + " 2:pq | q 1:pq 2:pq"))
-    assert [each.guarantee for each in judgement.violations] == ["NoDuplication"]
-    assert "one name" in next(each.reason for each in judgement.findings if each.guarantee == "VirtualSynchrony")
+    check_result = check_file(trace("p 1:pq" + " !a a" * 60 + " 2:pq | q 1:pq 2:pq"))
+    assert [each.guarantee for each in check_result.violations] == ["NoDuplication"]
+    assert "one name" in next(each.reason for each in check_result.findings if each.guarantee == "VirtualSynchrony")

@@ -35,7 +35,7 @@ from vsync.messages import (
     Report,
     Stamp,
 )
-from vsync.sim.campaign import judged_run
+from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.network import Network
 from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, SYSTEM_FIELDS, FieldType, SymbolTable, as_message
@@ -126,7 +126,7 @@ def test_everything_that_the_simulator_sends_travels(seed, monkeypatch):
         send(self, source, destination, arrived)
 
     monkeypatch.setattr(Network, "send", over_the_wire)
-    assert not judged_run(Configuration(), seed).failure
+    assert not checked_run(Configuration(), seed).failure
     assert sent >= {Data, Flush, Ready, Delivered, Close, NumberGiven, Commitment, Report}
 
 

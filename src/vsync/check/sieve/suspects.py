@@ -1,6 +1,6 @@
 """What the sieve finds.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 from collections import Counter, defaultdict

@@ -20,7 +20,7 @@ JSON: `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they we
 the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them. `live` and `transfer` have
 lists, too, of the classes in `vsync.dev.live`.
 
-Spec: TraceService. Paper: none.
+Spec: TraceService.
 """
 
 import argparse

@@ -42,7 +42,7 @@ from vsync.cli.layout import ROWS_MAX, counted, suggested
 from vsync.cli.options import at_least, positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import SpecJudgement, judged_by_spec
+from vsync.engines.agreement import SpecCheckResult, checked_by_spec
 from vsync.errors import InputError
 from vsync.jobs.interrupts import noted
 from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
@@ -70,14 +70,14 @@ class Campaign:
     first_seed: int
     asked: int
     report: Report
-    judged: Sequence[tuple[Run, SpecJudgement]]
+    judged: Sequence[tuple[Run, SpecCheckResult]]
     disagreements: Sequence[tuple[Run, str]]
     seconds: float
     running_seconds: float
     stopped: str = ""
 
     @property
-    def spec(self) -> list[SpecJudgement]:
+    def spec(self) -> list[SpecCheckResult]:
         """What TLC says of the samples."""
         return [said for _, said in self.judged]
 
@@ -204,7 +204,7 @@ def held(
         judged = _sample_judged(report.samples, terminal, cores, stop)
         disagreements = []
         for sample, said in judged:
-            if sentence := said.disagreement(sample.judgement):
+            if sentence := said.disagreement(sample.check_result):
                 disagreements.append((_kept(sample, arguments.keep), sentence))
     return Campaign(
         name="simulation",
@@ -239,13 +239,13 @@ def _stopped(report: Report, asked: int, judged: int, *, interrupted: bool) -> s
 
 def _sample_judged(
     samples: Sequence[Run], terminal: Terminal, cores: int, stop: threading.Event
-) -> list[tuple[Run, SpecJudgement]]:
+) -> list[tuple[Run, SpecCheckResult]]:
     """Judges the samples with TLC until `stop` is set, and returns them with the verdicts."""
     paths = [sample.trace for sample in samples if sample.trace is not None]
     if not paths or stop.is_set():
         return []
     with terminal.progress("traces judged by TLC, twice each", 2 * len(paths)) as meter:
-        said = dict(judged_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
+        said = dict(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
     return [(sample, said[place]) for place, sample in enumerate(samples) if place in said]
 
 
@@ -350,7 +350,7 @@ def rows(campaign: Campaign) -> Iterator[tuple[Text, ...]]:
         Text(f"{campaign.seconds:.1f}"),
     )
     silent = [name for name, cases in report.cases.items() if not cases]
-    broken = sorted({each.guarantee for run in report.failures for each in run.judgement.violations})
+    broken = sorted({each.guarantee for run in report.failures for each in run.check_result.violations})
     yield (
         mark(not broken),
         Text("streaming judge, all runs"),

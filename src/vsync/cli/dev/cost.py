@@ -6,7 +6,7 @@ table has systems with more and more sites; `-o` draws it as an SVG.
 
 JSON: `primitives` and `growth`, lists of objects, see `vsync.dev.cost`.
 
-Spec: none. Paper: Birman and Joseph 1987, section 7, Table I and Figure 2.
+Paper: Birman and Joseph 1987, section 7, Table I and Figure 2.
 """
 
 import argparse

@@ -9,7 +9,7 @@ package `coverage`, which is in the extra `test`, counts the statements.
 JSON: `modules` and `machines`, lists of objects (`name`, `exercised` or `reached`, `of`); `actions`, how often each
 was taken; `explained`, a list of sentences and reasons; `gaps`, a list of sentences.
 
-Spec: the Trace modules. Paper: none.
+Spec: the Trace modules.
 """
 
 import argparse
@@ -27,10 +27,10 @@ from vsync.cli.terminal import Terminal
 from vsync.dev.coverage import (
     Explained,
     all_actions,
+    checked_traces,
     gaps_of_runs,
     gaps_of_traces,
     golden_traces,
-    judged_traces,
     load_explained,
     run_again,
     run_large,
@@ -39,7 +39,7 @@ from vsync.dev.coverage import (
     take_recorded,
 )
 from vsync.dev.reached import Reached
-from vsync.engines.agreement import judge_by_spec
+from vsync.engines.agreement import check_by_spec
 from vsync.engines.exercised import Exercised
 from vsync.errors import EngineError
 from vsync.sim.campaign import configuration_for, written_run
@@ -98,13 +98,13 @@ def _judge(
 ) -> None:
     """Has TLC judge the traces. Raises EngineError if it does not accept one: then nothing is exercised."""
     with tempfile.TemporaryDirectory(prefix="vsync-coverage-") as scratch:
-        paths = judged_traces(explained)
+        paths = checked_traces(explained)
         for seed in seeds:
             path = Path(scratch) / f"{seed}.jsonl"
             written_run(configuration_for(seed), seed, path)
             paths.append(path)
         with terminal.progress("traces judged by TLC, twice each", 2 * len(paths)) as meter:
-            said = judge_by_spec(paths, cores=cores, on_done=meter.advance, on_evaluated=exercised.evaluated)
+            said = check_by_spec(paths, cores=cores, on_done=meter.advance, on_evaluated=exercised.evaluated)
     for path, each in zip(paths, said, strict=True):
         if not each.accepted or each.unusable:
             raise EngineError(

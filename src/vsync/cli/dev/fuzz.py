@@ -10,8 +10,6 @@ JSON: `inputs` (how many were given: it stops after 100 findings), `seed`, `firs
 `refused`, `findings` (how many by symptom, and the first ones with decoder, number, way, symptom, sentence and input in
 hexadecimal), `decoders` (accepted and refused by decoder and way), `slowest_ms`, `memory` (the most bytes allocated for
 one byte of an input of at least 1 kB, and in all).
-
-Spec: none. Paper: none.
 """
 
 import argparse

@@ -1,8 +1,6 @@
 """`vsync dev memory`: how much a site keeps after more and more rounds of the same.
 
 JSON: `kept`, a list for each kind of round: `rounds`, `bytes`, and `parts`, the bytes of each part of the site.
-
-Spec: none. Paper: none.
 """
 
 import argparse

@@ -18,7 +18,7 @@ JSON: `code`, a list of objects: `mutant`, `machine`, `broken`, `killed_by` (nam
 it), `explained` (why no judge is expected to see it, or null); `spec`, as `models` of `vsync models`; `only_killers`,
 by guarantee, an object with `code` and `traces` (names), and `reason`. With `--list` only what there is.
 
-Spec: the models of kind planted bug. Paper: none.
+Spec: the models of kind planted bug.
 """
 
 import argparse
@@ -218,7 +218,7 @@ def _keep(arguments: argparse.Namespace, rows: Sequence[Row], terminal: Terminal
 
 
 def _table(rows: Iterable[Row]) -> Table:
-    table = Table("Mutant", "Machine", "What is broken", "Killed by", "Judge", "Run")
+    table = Table("Mutant", "Machine", "What is broken", "Killed by", "TraceChecker", "Run")
     for heading in ("Runs", "Seconds"):
         table.add_column(heading, justify="right")
     table.add_column("Seen too by")

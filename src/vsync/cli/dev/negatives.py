@@ -22,11 +22,11 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.negatives import OPERATORS, UNCHANGED, JudgedNegative, Negative, judged, negatives_of
+from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, judged, negatives_of
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.record import record_of
@@ -81,19 +81,19 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _changed(path: Path, each: int, directory: Path) -> list[Negative]:
     """Returns the changed traces of a file. Raises InputError if the trace itself is not accepted."""
-    broken = {violation.guarantee for violation in judge_file(path).violations}
+    broken = {violation.guarantee for violation in check_file(path).violations}
     if broken:
         raise InputError(f"{path}: expected an accepted trace, but it breaks {', '.join(sorted(broken))}: leave it out")
     header, run = record_of(path)
     return negatives_of(str(path), header, run, each, directory)
 
 
-def _kept(each: JudgedNegative, keep: Path) -> Path:
+def _kept(each: CheckedNegative, keep: Path) -> Path:
     keep.mkdir(parents=True, exist_ok=True)
     return Path(shutil.copy(each.negative.path, keep / each.negative.path.name))
 
 
-def _table(said: Sequence[JudgedNegative]) -> Table:
+def _table(said: Sequence[CheckedNegative]) -> Table:
     table = Table()
     table.add_column("Changed", no_wrap=True)
     for column in ("Traces", "Rejected", "Legal"):
@@ -107,11 +107,11 @@ def _table(said: Sequence[JudgedNegative]) -> Table:
     return table
 
 
-def _guarantees(said: Sequence[JudgedNegative]) -> Counter[str]:
-    return Counter(name for each in said for name in {broken.guarantee for broken in each.judgement.violations})
+def _guarantees(said: Sequence[CheckedNegative]) -> Counter[str]:
+    return Counter(name for each in said for name in {broken.guarantee for broken in each.check_result.violations})
 
 
-def _as_json(name: str, said: Sequence[JudgedNegative]) -> dict[str, Any]:
+def _as_json(name: str, said: Sequence[CheckedNegative]) -> dict[str, Any]:
     own = [each for each in said if each.negative.operator == name]
     rejected = sum(each.rejected for each in own)
     return {
@@ -123,7 +123,7 @@ def _as_json(name: str, said: Sequence[JudgedNegative]) -> dict[str, Any]:
     }
 
 
-def _difference_as_json(each: JudgedNegative, kept: Path) -> dict[str, Any]:
+def _difference_as_json(each: CheckedNegative, kept: Path) -> dict[str, Any]:
     return {
         "of": each.negative.of,
         "operator": each.negative.operator,

@@ -12,7 +12,7 @@ and `--planted` also `verdict`, `seconds`, `pairs` and `answers` (`kind`, `actio
 
 z3 is imported only when the command runs, by `vsync.cli.dev.proved`.
 
-Spec: `spec/proofs/PR*.tla`. Paper: none.
+Spec: `spec/proofs/PR*.tla`.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """How `vsync dev prove` asks z3, and how it tells people and other programs what z3 found.
 
-Spec: `spec/proofs/PR*.tla`. Paper: none.
+Spec: `spec/proofs/PR*.tla`.
 """
 
 import argparse

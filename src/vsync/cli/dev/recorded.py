@@ -6,8 +6,6 @@ judges the files.
 
 JSON: `traces`, a list of objects with `trace` (the path in `traces/`) and `state` ("same", "differs", "missing" or
 "written"); with `--list` also `says` (the source in the header).
-
-Spec: none. Paper: none.
 """
 
 import argparse

@@ -1,4 +1,1 @@
-"""Measurements of how fast the parts of vsync are.
-
-Spec: none. Paper: none.
-"""
+"""Measurements of how fast the parts of vsync are."""

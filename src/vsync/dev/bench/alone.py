@@ -2,8 +2,6 @@
 
 It prints a JSON object with the number of `events`, `cpu_seconds`, `peak_mb` (of the whole process, interpreter
 included) and `accepted` (null if the trace was only decoded).
-
-Spec: none. Paper: none.
 """
 
 import json
@@ -15,7 +13,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.errors import EngineError
 from vsync.traces.format import open_trace
 
@@ -62,8 +60,8 @@ def decode(path: Path) -> tuple[int, None]:
 
 def judge(path: Path) -> tuple[int, bool]:
     """Judges a trace by every guarantee; returns the number of its events, and whether it is accepted."""
-    judgement = judge_file(path)
-    return judgement.counts.events, judgement.accepted
+    check_result = check_file(path)
+    return check_result.counts.events, check_result.accepted
 
 
 def peak_mb() -> float | None:

@@ -8,8 +8,6 @@ One process at each site is in a group, and `SENDERS` of them multicast. `UNDER_
 shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to
 the other as it is. Time is the processor time of the program; when nothing is left to do before the next timer, the
 clock jumps there.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

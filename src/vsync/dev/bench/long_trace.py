@@ -3,8 +3,6 @@
 The runs have all kinds of multicasts, joins, leaves, crashes and state transfers. They are written again and again
 until there are enough events. Each repetition has new names for processes, groups and messages, and ends with a crash
 of all live processes. So the trace is legal, and its parts are independent.
-
-Spec: none. Paper: none.
 """
 
 from collections.abc import Callable, Iterator, Mapping

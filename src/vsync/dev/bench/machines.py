@@ -2,8 +2,6 @@
 
 Each measurement is a program of its own, `carried.py`, so that two releases can take turns: only their ratio says much,
 for the speed of a machine changes from minute to minute.
-
-Spec: none. Paper: none.
 """
 
 import json

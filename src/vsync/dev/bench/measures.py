@@ -2,8 +2,6 @@
 
 Speeds are per second of processor time, which other programs disturb least. Where processes are started, elapsed time
 is measured, too.
-
-Spec: none. Paper: none.
 """
 
 import importlib
@@ -21,7 +19,7 @@ import attrs
 from vsync.dev.bench.alone import DECODE, JUDGE, Alone, measured_alone
 from vsync.dev.bench.long_trace import events_of_run, write_long_trace
 from vsync.dev.mutants import state_machines
-from vsync.engines.service import judge_with_tlc
+from vsync.engines.service import check_with_tlc
 from vsync.errors import EngineError
 from vsync.sim.configuration import Configuration
 from vsync.sim.simulation import Simulation
@@ -131,9 +129,9 @@ def tlc_in_batch(
     """Measures TLC on `traces` traces of `events` events each in one run, and on `alone` of them one by one."""
     batch = _short_traces(traces, events)
     on_step("simulated")
-    one_by_one, one_by_one_cpu = _with_children(lambda: [judge_with_tlc([trace]) for trace in batch[:alone]])
+    one_by_one, one_by_one_cpu = _with_children(lambda: [check_with_tlc([trace]) for trace in batch[:alone]])
     on_step("one by one")
-    together, together_cpu = _with_children(lambda: judge_with_tlc(batch))
+    together, together_cpu = _with_children(lambda: check_with_tlc(batch))
     on_step("together")
     return Batch(
         traces=len(batch),

@@ -6,9 +6,6 @@ other exception), hangs (no answer within the time-out), allocates more than a s
 input's size, or accepts what is malformed (the value gives other bytes, or cannot be encoded).
 
 An input follows from seed and number alone, and a finding names both.  ``vsync dev fuzz`` is the command.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

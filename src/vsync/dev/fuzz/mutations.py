@@ -2,9 +2,6 @@
 
 Each way makes one input, from a generator that the caller has seeded; most begin with a valid
 encoding.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

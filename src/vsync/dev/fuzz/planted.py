@@ -2,9 +2,6 @@
 
 Each bug replaces one function of the codec.  ``symptom`` is what the fuzzer calls it: the decoder ``crashes``,
 ``hangs``, ``allocates`` without bound, or ``accepts`` what is malformed.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -2,9 +2,6 @@
 
 Values follow from the types of the fields. They lie near the borders of the format (the ends of each size of a number,
 empty and long lists) more often than chance would have it.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -24,7 +24,7 @@ from typing import Final
 
 from attrs import Factory, define
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.dev.live import under_faults
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import Proxies
@@ -143,9 +143,9 @@ class _Round:
         """Check the traces of the nodes and the histories of the workloads."""
         report = self.report
         for trace in joined_by_run([log for log in sorted(self.folder.glob("node*.jsonl")) if log.stat().st_size]):
-            judgement = judge_file(trace)
-            report.events += judgement.counts.events
-            report.wrong += [f"{each.guarantee} is violated: {each.sentence}" for each in judgement.violations]
+            check_result = check_file(trace)
+            report.events += check_result.counts.events
+            report.wrong += [f"{each.guarantee} is violated: {each.sentence}" for each in check_result.violations]
         was_cut_short = bool(report.wrong)
         for name, workload in self._recorded().items():
             counts = report.operations.setdefault(name, {})

@@ -1,6 +1,6 @@
 """Hosts: network namespaces at one switch, with no way out. They have no names, and end with this process.
 
-Spec: Network. Paper: none.
+Spec: Network.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The programs of the nodes that are measured: `python member.py PROGRAM ARGUMENT...`.
 
 Each prints JSON, one value a line, and runs until it is killed, or its standard input ends.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The speed of three real members on this machine, by the clock on the wall.
 
-Spec: none. Paper: Birman and Joseph 1987, section 7, Figure 2.
+Paper: Birman and Joseph 1987, section 7, Figure 2.
 """
 
 from __future__ import annotations

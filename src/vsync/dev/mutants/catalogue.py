@@ -1,8 +1,4 @@
-"""All mutants of the code: one module for each machine, and the broken decoders of ``vsync.dev.fuzz.planted``.
-
-Spec: none.
-Paper: none.
-"""
+"""All mutants of the code: one module for each machine, and the broken decoders of ``vsync.dev.fuzz.planted``."""
 
 from __future__ import annotations
 

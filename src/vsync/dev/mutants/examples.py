@@ -3,7 +3,7 @@
 Five are small traces of `traces/bad`. The others are runs of mutants with over a thousand events each, with crashes,
 joins, leaves and a wrong suspicion. These runs are not stored, but made from a mutant and a seed.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.check.judge import judge_events
+from vsync.check.checker import check_events
 from vsync.check.properties import Violation
 from vsync.dev.mutants.catalogue import CODE
 from vsync.errors import InputError
@@ -96,4 +96,4 @@ def long_example(guarantee: str) -> Example:
 
 
 def _violations(record: Record, guarantee: str) -> list[Violation]:
-    return [each for each in judge_events(record.events).violations if each.guarantee == guarantee]
+    return [each for each in check_events(record.events).violations if each.guarantee == guarantee]

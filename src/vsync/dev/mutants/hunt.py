@@ -16,7 +16,6 @@ which no site runs, has separate runs. A run that killed a mutant kills it again
 tests rely on this. A finding counts only if the same run without the mutant is clean.
 
 Spec: VSProperties, the Trace modules, and the invariants of each module.
-Paper: none.
 """
 
 from __future__ import annotations
@@ -30,14 +29,14 @@ from typing import Any, Final
 import attrs
 from attrs import field, frozen
 
-from vsync.check.judgement import Judgement, Status
-from vsync.check.live import LiveJudge
+from vsync.check.live import LiveChecker
+from vsync.check.results import CheckResult, Status
 from vsync.dev.mutants.planting import Mutant
 from vsync.dev.mutants.whole_view import WholeViewRun
-from vsync.engines.protocol import judge_protocol_with_tlc
+from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.jobs.time_limit import TimedOut, time_limit
-from vsync.sim.campaign import header_of, judged_run, rough_configuration_for
+from vsync.sim.campaign import checked_run, header_of, rough_configuration_for
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import in_words
 from vsync.sim.world import Line
@@ -105,14 +104,14 @@ class Row:
 class Trial:
     """One run of a broken implementation: the judgement, and what went wrong at the end, if anything."""
 
-    judgement: Judgement
+    check_result: CheckResult
     error: str = ""
     unsettled: str = ""
 
     @property
     def violated(self) -> tuple[str, ...]:
         """The violated guarantees, without those whose violation follows from another one."""
-        return self.judgement.with_status(Status.VIOLATED)
+        return self.check_result.with_status(Status.VIOLATED)
 
 
 # -- One run ----------------------------------------------------------------------------------------------
@@ -145,17 +144,17 @@ def tried(mutant: Mutant, seed: int, lines: list[Line] | None = None, *, planted
         keep = (lambda line: None) if lines is None else lines.append
         try:
             with time_limit(HANG_SECONDS, of_processor=True):
-                run = judged_run(configuration, seed, recording=lines is not None, on_line=keep)
+                run = checked_run(configuration, seed, recording=lines is not None, on_line=keep)
         except TimedOut:
-            judge = LiveJudge(header_of(configuration, seed))
-            return Trial(judgement=judge.judgement(), unsettled="a step never ends")
+            judge = LiveChecker(header_of(configuration, seed))
+            return Trial(check_result=judge.result(), unsettled="a step never ends")
     outcome = run.outcome
     unsettled = outcome.unsettled if outcome is not None and not (run.settled or run.blocked) else ""
-    return Trial(judgement=run.judgement, error=run.error, unsettled=unsettled)
+    return Trial(check_result=run.check_result, error=run.error, unsettled=unsettled)
 
 
 def _whole_view(seed: int, lines: list[Line] | None) -> Trial:
-    judge = LiveJudge(header_of(rough_configuration_for(seed), seed))
+    judge = LiveChecker(header_of(rough_configuration_for(seed), seed))
 
     def observe(line: Line) -> None:
         if lines is not None:
@@ -172,7 +171,7 @@ def _whole_view(seed: int, lines: list[Line] | None) -> Trial:
         raise
     except Exception as raised:
         error = in_words(raised)
-    return Trial(judgement=judge.judgement(), error=error, unsettled=unsettled)
+    return Trial(check_result=judge.result(), error=error, unsettled=unsettled)
 
 
 # -- The judges -------------------------------------------------------------------------------------------
@@ -250,7 +249,7 @@ def _judged(
 def _seen(trial: Trial) -> Iterator[tuple[str, tuple[str, ...], str]]:
     """Yields the findings in one run: the judge, what is broken, and why."""
     if trial.violated:
-        yield GUARANTEES, trial.violated, trial.judgement.violations[0].sentence
+        yield GUARANTEES, trial.violated, trial.check_result.violations[0].sentence
     if trial.error:
         yield ASSERTIONS, (_kind(trial.error),), trial.error
     if trial.unsettled:
@@ -295,18 +294,20 @@ def _replayed_by_tlc(mutant: Mutant, seeds: Sequence[int]) -> Sighting | None:
 def _rejected(traces: Sequence[list[Line]]) -> list[tuple[str, str] | None]:
     """For each trace, the first action that the specification forbids, and why; None if it allows all."""
     try:
-        judgements = judge_protocol_with_tlc(traces)
+        judgements = check_protocol_with_tlc(traces)
     except InputError as error:
         if len(traces) == 1:
             return [("no step at all", str(error))]
         return [each for trace in traces for each in _rejected([trace])]
     rejected: list[tuple[str, str] | None] = []
-    for trace, judgement in zip(traces, judgements, strict=True):
-        if judgement.accepted or judgement.line is None:
+    for trace, check_result in zip(traces, judgements, strict=True):
+        if check_result.accepted or check_result.line is None:
             rejected.append(None)
         else:
-            line: dict[str, Any] = trace[judgement.line - 2]
-            rejected.append((str(line.get("action", judgement.module)), f"{judgement.module}: {judgement.reason}"))
+            line: dict[str, Any] = trace[check_result.line - 2]
+            rejected.append(
+                (str(line.get("action", check_result.module)), f"{check_result.module}: {check_result.reason}")
+            )
     return rejected
 
 

@@ -17,8 +17,8 @@ import vsync.protocols.link
 import vsync.wire.link_format
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import LinkEffect, ResumeSending, SendDatagram
-from vsync.linked_site import LinkedSite
 from vsync.protocols.link import LinkMachine, Links
+from vsync.site.linked_site import LinkedSite
 from vsync.types import Address
 from vsync.wire.link_format import LinkPacket
 

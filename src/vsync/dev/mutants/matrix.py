@@ -7,9 +7,6 @@
                   "guarantees": {"VirtualSynchrony": 10},    # in how many of them each is violated
                   "sightings": [{"judge": "guarantees", "by": ["VirtualSynchrony"], "run": 3, "runs": 3,
                                  "seconds": 0.4, "sentence": "..."}]}]}
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

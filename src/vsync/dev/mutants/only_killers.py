@@ -4,7 +4,6 @@ A mutant of the code counts if its runs violate this guarantee and no other. Vio
 (``vsync.check.properties.FOLLOWS``) are ignored. The small bad traces in `traces/bad` count in the same way.
 
 Spec: VSProperties.
-Paper: none.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from attrs import frozen
 from rich.table import Table
 from rich.text import Text
 
-from vsync.check.judge import judge_file
+from vsync.check.checker import check_file
 from vsync.check.properties import GUARANTEES
 from vsync.dev.mutants.hunt import Row
 from vsync.locate import traces_directory
@@ -67,7 +66,7 @@ def _bad_traces() -> dict[str, set[str]]:
     """Each bad trace, and the guarantees that it violates."""
     bad = traces_directory() / "bad"
     return {
-        path.relative_to(bad).with_suffix("").as_posix(): {each.guarantee for each in judge_file(path).violations}
+        path.relative_to(bad).with_suffix("").as_posix(): {each.guarantee for each in check_file(path).violations}
         for path in sorted(bad.rglob("*.jsonl"))
     }
 

@@ -5,7 +5,6 @@ A mutant replaces one method, or one decision, of a state machine. It is a funct
 block of ``Mutant.applied``.
 
 Spec: the planted bugs of the models (``MC..._<Bug>``), where there is one of the same kind.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -2,9 +2,6 @@
 
 A wheel carries them as data; a checkout has them in `tests/`. They need Hypothesis and pytest, which vsync itself does
 not.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

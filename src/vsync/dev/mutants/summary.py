@@ -1,8 +1,4 @@
-"""The table of the kill matrix in `README.md`, beside this module; `vsync dev mutants --write` renews it.
-
-Spec: none.
-Paper: none.
-"""
+"""The table of the kill matrix in `README.md`, beside this module; `vsync dev mutants --write` renews it."""
 
 from __future__ import annotations
 

@@ -2,9 +2,6 @@
 
 `tests/models/dev/test_mutants.py` finds each by a scenario of `traces/scenarios`, a schedule of moves, or a test of one
 state machine.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

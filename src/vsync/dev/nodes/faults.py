@@ -17,7 +17,7 @@ from typing import Final
 
 from vsync.dev.nodes.progress import Progress, now
 from vsync.dev.workloads import Fault
-from vsync.sim.midst import DONOR, FLUSH, JOINER, midst_of
+from vsync.sim.crash_points import DONOR, FLUSH, JOINER, midst_of
 from vsync.testing.cluster import Part
 from vsync.testing.virtual_loop import block
 

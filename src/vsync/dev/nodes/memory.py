@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Iterable
 from typing import Any
 
-from vsync.linked_site import LinkedSite
+from vsync.site.linked_site import LinkedSite
 
 
 def imprint(site: LinkedSite) -> dict[str, bytes]:

@@ -20,8 +20,8 @@ from typing import Any, Final, Protocol
 
 import attrs
 
-from vsync.check.judge import judge_file
-from vsync.check.judgement import Counts, Judgement
+from vsync.check.checker import check_file
+from vsync.check.results import CheckResult, Counts
 from vsync.dev.nodes.configuration import GROUPS, NodeConfiguration
 from vsync.dev.nodes.faults import Faults
 from vsync.dev.nodes.group_calls import GroupCalls
@@ -113,7 +113,7 @@ class _Director:
             gc.collect(0)  # a task reports an error that nobody has seen when it is collected
             self.is_over = True
         paths = joined_by_run(sorted(self.folder.glob("*.jsonl")))
-        traces, judgements = [*map(self._with_header, paths)], [*map(judge_file, paths)]
+        traces, judgements = [*map(self._with_header, paths)], [*map(check_file, paths)]
         best = max(range(len(paths)), key=lambda n: (not judgements[n].accepted, len(traces[n])), default=None)
         counts = self._counts(traces)
         self.faults.counts["process crashes"] += counts.get("move crash_process", 0)
@@ -130,7 +130,7 @@ class _Director:
         run = Run(
             seed=self.seed,
             configuration=self.configuration,
-            judgement=Judgement(findings=(), counts=Counts()) if best is None else judgements[best],
+            check_result=CheckResult(findings=(), counts=Counts()) if best is None else judgements[best],
             further=tuple(each for n, each in enumerate(judgements) if n != best),
             outcome=None if error else outcome,
             counts=counts,

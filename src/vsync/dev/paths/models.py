@@ -1,6 +1,6 @@
 """The models whose paths the state machines follow.
 
-Spec: `spec/paths/Paths*.tla`.  Paper: none.
+Spec: `spec/paths/Paths*.tla`.
 """
 
 from __future__ import annotations

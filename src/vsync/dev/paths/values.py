@@ -3,7 +3,7 @@
 Sequences are tuples, sets are frozensets, records and other functions are a ``Function``. Strings and model values are
 both text, as no model here uses the same name for both. An empty function is the empty sequence, as in TLA+.
 
-Spec: any.  Paper: none.
+Spec: any.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 The caller makes the moves, and says what arrives before the next one. So a run is the same each time, and contains what
 its recipe is about.
 
-Spec: Network, with the guarantee "fifo". Paper: none.
+Spec: Network, with the guarantee "fifo".
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""All recipes, by the names of their files.
-
-Spec: none. Paper: none.
-"""
+"""All recipes, by the names of their files."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 A change finds its place by what a line says, for instance "the first acknowledgement that completes a majority". So it
 finds it in every run that contains such a line, also after a change of the protocols.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations

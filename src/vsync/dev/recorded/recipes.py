@@ -10,7 +10,7 @@ A recipe is a function with a decorator, in the module of its protocol:
 
 The name of a recipe is that of its file, without `traces/good/` or `traces/forbidden/` and without `.jsonl`.
 
-Spec: the Trace modules. Paper: none.
+Spec: the Trace modules.
 """
 
 from __future__ import annotations

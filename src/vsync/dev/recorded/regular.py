@@ -2,7 +2,7 @@
 
 So a run has only those faults that its recipe makes.
 
-Spec: none; see `vsync.sim.moves`. Paper: none.
+See `vsync.sim.moves`.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from vsync.errors import InputError
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
 from vsync.sim.configuration import Configuration
-from vsync.sim.outset import world_of
+from vsync.sim.initial_world import world_of
 from vsync.types import Address
 
 MS_MAX: Final = 10_000

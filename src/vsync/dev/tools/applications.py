@@ -1,6 +1,6 @@
 """Trials of the two applications: each step of twenty questions under the crash that it is made for; the floor.
 
-Spec: none. Paper: Birman and Joseph 1987, sections 1 and 5.
+Paper: Birman and Joseph 1987, sections 1 and 5.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The trials by name, and one run of one of them.
-
-Spec: none. Paper: none.
-"""
+"""The trials by name, and one run of one of them."""
 
 from __future__ import annotations
 
@@ -14,7 +11,7 @@ from typing import Final
 
 from vsync.dev.tools import applications, live, steps, trials
 from vsync.dev.tools.stage import cut_some
-from vsync.engines.protocol import judge_protocol_with_tlc
+from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.examples.nodes import STEPS
 
 TRIALS: Final[dict[str, Callable[[int], Counter[str]]]] = {
@@ -58,5 +55,5 @@ def tried_with_steps(run: tuple[str, int]) -> tuple[str, int, Counter[str], str,
 
 def forbidden(taken: Collection[str]) -> list[str]:
     """Those of these steps that the specification does not allow."""
-    verdicts = judge_protocol_with_tlc([json.loads(step)] for step in taken)
+    verdicts = check_protocol_with_tlc([json.loads(step)] for step in taken)
     return [step for step, verdict in zip(taken, verdicts, strict=True) if not (verdict.accepted and verdict.steps)]

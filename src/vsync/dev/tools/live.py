@@ -2,7 +2,7 @@
 
 `python -m vsync.dev.tools.live` is a node that is measured.
 
-Spec: none. Paper: Birman and Joseph 1987, sections 5 and 7.
+Paper: Birman and Joseph 1987, sections 5 and 7.
 """
 
 from __future__ import annotations

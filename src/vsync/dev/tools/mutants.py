@@ -1,6 +1,6 @@
 """Planted bugs of the tools, each with the trial that finds it, and the words with which that does.
 
-Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration. Paper: none.
+Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What the trials of the tools have in common: a script at the last node, while the other nodes serve and crash.
-
-Spec: none. Paper: none.
-"""
+"""What the trials of the tools have in common: a script at the last node, while the other nodes serve and crash."""
 
 from __future__ import annotations
 

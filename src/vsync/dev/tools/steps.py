@@ -3,7 +3,7 @@
 The machines are wrapped while a trial runs, so an application pays nothing for this. Each step has its own numbers for
 names. So steps that differ only in names are equal, and TLC has to judge one of them.
 
-Spec: TraceTools. Paper: none.
+Spec: TraceTools.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Three nodes have a member, and a fourth a client. Each has made a first call before.
 
-Spec: none. Paper: Birman and Joseph 1987, Table I.
+Paper: Birman and Joseph 1987, Table I.
 """
 
 from __future__ import annotations

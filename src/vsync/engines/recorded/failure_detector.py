@@ -14,9 +14,9 @@ from typing import Any, Final
 
 from vsync.engines.recorded.writing import Line, Names, Steps, Writer, amiss, record, set_of, truth
 from vsync.errors import InputError
-from vsync.linked_site import of_link
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.heartbeats import FEW
+from vsync.site.linked_site import of_link
 
 _PACE: Final = Pace()
 _ATTENDING: Final = ("Hear", "Trust", "Discard")

@@ -1,6 +1,5 @@
 """An application that is attached to the daemon of its machine. It connects anew for each of its processes.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 4.
 """
 
@@ -62,7 +61,7 @@ class Attached:
             reason = self._trouble or "it does not answer"
             raise InputError(f"expected a daemon at {self._path}, but: {reason}: start one with `vsync node`") from None
 
-    async def start(self, hearer: calls.Hearer) -> calls.Line:
+    async def start(self, hearer: calls.NoticeListener) -> calls.Line:
         """Wait until the daemon is there, and has started a process."""
         while True:
             line = self._line if self._line and not self._line.ended else await self._connect()
@@ -124,7 +123,7 @@ class SocketLine:
         self.ended = ""
         self.connection = UnixConnection(self._received, calls.Notice)
         self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or HUNG_UP))
-        self._hearer: calls.Hearer | None = None
+        self._hearer: calls.NoticeListener | None = None
         self._early: list[calls.Notice] = []
         self._congested: tuple[Address, ...] = ()
         self._will_look = False
@@ -146,7 +145,7 @@ class SocketLine:
         self._loop.call_later(1, self._second_over)
         return not self.ended
 
-    async def serves(self, hearer: calls.Hearer) -> bool:
+    async def serves(self, hearer: calls.NoticeListener) -> bool:
         """Wait until the process has started, and let this one hear all from then on; false if it has ended."""
         await self._waiters.until(lambda: self._early or self.ended)
         if not self.ended:
@@ -220,7 +219,7 @@ class SocketLine:
             self._early.append(notice)
         self._waiters.wake()
 
-    def _look(self, hearer: calls.Hearer) -> None:
+    def _look(self, hearer: calls.NoticeListener) -> None:
         """Tell the daemon when the application falls behind, and when it has caught up."""
         before, self._congested = self._congested, tuple(hearer.congested())
         if before != self._congested:

@@ -3,9 +3,6 @@
 The file is a line that names the format, and then frames. Each is an array: the seconds since the node was opened, and
 a call or a notice. Calls are without credentials and states, and their bodies are nil. A notice is written before the
 application can see it.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations
@@ -79,7 +76,7 @@ class Journal:
         self._tape.unwritten.append(HEAD)
         self._note(self.about())
 
-    async def start(self, hearer: calls.Hearer) -> calls.Line:
+    async def start(self, hearer: calls.NoticeListener) -> calls.Line:
         """Start a process."""
         tap = _Tap(hearer, self._note)
         tap.line = await self._access.start(tap)
@@ -106,7 +103,7 @@ class _Tap:
 
     line: calls.Line
 
-    def __init__(self, hearer: calls.Hearer, note: Callable[[calls.Call | calls.Notice], None]) -> None:
+    def __init__(self, hearer: calls.NoticeListener, note: Callable[[calls.Call | calls.Notice], None]) -> None:
         self.congested, self.unread = hearer.congested, hearer.unread
         self._hearer = hearer
         self._note = note

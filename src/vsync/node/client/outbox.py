@@ -3,8 +3,7 @@
 For the site, a parcel is one message. So a body costs little more than its encoding. An application that has
 multicast a single body in its last turn will probably do so again: its next one does not wait for the end of the turn.
 
-Spec: none; the bodies of a parcel are delivered together and in their order, or not at all.
-Paper: none.
+The bodies of a parcel are delivered together and in their order, or not at all.
 """
 
 from __future__ import annotations

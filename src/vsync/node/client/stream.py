@@ -2,9 +2,6 @@
 
 Each item has its place among all that came to the process. Streams that share an ``Order`` are read in that order, each
 by a task of its own.
-
-Spec: none.
-Paper: none.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Adapters: the logs of other systems as traces. Each event names its file and line.
 
-Spec: none. Paper: none. The manual: traces/OTHERS.md.
+The manual: traces/OTHERS.md.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,4 @@
-"""The lines of a log in text, however it is saved.
-
-Spec: none. Paper: none.
-"""
+"""The lines of a log in text, however it is saved."""
 
 from collections.abc import Iterator
 from typing import Any

@@ -1,12 +1,10 @@
 """The notes that a client of Corosync or JGroups prints, among any other lines.
 
-    TIME vsync: me NAME
-    TIME vsync: view [NUMBER] MEMBER...
-    TIME vsync: send ID [PRIMITIVE]
-    TIME vsync: deliver SENDER ID
-    TIME vsync: gap
-
-Spec: none. Paper: none.
+TIME vsync: me NAME
+TIME vsync: view [NUMBER] MEMBER...
+TIME vsync: send ID [PRIMITIVE]
+TIME vsync: deliver SENDER ID
+TIME vsync: gap
 """
 
 from collections.abc import Iterator, Sequence

@@ -4,7 +4,7 @@ It prints what it receives, and not what it sends. So a message is known by its 
 can say that a message is ordered, so one client outside the group stands for all senders. The guarantees about
 multicasts are left out. Unreliable messages are passed over.
 
-Spec: none. Paper: none. Spread's manual page SP_receive(3) says what the parts of a membership message mean.
+Spread's manual page SP_receive(3) says what the parts of a membership message mean.
 """
 
 import re

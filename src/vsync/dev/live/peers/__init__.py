@@ -1,7 +1,4 @@
-"""Other systems, to be measured beside real nodes. Each has the programs of `member.py`, with the same arguments.
-
-Spec: none. Paper: none.
-"""
+"""Other systems, to be measured beside real nodes. Each has the programs of `member.py`, with the same arguments."""
 
 from __future__ import annotations
 

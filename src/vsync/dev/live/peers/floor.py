@@ -1,6 +1,6 @@
 """The floor: a two-phase order of packed messages, and nothing else. No views, causes, failures or application.
 
-Spec: Abcast, without failures. Paper: none.
+Spec: Abcast, without failures.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The programs of `member.py` for PySyncObj, which is Raft, with its log in memory.
-
-Spec: none. Paper: none.
-"""
+"""The programs of `member.py` for PySyncObj, which is Raft, with its log in memory."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
 """The operator's side of a rescue: find out who is left, and tell each of them to go on.
 
 Spec: SiteViews (WrittenOff).
-Paper: none.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ reason.
 without the stronger ones. Then the weaker one is reported as violated, and the stronger ones as following from it. The
 table `FOLLOWS` of `vsync.check.properties` says which follow from which.
 
-Spec: VSProperties. Paper: none.
+Spec: VSProperties.
 """
 
 import enum
@@ -26,6 +26,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.check.properties import FOLLOWS, GUARANTEES, Violation
+from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.traces.format import DEFAULT_GROUP
 
@@ -78,7 +79,7 @@ class Counts:
 
 
 @attrs.frozen(kw_only=True)
-class Judgement:
+class CheckResult:
     """The verdict on one trace.
 
     `source` and `run` are those of its header. `truncated` says that the last line was incomplete and left out;
@@ -229,15 +230,15 @@ def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, 
     return following
 
 
-def disagreement(judgement: "Judgement | TlcJudgement", other: "Judgement | TlcJudgement") -> str | None:
+def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResult | TlcCheckResult") -> str | None:
     """Returns how two judgements of one trace differ, or None if they agree.
 
     They agree if they find the same guarantees violated, each first by the same event.
     """
     differences = []
-    found = judgement.first_events.keys() | other.first_events.keys()
+    found = check_result.first_events.keys() | other.first_events.keys()
     for key in sorted(key for key in found if not GUARANTEES[key[1]].own):
-        one, two = judgement.first_events.get(key), other.first_events.get(key)
+        one, two = check_result.first_events.get(key), other.first_events.get(key)
         if one != two:
             group, name = key
             where = f" in group {group}" if group != DEFAULT_GROUP else ""
@@ -250,7 +251,7 @@ def _broken_at(line: int | None) -> str:
 
 
 @attrs.frozen(kw_only=True)
-class TlcJudgement:
+class TlcCheckResult:
     """TLC's verdict on one trace: the formulas that are false, and the line at which each becomes false."""
 
     first_events: FirstEvents
@@ -259,3 +260,6 @@ class TlcJudgement:
     def accepted(self) -> bool:
         """Whether no formula is false."""
         return not self.first_events
+
+
+keep_old_names(__name__)

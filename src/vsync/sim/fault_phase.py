@@ -15,8 +15,8 @@ from functools import partial
 
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
+from vsync.sim.crash_points import DONOR, FLUSH, JOINER
 from vsync.sim.faults import Faults
-from vsync.sim.midst import DONOR, FLUSH, JOINER
 from vsync.types import Address, Kind
 
 #: The credentials of all groups in the simulation.

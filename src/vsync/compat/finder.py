@@ -3,8 +3,6 @@
 `import vsync` installs the finder in front of Python's own, which would load the files of a moved package a second time
 under the old name. The classes here do not derive from those in `importlib.abc`, because importing it takes longer than
 the rest of `vsync --help`.
-
-Spec: none. Paper: none.
 """
 
 from __future__ import annotations
@@ -14,6 +12,8 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from typing import TYPE_CHECKING
 
+from vsync.compat import new_name
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from importlib.abc import Loader
@@ -22,39 +22,10 @@ if TYPE_CHECKING:
 else:
     Loader = object
 
-MOVED: Final = {
-    "protocols": "abcast cbcast cbcast_lists directory failure_detector flush gbcast groups link monitors "
-    "site_views state_transfer",
-    "jobs": "cluster interrupts workers",
-    "wire": "link_format runtime.codec",
-    "traces": "check.groups check.merge check.names check.record check.writer",
-    "engines": "check.agreement check.apalache check.distributed check.engine_process check.exercised check.itf "
-    "check.models check.pins check.protocol check.recorded check.service check.symbolic_models check.tlc "
-    "check.tlc_output",
-    "dev": "bench check.negatives mutants paths sim.cost sim.coverage sim.metered sim.reached",
-    "cli.dev": "cli.bench cli.campaign cli.cost cli.coverage cli.mutants cli.negatives cli.paths cli.prove",
-    "dev.fuzz": "runtime.mutations runtime.planted runtime.samples",
-}
-"""Packages, and the old names (up to 0.1.0) of the modules that moved there. The last part of a name is unchanged."""
-RENAMED: Final = {"check.trace": "traces.format", "runtime.fuzz": "dev.fuzz.fuzzer"}
-"""Old and new names of modules that also have a new last part."""
 COMMANDS: Final = {"runtime.fuzz": ("dev", "fuzz")}
 """Modules that `python -m` can run under their old names, and the `vsync` command that each stands for."""
 DISSOLVED: Final = frozenset({"vsync.runtime"})
 """Packages that exist only as prefixes of old names."""
-
-_NEW: Final = {
-    **{f"vsync.{old}": f"vsync.{to}.{old.rpartition('.')[2]}" for to, names in MOVED.items() for old in names.split()},
-    **{f"vsync.{old}": f"vsync.{new}" for old, new in RENAMED.items()},
-}
-
-
-def new_name(old: str) -> str | None:
-    """Returns the present name of the module `old`, or None if it has not moved."""
-    for package in (old, *(old[:end] for end, letter in enumerate(old) if letter == ".")):
-        if package in _NEW:
-            return _NEW[package] + old[len(package) :]
-    return None
 
 
 class OldNames:

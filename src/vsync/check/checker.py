@@ -1,10 +1,10 @@
 """The streaming judge: it judges every guarantee, in every group of a trace, event by event.
 
-On a file: `judge_file(path)` examines it (`vsync.check.examination`). Events go to the judge of regular traces
+On a file: `check_file(path)` examines it (`vsync.check.examination`). Events go to the judge of regular traces
 first (`vsync.check.regular`), which is quick and forgets what it no longer needs. If they are irregular, they are
-judged again by `Judge`, which keeps everything.
+judged again by `TraceChecker`, which keeps everything.
 
-Live, in a test or a simulator: call `Judge.observe(event)` for each service event as it happens. It returns the
+Live, in a test or a simulator: call `TraceChecker.observe(event)` for each service event as it happens. It returns the
 guarantees that the event breaks. The events may come in any order in which a multicast precedes its deliveries.
 
 Guarantees about messages alone are judged for all groups together, because a message's causes may come through other
@@ -27,10 +27,15 @@ import attrs
 
 import vsync.check.guarantees  # noqa: F401 (registers the checkers)
 from vsync.check.histories import Happening, Histories
-from vsync.check.judgement import (
+from vsync.check.open_views import Irregular, must
+from vsync.check.own import own_violation
+from vsync.check.profiles import Terms
+from vsync.check.properties import GUARANTEES, Checker, Violation
+from vsync.check.regular import RegularChecker
+from vsync.check.results import (
+    CheckResult,
     Counts,
     Finding,
-    Judgement,
     Status,
     implied,
     in_order,
@@ -38,11 +43,7 @@ from vsync.check.judgement import (
     selected,
     unbroken,
 )
-from vsync.check.open_views import Irregular, must
-from vsync.check.own import own_violation
-from vsync.check.profiles import Terms
-from vsync.check.properties import GUARANTEES, Checker, Violation
-from vsync.check.regular import RegularJudge
+from vsync.compat import keep_old_names
 from vsync.traces.format import (
     DEFAULT_GROUP,
     KINDS,
@@ -72,13 +73,13 @@ class GuaranteeViolated(AssertionError):
         self.violations = violations
 
 
-def judge_file(
+def check_file(
     path: Path | str,
     guarantees: Iterable[str] | None = None,
     *,
     profile: str | None = None,
     without: Iterable[str] = (),
-) -> Judgement:
+) -> CheckResult:
     """Judges the trace in file `path` ("-" is standard input) and returns the verdict.
 
     `guarantees` limits it to those names; `profile` takes the place of the header's; `without` leaves guarantees out.
@@ -88,10 +89,10 @@ def judge_file(
 
     terms = Terms(guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without))
     with rereadable(path) as file:
-        return streamed(file, terms) or Examination(file, terms).judgement
+        return streamed(file, terms) or Examination(file, terms).check_result
 
 
-def streamed(path: Path, terms: Terms) -> Judgement | None:
+def streamed(path: Path, terms: Terms) -> CheckResult | None:
     """The verdict on a huge trace of whole logs that is regular, for which little memory is enough; else None."""
     if os.path.isfile(path) and path.stat().st_size >= HUGE_BYTES and terms == Terms(guarantees=terms.guarantees):
         with contextlib.suppress(Irregular):
@@ -99,31 +100,31 @@ def streamed(path: Path, terms: Terms) -> Judgement | None:
     return None
 
 
-def judge_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> Judgement:
+def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> CheckResult:
     """Judges events by all guarantees but the excluded ones, which come with the reasons."""
     asked = [name for name in GUARANTEES if name not in excluded]
     try:
-        judge = RegularJudge(asked)
+        judge = RegularChecker(asked)
         for event in merge(events, judge.multicast):
             judge.observe(event)
-        judgement = judge.judgement()
+        check_result = judge.result()
     except Irregular:
-        judgement = judge_events(events, asked)
+        check_result = check_events(events, asked)
     findings = (
-        attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in judgement.findings
+        attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in check_result.findings
     )
-    return attrs.evolve(judgement, findings=tuple(findings))
+    return attrs.evolve(check_result, findings=tuple(findings))
 
 
 def judge_regular_file(
     path: Path | str, guarantees: Iterable[str] | None = None, *, waiting_max: float = math.inf
-) -> Judgement:
+) -> CheckResult:
     """Judges the trace in file `path` as long as it is regular, and keeps only what it needs.
 
     Raises Irregular if the trace is not regular, and InputError if it cannot be used.
     """
     with open_trace(path) as reader:
-        judge = RegularJudge(guarantees, reader.header.guarantees, reader.header.promises)
+        judge = RegularChecker(guarantees, reader.header.guarantees, reader.header.promises)
         must(not (reader.header.profile or reader.header.without or reader.header.incomplete), "it needs a reading")
         merger, stream = Merger(judge.multicast), iter(reader)
         while batch := list(islice(stream, BATCH_EVENTS)):
@@ -132,27 +133,27 @@ def judge_regular_file(
             must(merger.waiting <= waiting_max, "the logs are in order of time")
         for event in merger.finish():
             judge.observe(event)
-        return _with_facts(judge.judgement(), reader)
+        return _with_facts(judge.result(), reader)
 
 
-def judge_irregular_file(path: Path | str, guarantees: Iterable[str] | None = None) -> Judgement:
+def judge_irregular_file(path: Path | str, guarantees: Iterable[str] | None = None) -> CheckResult:
     """Judges the trace in file `path`, and keeps all of it in memory.
 
     Raises InputError if it cannot be used.
     """
     with open_trace(path) as reader:
         events = list(merge(reader))
-        judge = Judge(
+        judge = TraceChecker(
             guarantees, reader.header.guarantees, promised=reader.header.promises, groups=named_groups(events)
         )
         for event in events:
             judge.observe(event)
-        return _with_facts(judge.judgement(), reader)
+        return _with_facts(judge.result(), reader)
 
 
-def _with_facts(judgement: Judgement, reader: TraceReader) -> Judgement:
+def _with_facts(check_result: CheckResult, reader: TraceReader) -> CheckResult:
     return attrs.evolve(
-        judgement,
+        check_result,
         source=reader.header.source,
         run=reader.header.run,
         truncated=reader.truncated,
@@ -160,16 +161,16 @@ def _with_facts(judgement: Judgement, reader: TraceReader) -> Judgement:
     )
 
 
-def judge_events(events: Iterable[Event], guarantees: Iterable[str] | None = None) -> Judgement:
+def check_events(events: Iterable[Event], guarantees: Iterable[str] | None = None) -> CheckResult:
     """Judges events, in any order that a trace may have, and returns the verdict."""
     merged = list(merge(events))
-    judge = Judge(guarantees=guarantees, groups=named_groups(merged))
+    judge = TraceChecker(guarantees=guarantees, groups=named_groups(merged))
     for event in merged:
         judge.observe(event)
-    return judge.judgement()
+    return judge.result()
 
 
-class Judge:
+class TraceChecker:
     """Judges events as they come, in causal order.
 
     `guarantees` limits the judge to those names, `claimed` to those that the trace's header claims; `promised` are
@@ -216,7 +217,7 @@ class Judge:
             raise GuaranteeViolated(violations)
         return violations
 
-    def judgement(self) -> Judgement:
+    def result(self) -> CheckResult:
         """Returns the verdict on the events observed so far."""
         groups = list(self._groups.values()) or [_ScopeJudge(DEFAULT_GROUP, self._excluded, self._whole)]
         findings = [finding for scope in (self._whole, *groups) for finding in scope.findings(self._excluded)]
@@ -227,7 +228,7 @@ class Judge:
             if weaker is not None:
                 reason = f"follows from {weaker}"
                 findings[index] = attrs.evolve(finding, status=Status.FOLLOWS, reason=reason)
-        return Judgement(findings=(*findings, *map(self._finding_of_own, self._own)), counts=self._counts())
+        return CheckResult(findings=(*findings, *map(self._finding_of_own, self._own)), counts=self._counts())
 
     def _finding_of_own(self, name: str) -> Finding:
         violation = own_violation(name, self._events)
@@ -313,3 +314,6 @@ class _ScopeJudge:
         if other in excluded:
             return attrs.evolve(finding, status=Status.HELD, reason=f"only {other} is broken, which is not judged")
         return attrs.evolve(finding, status=Status.FOLLOWS, reason=f"follows from {other}")
+
+
+keep_old_names(__name__)

@@ -1,7 +1,7 @@
 """A site: one instance of the protocols, which serves all processes of the site.
 
 A site agrees with the other sites on their views, multicasts to them, keeps the process groups, and knows for certain
-which of its own processes have crashed. This module has its inputs; ``vsync.layers`` has what follows from them inside.
+which of its own processes have crashed. This module has its inputs; ``layers`` has what follows from them inside.
 A site does no I/O: its driver carries out the effects in order and calls it back.
 
 Spec: the composition of SiteViews with Gbcast (and Abcast, CbcastLists, Flush), and Groups and StateTransfer on top.
@@ -20,7 +20,6 @@ from vsync.effects import (
     SiteEffect,
 )
 from vsync.errors import InputError, LocalProtocolError
-from vsync.layers import Layers, as_view
 from vsync.messages import (
     PACKETS,
     WITH_MESSAGES,
@@ -53,6 +52,7 @@ from vsync.requests import (
     checked,
     is_plain,
 )
+from vsync.site.layers import Layers, as_view
 from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, Group, Kind, SiteView, Unknown
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size

@@ -1,6 +1,5 @@
 """The world at the outset of a run, as its configuration says. A replay begins with the same world.
 
-Spec: none.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 

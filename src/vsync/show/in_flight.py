@@ -1,6 +1,6 @@
 """Packets under way, below the last events of a diagram: each is a label on a dashed arrow.
 
-Spec: Network. Paper: none.
+Spec: Network.
 """
 
 from collections.abc import Sequence

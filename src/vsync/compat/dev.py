@@ -1,0 +1,21 @@
+"""Old names of the development tools and worker processes."""
+
+MODULES: dict[str, str] = {
+    "cluster": "jobs.cluster",
+    "interrupts": "jobs.interrupts",
+    "workers": "jobs.workers",
+    "bench": "dev.bench",
+    "check.negatives": "dev.negatives",
+    "mutants": "dev.mutants",
+    "paths": "dev.paths",
+    "sim.cost": "dev.cost",
+    "sim.coverage": "dev.coverage",
+    "sim.metered": "dev.metered",
+    "sim.reached": "dev.reached",
+    "runtime.mutations": "dev.fuzz.mutations",
+    "runtime.planted": "dev.fuzz.planted",
+    "runtime.samples": "dev.fuzz.samples",
+    "runtime.fuzz": "dev.fuzz.fuzzer",
+}
+
+NAMES: dict[str, dict[str, object]] = {}

@@ -1,0 +1,5 @@
+"""Old names of the toolkit."""
+
+MODULES: dict[str, str] = {}
+
+NAMES: dict[str, dict[str, object]] = {}
