@@ -60,7 +60,7 @@ def test_an_import_upward_is_seen(tmp_path):
     """The check above finds an import at the top of a file, one in a function, and an unlisted room."""
     (tmp_path / "traces").mkdir()
     (tmp_path / "traces" / "format.py").write_text(
-        "from vsync.errors import InputError\nfrom vsync.check import judge\n"
+        "from vsync.errors import InputError\nfrom vsync.check import checker\n"
     )
     (tmp_path / "types.py").write_text("def late():\n    import vsync.sim.world\n")
     (tmp_path / "attic.py").write_text("")
