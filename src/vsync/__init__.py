@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from vsync.show.notebook import Trace
     from vsync.traces.recorder import Recorder
 
+__version__ = "0.2.0"
+
 __all__ = [
     "Configured",
     "Excluded",
