@@ -13,10 +13,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from msgspec.structs import replace
-
+from vsync.actions import ActionTaken
 from vsync.effects import (
     GroupsEffect,
+    SendToSite,
     SiteEffect,
 )
 from vsync.errors import InputError, LocalProtocolError
@@ -52,13 +52,14 @@ from vsync.requests import (
     checked,
     is_plain,
 )
-from vsync.site.layers import Layers, as_view
+from vsync.site.layers import as_view
+from vsync.site.queries import SiteQueries
 from vsync.symbol_table import SymbolTable, as_message
-from vsync.types import Address, Group, Kind, SiteView, Unknown
+from vsync.types import Address, Kind, SiteView
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size
 
 
-class Site(Layers):
+class Site(SiteQueries):
     """The protocols of one incarnation of a site.
 
     Arguments: ``who`` is the address of the site; ``founding`` is the first view of the system, if this site is one of
@@ -85,38 +86,6 @@ class Site(Layers):
         self.call_bytes_max = call_bytes_max
 
     # -- Looking --------------------------------------------------------------------------------
-
-    @property
-    def processes(self) -> list[Address]:
-        """The processes that run at this site, by their numbers."""
-        return sorted(self.groups.running)
-
-    @property
-    def flushes(self) -> dict[int, tuple[Address, int]]:
-        """The calls of ``flush`` that have not returned: process and ticket, numbered."""
-        return dict(enumerate(self.flush_calls.pending(), 1))
-
-    @property
-    def contacts(self) -> tuple[Address, ...]:
-        """The sites that the next incarnation of this machine can ask to join: the latest that this one knows of."""
-        sites = self.views.current.sites if self.views.known else self.views.contacts
-        return tuple(site for site in sites if site.site != self.who.site)
-
-    def lookup(self, name: str, process: Address | None = None) -> Group | Unknown | None:
-        """The group of this symbolic name, with its view and its configuration; None if there is none.
-
-        A site that has just joined is told which groups there are a moment later; until then, this returns
-        ``Unknown.NOT_KNOWN_YET``. With ``process``, the answer is what that process has been told, which may wait for
-        the state of another group; otherwise, what the group's members at this site have been told. Nobody is shown the
-        credentials.
-        Paper: Birman and Joseph 1987, sections 3.2 (pg_lookup) and 3.3 (conf_read).
-        """
-        if not self.groups.informed:
-            return Unknown.NOT_KNOWN_YET
-        if (group := self.groups.lookup(name)) is None:
-            return None
-        members = [p for p in group.view.members if p in self.groups.running]
-        return replace(self.telling.as_told(group, [process] if process else members), credentials="")
 
     @property
     def may_multicast(self) -> bool:
@@ -222,6 +191,10 @@ class Site(Layers):
     def testified(self, witness: Address, answer: ViewsMessage) -> list[SiteEffect]:
         """Take the answer to ``views.summon``. Unlike a packet, it does not show that its sender runs."""
         return self._run(self.views.message_received(witness, answer))
+
+    def summon(self) -> list[SiteEffect]:
+        """Ask the witnesses for their votes. Witnesses have no links: the driver sends the packets itself."""
+        return [effect for effect in self.views.summon() if isinstance(effect, SendToSite | ActionTaken)]
 
     def timer_fired(self, timer: str, now_ms: int = 0) -> list[SiteEffect]:
         """React to a timer of this site; a stale one is ignored."""
@@ -389,6 +362,20 @@ class Site(Layers):
         Paper: Birman and Joseph 1987, section 3.4.
         """
         return self._request(Flushing(process=process, ticket=ticket))
+
+    def monitor_sites(self, ticket: int, number: int | None = None, *, owner: Address | None = None) -> None:
+        """Monitor all sites, or all incarnations of the site with this number, under a ticket that is not in use."""
+        self.monitors.monitor_sites(ticket, number, owner=owner)
+
+    def monitor_group(
+        self, ticket: int, group: Address, process: Address | None = None, *, owner: Address | None = None
+    ) -> None:
+        """Monitor all members of a group, or one of them, under a ticket that is not in use."""
+        self.monitors.monitor_group(ticket, group, process, owner=owner)
+
+    def cancel_monitor(self, ticket: int) -> None:
+        """Stop the monitor with this ticket."""
+        self.monitors.cancel(ticket)
 
     # -- Helpers --------------------------------------------------------------------------------
 
