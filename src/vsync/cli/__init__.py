@@ -12,6 +12,7 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+from vsync import __version__
 from vsync.cli.commands import BEFORE_DEV, DEV, EVERYDAY
 
 if TYPE_CHECKING:
@@ -37,9 +38,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if first in ("-h", "--help"):
         return _say(_overview())
     if first == "--version":
-        from vsync.cli.outcome import package_version
-
-        return _say(f"vsync {package_version()}")
+        return _say(f"vsync {__version__}")
     known: Mapping[str, str] = {**EVERYDAY, **dict.fromkeys(BEFORE_DEV, ""), "completion": ""}
     if first == "dev":
         if not words or words[0] in ("-h", "--help"):

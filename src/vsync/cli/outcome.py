@@ -3,7 +3,7 @@
 With `--json` each command writes one object to standard output, also after an error:
 
     {"command": "check",            # the name of the command
-     "version": "0.1.0",            # the version of vsync
+     "version": "0.2.0",            # the version of vsync
      "verdict": "holds",            # "holds", "violated" or "not judged"
      "exit_code": 0,                # 0, 1 or 2, in this order
      "error": null,                 # the reason if nothing could be judged, a sentence
@@ -12,10 +12,11 @@ With `--json` each command writes one object to standard output, also after an e
 
 import enum
 from collections.abc import Iterable, Mapping
-from importlib.metadata import PackageNotFoundError, version
 from typing import Any
 
 import attrs
+
+from vsync import __version__
 
 
 class Exit(enum.IntEnum):
@@ -48,17 +49,9 @@ class Outcome:
         """Returns the JSON object of the command."""
         return {
             "command": command,
-            "version": package_version(),
+            "version": __version__,
             "verdict": self.exit.verdict,
             "exit_code": int(self.exit),
             "error": self.error,
             **self.fields,
         }
-
-
-def package_version() -> str:
-    """Returns the version of the installed distribution, or "unknown" if vsync is not installed."""
-    try:
-        return version("virtual-synchrony")
-    except PackageNotFoundError:
-        return "unknown"
