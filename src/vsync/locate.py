@@ -13,7 +13,7 @@ from vsync.errors import EngineError
 
 DISTRIBUTION: Final = "virtual-synchrony"
 
-_PACKAGE = Path(__file__).resolve().parent
+PACKAGE = Path(__file__).resolve().parent
 
 
 def spec_directory() -> Path:
@@ -45,9 +45,14 @@ def traces_directory() -> Path:
     return _locate("traces")
 
 
+def docs_directory() -> Path:
+    """Returns the directory of the manual. Raises EngineError if the installation has none."""
+    return _locate("docs")
+
+
 def examples_directory() -> Path:
     """Returns the directory of the small application that `vsync examples` writes beside the traces."""
-    return _PACKAGE / "examples"
+    return PACKAGE / "examples"
 
 
 def remedy_for(missing: Path | str) -> str:
@@ -87,7 +92,7 @@ def how_to_install(*packages: str) -> str:
     return f"{' and '.join(packages)} {are} not installed here: pip install {' '.join(wanted)}"
 
 
-def _locate(name: str, package: Path = _PACKAGE) -> Path:
+def _locate(name: str, package: Path = PACKAGE) -> Path:
     """Returns the wheel's copy of directory `name` if `package` has one, else the checkout's own."""
     installed = package / "_data" / name
     if installed.is_dir():

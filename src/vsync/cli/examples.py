@@ -17,7 +17,8 @@ from vsync.cli.layout import counted, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.locate import examples_directory, traces_directory
+from vsync.locate import examples_directory
+from vsync.sim.generated_traces import update_generated_traces
 from vsync.traces.writer import whole_file
 
 DESCRIPTION = (
@@ -47,10 +48,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def samples() -> Iterator[tuple[str, Path]]:
     """Yields the files to write: their names in the folder, and where they are."""
-    for start, prefix in ((examples_directory(), ""), (traces_directory(), "traces/")):
+    for start, prefix in ((examples_directory(), ""), (update_generated_traces(), "traces/")):
         for source in sorted(start.rglob("*")):
             inside = source.relative_to(start)
-            if source.is_file() and not any(part.startswith((".", "__")) for part in inside.parts):
+            if source.is_file() and not any(part.startswith((".", "__", "hatch_build")) for part in inside.parts):
                 yield f"{prefix}{inside.as_posix()}", source
 
 

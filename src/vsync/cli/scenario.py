@@ -36,10 +36,9 @@ from vsync.cli.story import story_of
 from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import SpecCheckResult, check_by_spec
 from vsync.errors import EngineError, InputError
-from vsync.locate import traces_directory
-from vsync.sim.scenario import Scenario, read_scenario
+from vsync.sim.golden import golden_difference, golden_path
+from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.stage import Performance, perform
-from vsync.traces.writer import TraceWriter, encoded, header_fields
 
 DESCRIPTION = (
     "Play stories: runs in which crashes and arrivals have an exact order. Each story says what must happen, and vsync "
@@ -51,7 +50,6 @@ EXAMPLES = (
     "vsync scenario flush",
     "vsync scenario my.story -o traces/",
 )
-SUFFIX = ".story"
 SAME, WRITTEN = "same", "written"
 WIDE = 1000
 """In a file or a pipe, a story and its title share a line."""
@@ -149,8 +147,7 @@ def meant(words: Sequence[str]) -> dict[str, Path]:
 
     Raises InputError for an argument that selects none.
     """
-    directory = traces_directory() / "scenarios"
-    known = {_name(file, directory): file for file in sorted(directory.rglob(f"*{SUFFIX}"))}
+    known = bundled_scenarios()
     if not words:
         return known
     files: dict[str, Path] = {}
@@ -170,46 +167,25 @@ def meant(words: Sequence[str]) -> dict[str, Path]:
     return files
 
 
-def _name(file: Path, directory: Path) -> str:
-    return file.relative_to(directory).with_suffix("").as_posix()
-
-
-# ------------------------------------------------------------------------------------------------ traces
-
-
 def _written(each: Played, trace: Path) -> Played:
     """Writes the trace of a run into a file, and returns the run with its name."""
-    trace.parent.mkdir(parents=True, exist_ok=True)
-    with TraceWriter(trace, each.performance.header) as writer:
-        for line in each.performance.lines:
-            writer.write(line)
-    return attrs.evolve(each, trace=trace)
+    return attrs.evolve(each, trace=each.performance.write(trace))
 
 
 def _recorded(each: Played) -> Played:
     """Writes the golden trace of a story, if the story holds."""
     if each.failures:
         return each
-    _written(each, each.file.with_suffix(".jsonl"))
+    each.performance.write(golden_path(each.file), service_only=True)
     return attrs.evolve(each, golden=WRITTEN)
 
 
 def _compared(each: Played) -> str:
-    """Returns "same", or the first line in which a run differs from its golden trace."""
-    golden = each.file.with_suffix(".jsonl")
+    """Returns "same", or the first event in which a run differs from its golden trace."""
+    golden = golden_path(each.file)
     if not golden.is_file():
         return f"there is no golden trace {golden.name}: write it with --write-golden"
-    expected = golden.read_bytes().splitlines(keepends=True)
-    came = [encoded(header_fields(each.performance.header)), *map(encoded, each.performance.lines)]
-    for number, (one, other) in enumerate(itertools.zip_longest(expected, came, fillvalue=b"nothing"), start=1):
-        if one != other:
-            return f"line {number} of {golden.name} is {_short(one)}, but came {_short(other)}"
-    return SAME
-
-
-def _short(line: bytes) -> str:
-    text = line.decode(errors="replace").strip()
-    return text if len(text) <= 200 else f"{text[:200]}..."
+    return golden_difference(golden, each.performance.lines) or SAME
 
 
 # ----------------------------------------------------------------------------------------------- judging

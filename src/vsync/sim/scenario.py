@@ -22,7 +22,7 @@ from typing import Any, Final, get_args
 from attrs import frozen
 
 from vsync.errors import InputError
-from vsync.locate import remedy_for
+from vsync.locate import remedy_for, traces_directory
 from vsync.messages import FlushPacket, Heartbeat, Packet, SiteMessage, TransferPacket, Unheard
 from vsync.sim.sentences import (
     EVERYTHING,
@@ -71,6 +71,8 @@ from vsync.sim.sentences import (
 )
 from vsync.traces.saved import MARK, opened
 from vsync.types import Address
+
+SUFFIX: Final = ".story"
 
 #: The kinds of packets that a step may name.
 KINDS: Final = frozenset(
@@ -201,6 +203,13 @@ class Scenario:
     def expectations(self) -> int:
         """The number of ``expect`` steps."""
         return sum(isinstance(numbered.step, Expect) for numbered in self.steps)
+
+
+def bundled_scenarios() -> dict[str, Path]:
+    """Return the scenario files that come with vsync, by name, such as ``flush/join_during_a_flush``."""
+    directory = traces_directory() / "scenarios"
+    files = sorted(directory.rglob(f"*{SUFFIX}"))
+    return {file.relative_to(directory).with_suffix("").as_posix(): file for file in files}
 
 
 def read_scenario(path: Path) -> Scenario:

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import assert_never
 
 from attrs import field, frozen
@@ -23,14 +24,16 @@ from vsync.check.results import CheckResult
 from vsync.errors import VsyncError
 from vsync.sim import moves, sentences
 from vsync.sim.configuration import limits_of
+from vsync.sim.golden import service_events
 from vsync.sim.moves import Move
 from vsync.sim.network import Channel
 from vsync.sim.replay import in_words
-from vsync.sim.scenario import PRIMITIVES, Numbered, Scenario
+from vsync.sim.scenario import PRIMITIVES, Numbered, Scenario, bundled_scenarios, read_scenario
 from vsync.sim.seen import Seen, kind_of
 from vsync.sim.sentences import EVERYTHING, Expect, Fact, Hold
 from vsync.sim.world import Line, Sent, World
 from vsync.traces.format import PROMISED, Header
+from vsync.traces.writer import TraceWriter
 from vsync.types import Address, Kind
 
 SOURCE = "vsync scenario"
@@ -90,6 +93,14 @@ class Performance:
         """The first line of the trace."""
         return header_of(self.scenario)
 
+    def write(self, path: Path, *, service_only: bool = False) -> Path:
+        """Write the trace of the run, or only its service events, to a file; return its path."""
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with TraceWriter(path, self.header) as writer:
+            for line in service_events(self.lines) if service_only else self.lines:
+                writer.write(line)
+        return path
+
 
 def header_of(story: Scenario) -> Header:
     """The first line of the trace of a scenario."""
@@ -121,6 +132,12 @@ def perform(story: Scenario) -> Performance:
         begun=tuple(stage.begun),
         groups=stage.groups,
     )
+
+
+def record_bundled_scenarios(directory: Path) -> list[Path]:
+    """Run every scenario that comes with vsync, write the full traces into a directory, and return their paths."""
+    scenarios = bundled_scenarios().items()
+    return [perform(read_scenario(file)).write(directory / f"{name}.jsonl") for name, file in scenarios]
 
 
 class Stage:
