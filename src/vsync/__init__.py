@@ -1,61 +1,101 @@
-"""Virtual synchrony: the protocols of the ISIS toolkit, specified in TLA+, implemented, simulated and judged.
+"""Virtual synchrony: the protocols of the ISIS toolkit, specified in TLA+, implemented, simulated and checked.
 
-The names here are those of ``vsync.node``, for applications on real nodes, and ``Recorder`` and ``Trace``.
-They are imported when they are first used.
+This package exports everything in ``vsync.node``, for applications on real nodes, plus ``Recorder`` and ``Trace``.
+Names are imported on first use, so ``import vsync`` is cheap.
+
+``vsync.public`` lists the public API. Every other module and name is internal and may change in any release.
 """
 
-from importlib import import_module
+from importlib import import_module as _import_module
 
 from vsync.compat import finder as _finder
+
+__version__ = "0.2.0"
+
+__all__ = [
+    "Address",
+    "Configured",
+    "Event",
+    "Excluded",
+    "Group",
+    "InputError",
+    "Majority",
+    "Message",
+    "NoGroup",
+    "Node",
+    "ProcessEvent",
+    "ProcessFailed",
+    "ProcessJoined",
+    "ProcessLeft",
+    "Recorder",
+    "Refused",
+    "Settings",
+    "SettingsArguments",
+    "SiteEvent",
+    "SiteFailed",
+    "SiteJoined",
+    "SiteRecovered",
+    "State",
+    "StateIncomplete",
+    "StateLost",
+    "StorageError",
+    "Trace",
+    "Unreadable",
+    "View",
+    "VsyncError",
+    "WrongCredentials",
+    "run",
+]
+
+_finder.install()
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from vsync.node import (
+        Address,
         Configured,
+        Event,
         Excluded,
         Group,
+        InputError,
         Majority,
         Message,
         Node,
         NoGroup,
+        ProcessEvent,
+        ProcessFailed,
+        ProcessJoined,
+        ProcessLeft,
         Refused,
+        Settings,
+        SettingsArguments,
+        SiteEvent,
+        SiteFailed,
+        SiteJoined,
+        SiteRecovered,
+        State,
         StateIncomplete,
         StateLost,
+        StorageError,
         Unreadable,
         View,
+        VsyncError,
         WrongCredentials,
         run,
     )
     from vsync.show.notebook import Trace
     from vsync.traces.recorder import Recorder
+else:  # a type checker that saw __getattr__ would accept any misspelt name
+    _MODULES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.show.notebook"}
 
-__version__ = "0.2.0"
+    def __getattr__(name: str) -> object:
+        if name not in __all__:
+            raise AttributeError(f"module 'vsync' has no attribute {name!r}")
+        globals()[name] = value = getattr(_import_module(_MODULES.get(name, "vsync.node")), name)
+        return value
 
-__all__ = [
-    "Configured",
-    "Excluded",
-    "Group",
-    "Majority",
-    "Message",
-    "NoGroup",
-    "Node",
-    "Recorder",
-    "Refused",
-    "StateIncomplete",
-    "StateLost",
-    "Trace",
-    "Unreadable",
-    "View",
-    "WrongCredentials",
-    "run",
-]
-
-_HOMES = {"Recorder": "vsync.traces.recorder", "Trace": "vsync.show.notebook"}
-
-_finder.install()
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
 
 
-def __getattr__(name: str) -> object:
-    if name not in __all__:
-        raise AttributeError(f"module 'vsync' has no attribute {name!r}")
-    return getattr(import_module(_HOMES.get(name, "vsync.node")), name)
+del TYPE_CHECKING

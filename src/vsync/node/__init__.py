@@ -1,13 +1,31 @@
-"""Real nodes on real networks, and the interface of an application. ``README.md`` in this folder is the manual."""
+"""Nodes on real networks, and the API that applications use: ``run``, ``Node``, ``Group`` and their events.
 
+The names in ``__all__`` are public, and ``vsync`` exports them too. The submodules are internal, except
+``vsync.node.daemon.Daemon``.
+"""
+
+from vsync.effects import (
+    ProcessEvent,
+    ProcessFailed,
+    ProcessJoined,
+    ProcessLeft,
+    SiteEvent,
+    SiteFailed,
+    SiteJoined,
+    SiteRecovered,
+)
+from vsync.errors import InputError, VsyncError
 from vsync.node.client.group import Group
+from vsync.node.database import StorageError
 from vsync.node.events import (
     Configured,
+    Event,
     Excluded,
     Majority,
     Message,
     NoGroup,
     Refused,
+    State,
     StateIncomplete,
     StateLost,
     Unreadable,
@@ -16,20 +34,38 @@ from vsync.node.events import (
 )
 from vsync.node.node import Node
 from vsync.node.running import run
+from vsync.node.settings import Settings, SettingsArguments
+from vsync.types import Address
 
 __all__ = [
+    "Address",
     "Configured",
+    "Event",
     "Excluded",
     "Group",
+    "InputError",
     "Majority",
     "Message",
     "NoGroup",
     "Node",
+    "ProcessEvent",
+    "ProcessFailed",
+    "ProcessJoined",
+    "ProcessLeft",
     "Refused",
+    "Settings",
+    "SettingsArguments",
+    "SiteEvent",
+    "SiteFailed",
+    "SiteJoined",
+    "SiteRecovered",
+    "State",
     "StateIncomplete",
     "StateLost",
+    "StorageError",
     "Unreadable",
     "View",
+    "VsyncError",
     "WrongCredentials",
     "run",
 ]

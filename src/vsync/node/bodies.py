@@ -20,6 +20,7 @@ EVENT_BYTES: Final = 256
 """About how much memory an event takes besides its content."""
 ROOM_IN_CALLS: Final = 4
 """How many times as much may be unread while the reader itself waits in a call."""
+UNENCODABLE: Final = (TypeError, ValueError, OverflowError, RecursionError)
 UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
 
 _SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]

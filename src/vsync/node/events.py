@@ -1,4 +1,4 @@
-"""What an application is told: the events of its groups, and the errors of its calls.
+"""What an application receives: the events of its groups, and the errors that its calls raise.
 
 Spec: the events of VirtualSynchrony.
 Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
@@ -7,101 +7,153 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Awaitable, Iterator
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
 
 from msgspec import Struct
 
 from vsync.errors import VsyncError
 from vsync.types import Address
 
+if TYPE_CHECKING:  # `typing.TypeVar` has no defaults before Python 3.13, and only type checkers need them
+    import typing_extensions
+
+    T = typing_extensions.TypeVar("T", default=Any)
+    T_co = typing_extensions.TypeVar("T_co", covariant=True, default=Any)
+else:
+    T = TypeVar("T")
+    T_co = TypeVar("T_co", covariant=True)
+
 
 class View(Struct, frozen=True):
-    """The members of a group from now on, oldest first; ``rank`` is the place of this one among them, from 0."""
+    """A new membership of a group. It is the first event of every member.
+
+    Attributes:
+        members: The addresses of the members, oldest first.
+        rank: The index of this member in ``members``. Rank 0 is the oldest member.
+        number: The number of the view. It increases with each view of the group.
+    """
 
     members: tuple[Address, ...]
     rank: int
     number: int
 
 
-class Message(Struct, frozen=True, gc=False):
-    """A multicast: its content, and the process that has sent it."""
+class Message(Struct, Generic[T_co], frozen=True, gc=False):
+    """A delivered multicast. ``Message[T]`` has a body of type ``T``; a bare ``Message`` has any body.
 
-    body: Any
+    Attributes:
+        body: The content, decoded as the type that was passed as ``messages``.
+        sender: The address of the process that sent it. Members also receive their own multicasts.
+    """
+
+    body: T_co
     sender: Address
 
 
 class Unreadable(Struct, frozen=True):
-    """A multicast whose content does not have the expected type: why not, and who has sent it."""
+    """A delivered multicast whose body does not have the type that was passed as ``messages``.
+
+    Attributes:
+        reason: The decoder's error message.
+        sender: The address of the process that sent it.
+    """
 
     reason: str
     sender: Address
 
 
 class Configured(Struct, frozen=True):
-    """A part of the group's configuration has a new value."""
+    """A member has changed the group's configuration with ``Group.configure``.
+
+    Attributes:
+        key: The key that was set.
+        value: Its new value.
+    """
 
     key: str
     value: str
 
 
 class Majority(Struct, frozen=True):
-    """The node has lost its lease from the majority of the cluster, or the majority is ``present`` again."""
+    """The node has lost or regained its lease from the majority of the cluster. See ``Node.monitor_majority``.
+
+    Attributes:
+        present: True if the node holds a lease again, false if it has lost it.
+    """
 
     present: bool
 
 
-Event = View | Message | Unreadable | Configured
+Event: TypeAlias = View | Message[T] | Unreadable | Configured
+"""What ``async for event in group`` yields. ``Event[T]`` is an event of a ``Group[T]``."""
 
 
 class State(Protocol):
-    """What each member of a group keeps, and a new member gets. Both methods may be ``async``.
+    """The replicated state of a group: any object with ``save`` and ``load``. Both methods may be ``async``.
 
-    ``save`` returns bytes, and ``load`` gets them. Or ``save`` is a generator of chunks of bytes: then an ``async``
-    ``load`` gets an async iterator of the same chunks, and a plain one a list. ``load`` replaces all that was there.
+    Pass it to ``Node.join``. The oldest member saves its state at the view in which a process joins, and the joiner
+    loads it before its ``async with`` block begins.
     """
 
-    def save(self) -> bytes | Awaitable[bytes] | Iterator[bytes] | AsyncIterator[bytes]: ...
+    def save(self) -> bytes | Awaitable[bytes] | Iterator[bytes] | AsyncIterator[bytes]:
+        """Serialize the state. The member receives no events until this has finished.
 
-    def load(self, data: Any, /) -> object: ...
+        Returns:
+            The state as bytes. To stream a large state, write ``save`` as a generator that yields chunks of bytes.
+        """
+        ...
+
+    def load(self, data: Any, /) -> object:
+        """Replace the whole state with one that another member has saved.
+
+        Args:
+            data: The bytes that ``save`` returned. If ``save`` is a generator, an ``async`` ``load`` gets an async
+                iterator over the same chunks, and a plain one gets a list of them.
+        """
+        ...
 
 
 class Refused(VsyncError):
-    """A call was refused, and has changed nothing."""
+    """A call was invalid or not allowed, and has changed nothing. The message says why."""
 
 
 class StateLost(Refused):
-    """No member is left that could give a joiner the state of the group. The joiner has left it again."""
+    """All members that had the group's state are gone, and the join had ``create=False``. The joiner has left again."""
 
 
 class NoGroup(Refused):
-    """There is no group of this name."""
+    """The call names a group that does not exist."""
 
 
 class WrongCredentials(Refused):
-    """The group does not admit this process."""
+    """The group does not accept the credentials of this process."""
 
 
 class Excluded(VsyncError):
-    """The process has failed for the others, and is in none of its groups any more. It may join them anew."""
+    """The other members consider this process failed, and have removed it from all its groups.
+
+    Its last multicasts may be lost, and every further call on those groups raises this error. The application can join
+    again with a fresh state; ``vsync.run`` does that by calling ``main`` again.
+    """
 
 
 class StateIncomplete(StateLost, Excluded):
-    """The state was lost while the joiner was loading it, and its object holds a part. Join again with a fresh one."""
+    """The group's state was lost while the joiner was loading it. Its state object is partial: join with a new one."""
 
 
 OWN = "vsync."
-"""The beginning of the tags, and of the names of entries and groups that the tools have for themselves."""
+"""The prefix of the tags, handler names and group names that are reserved for ``vsync.tools``."""
 LOBBY = OWN + "lobby "
-"""The beginning of the name of a group in which members wait to restart another group from their logs."""
+"""The prefix of the name of a group in which members wait to restart another group from their logs."""
 
-NOT_OPEN = "expected a node that is open: make this call inside `async with Node(...) as node`"
+NOT_OPEN = "the node is not open: make this call inside `async with Node(...) as node`"
 
 
 def state_lost(name: str) -> str:
-    """Why a join is refused that may not create its group."""
+    """Return the message for a join with ``create=False`` whose group has lost its state."""
     return f"the state of {name!r} is lost, since all members that had it are gone: create=True accepts a new one"
 
 
 def no_group(name: str) -> str:
-    """Why a call that names a group is refused."""
-    return f"expected the name of a group, but there is no group {name!r}: somebody has to join it first"
+    """Return the message for a call that names a group which does not exist."""
+    return f"there is no group {name!r}: a process has to join it first"

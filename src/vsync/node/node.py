@@ -1,4 +1,4 @@
-"""A node: the calls with which an application begins. Its site is in the same process, or in a daemon.
+"""``Node``, the entry point of an application. Its site runs in the same process, or in a daemon.
 
 Spec: VirtualSynchrony, MulticastService.
 Paper: Birman and Joseph 1987, section 3.2.
@@ -9,12 +9,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterable
+from contextlib import AbstractAsyncContextManager
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 from msgspec.structs import replace
 
+from vsync.compat import keep_old_names
 from vsync.effects import ProcessEvent, SiteEvent
 from vsync.messages import Primitive
 from vsync.node import calls
@@ -23,30 +25,54 @@ from vsync.node.client.group import Group
 from vsync.node.client.joining import join, member
 from vsync.node.client.journal import Journal
 from vsync.node.client.merged import MergedEvents
+from vsync.node.client.outbox import encode_body
 from vsync.node.client.process import Process, fitting_route
 from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
 from vsync.node.embedded import Embedded
-from vsync.node.events import Excluded, Majority, Message, NoGroup, State, Unreadable, no_group
+from vsync.node.events import Event, Excluded, Majority, Message, NoGroup, State, T, Unreadable, no_group
 from vsync.node.log import Log
 from vsync.node.network import Network
-from vsync.node.settings import Settings, settings_of
+from vsync.node.settings import Settings, SettingsArguments, settings_of
 from vsync.types import Address
 
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
 To = str | Address | Iterable[str | Address]
-"""Groups, by their names, and processes."""
+"""The destinations of a multicast: group names and process addresses, one or several."""
 
 
 class Node:
-    """A node of a cluster: ``async with Node(address=..., cluster=[...]) as node``; or with ``socket=...``.
+    """A node of a cluster: ``async with Node(address=..., cluster=[...]) as node``.
 
-    Arguments: the fields of ``Settings``, and ``config``, a file with them; or ready ``settings``, and another
-    network than the real one, or another ``Access``. Calls wait until the node has found its cluster.
-    Errors: ``InputError`` for wrong settings, or if the node cannot listen or finds no daemon.
+    With ``socket=``, the application attaches to a daemon instead. Without it, the node runs in the application's event
+    loop, and code that blocks the loop for a second gets it excluded.
+
+    Calls wait until the node has joined its cluster. The end of the block waits until the application's multicasts have
+    arrived. Most programs use ``vsync.run``, which opens the node and restarts the application after an exclusion.
+
+    Args:
+        settings: Complete settings, to use instead of keyword arguments and the environment.
+        through: Internal. Replaces the network, or the access to the site.
+        **given: The fields of ``Settings``, and ``config``. Those that are not passed come from the environment.
+
+    Attributes:
+        settings: The settings in effect.
+
+    Raises:
+        InputError: The settings are invalid; or, on entering the block, the node cannot listen or finds no daemon.
+        StorageError: On entering the block, the data directory cannot be used.
     """
 
+    settings: Settings
+
     def __init__(
-        self, settings: Settings | None = None, through: Network | calls.Access | None = None, /, **given: Any
+        self,
+        settings: Settings | None = None,
+        through: Network | calls.Access | None = None,
+        /,
+        **given: Unpack[SettingsArguments],
     ) -> None:
         self.settings = settings = settings or settings_of(given)
         if through is None or isinstance(through, Network):
@@ -54,17 +80,17 @@ class Node:
         self._access: calls.Access = Journal(Path(settings.journal), through) if settings.journal else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()
-        self._lost = ""  # why multicasts may be lost, if the application has not been told
+        self._lost = ""  # why multicasts may be lost, until the application has been told
         self._clock: asyncio.TimerHandle | None = None
 
     @property
     def number(self) -> int:
-        """The number of the node among those of its cluster, from 1."""
+        """The number of this node in its cluster, from 1."""
         return self._about.number
 
     @property
     def address(self) -> str:
-        """Where the other nodes reach this one."""
+        """The ``host:port`` at which the other nodes reach this one."""
         return self._about.nodes[self.number - 1]
 
     @property
@@ -88,24 +114,62 @@ class Node:
             self.abort()
 
     def abort(self) -> None:
-        """Stop at once, and tell nobody: for the others, this node has crashed."""
+        """Stop at once without telling anybody. To the other nodes, this is a crash."""
         if self._clock:
             self._clock.cancel()
         self._access.abort()
 
     # -- Groups ---------------------------------------------------------------------------------
 
+    @overload
+    def join(
+        self,
+        name: str,
+        *,
+        state: State | None = None,
+        messages: TypeForm[T],
+        credentials: str = "",
+        create: bool = True,
+    ) -> AbstractAsyncContextManager[Group[T]]: ...
+
+    @overload
+    def join(
+        self,
+        name: str,
+        *,
+        state: State | None = None,
+        messages: object = Any,
+        credentials: str = "",
+        create: bool = True,
+    ) -> AbstractAsyncContextManager[Group]: ...
+
     @contextlib.asynccontextmanager
     async def join(
         self, name: str, *, state: State | None = None, messages: Any = Any, credentials: str = "", create: bool = True
     ) -> AsyncIterator[Group]:
-        """Be a member of a group while the block lasts. If this is cancelled, the process leaves again by itself.
+        """Join a group for the duration of a block: ``async with node.join(name) as group``.
 
-        Arguments: ``state`` is loaded with that of the group before the block begins, and saved for later members
-        while this one is the oldest (see ``State``);
-        ``messages`` is the type of their bodies; with ``create``, the group is founded if there is none, and then asks
-        for these ``credentials``.
-        Errors: ``Refused``, ``StateLost``, ``Excluded``; whatever ``state.load`` raises.
+        The process leaves at the end of the block, and also if the join is cancelled.
+
+        Args:
+            name: The name of the group.
+            state: The application's replica. It is loaded with the group's state before the block begins, and saved for
+                later joiners while this member is the oldest. The creator of the group keeps the state that it passes.
+            messages: The type as which bodies are decoded. A body of another type is delivered as ``Unreadable``.
+            credentials: What the group requires of joiners. The creator of the group sets them.
+            create: Create the group if it does not exist, and accept a new state if the old one is lost.
+
+        Returns:
+            An async context manager that yields the ``Group``.
+
+        Raises:
+            NoGroup: The group does not exist, and ``create`` is false.
+            WrongCredentials: The group rejects the credentials.
+            StateLost: All members that had the state are gone, and ``create`` is false.
+            StateIncomplete: The state was lost after ``state.load`` had begun.
+            Refused: The process is a member already, an argument is invalid, or the group keeps no state to transfer.
+            Excluded: The process failed while it was joining.
+            Exception: Whatever ``state.load`` raises.
         """
         kept = None if state is None else transferable(state, name)
         process = await self._running()
@@ -114,36 +178,91 @@ class Node:
         async with member(process, membership) as group:
             yield group
 
+    @overload
+    def added(self, messages: TypeForm[T]) -> AbstractAsyncContextManager[Group[T]]: ...
+
+    @overload
+    def added(self, messages: object = Any) -> AbstractAsyncContextManager[Group]: ...
+
     @contextlib.asynccontextmanager
     async def added(self, messages: Any = Any) -> AsyncIterator[Group]:
-        """Wait until a member has added this process to a group (``Group.add``), and stay while the block lasts."""
+        """Wait until a member adds this process to a group with ``Group.add``, and stay for the duration of a block.
+
+        Args:
+            messages: The type as which bodies are decoded.
+
+        Returns:
+            An async context manager that yields the ``Group``.
+
+        Raises:
+            Excluded: The process failed while it was waiting.
+        """
         process = await self._running()
         await process.until(lambda: process.added)
         (membership := process.added.popleft()).expect(messages)
         async with member(process, membership) as group:
             yield group
 
-    def events(self, messages: Any = Any) -> MergedEvents:
+    def events(self, messages: Any = Any) -> AsyncIterator[tuple[Group | None, Event]]:
         """Read all groups of this process as one stream: ``async for group, event in node.events()``.
 
-        Events come in the order of the site, which keeps causal and total order across groups. A message to the process
-        itself comes with None for its group, and has the type ``messages``. The groups of services and of news are left
-        to their own readers. While a group that is being joined loads its state, the stream waits.
-        Errors: reading raises ``Excluded`` if the process fails.
+        Events come in the order of delivery, which preserves causal and total order across groups. The groups of
+        services and of news are left to their own readers. The stream waits while a group that is being joined loads
+        its state. Cancelling a read loses no event.
+
+        Args:
+            messages: The type of the messages that are sent to the process itself.
+
+        Returns:
+            An async iterator of pairs of a group and an event. The group is None for a message to the process itself.
+
+        Raises:
+            Excluded: On reading, if the process has failed.
         """
         return MergedEvents(self._running, messages)
 
     async def kill(self, name: str, *, credentials: str = "") -> None:
-        """Let all members of a group fail. Who is none of them needs its credentials."""
+        """Make all members of a group fail with ``Excluded``.
+
+        Args:
+            name: The name of the group.
+            credentials: The group's credentials. Members do not need them.
+
+        Raises:
+            Refused: There is no such group, or the credentials are wrong.
+            Excluded: This process has failed, for instance because it was a member.
+        """
         await (await self._running()).ask(calls.Kill(name, credentials))
 
     async def lookup(self, name: str) -> tuple[Address, ...]:
-        """The members of a group as the site knows them now, oldest first; none if there is no such group."""
+        """Look up the members of a group, as this node knows them now.
+
+        Args:
+            name: The name of the group.
+
+        Returns:
+            The addresses of the members, oldest first. The tuple is empty if there is no such group.
+
+        Raises:
+            Excluded: The process failed during the call.
+        """
         return (await (await self._running()).ask(calls.Lookup(name))).members
 
     @contextlib.asynccontextmanager
     async def monitor(self, name: str | None = None) -> AsyncIterator[AsyncIterator[SiteEvent | ProcessEvent]]:
-        """Be told who joins, leaves or fails while the block lasts: in a group, or without a name, among the sites."""
+        """Watch who joins, leaves or fails, for the duration of a block: ``async with node.monitor(name) as events``.
+
+        Args:
+            name: The group to watch. Without a name, the sites of the cluster are watched.
+
+        Returns:
+            An async context manager that yields an async iterator: of ``ProcessEvent`` for a group, else of
+                ``SiteEvent``.
+
+        Raises:
+            Refused: There is no such group.
+            Excluded: On reading, if the process has failed.
+        """
         process = await self._running()
         id = process.send(calls.Monitor(name))
         process.monitors[id] = Stream()
@@ -157,7 +276,7 @@ class Node:
 
     @property
     def has_majority(self) -> bool:
-        """Whether the node holds a lease from the majority. To act on that safely, take a lock and use its token."""
+        """Whether the node holds a lease from the majority. To act on that safely, use a lock's fencing token."""
         if (process := self._process) is None or process.ended:
             return False
         process.line.check_lease()
@@ -165,10 +284,16 @@ class Node:
 
     @contextlib.asynccontextmanager
     async def monitor_majority(self) -> AsyncIterator[AsyncIterator[Majority]]:
-        """Be told when the majority is lost and when it is back, while the block lasts.
+        """Watch for the loss and the return of the majority, for the duration of a block.
 
-        A loss is told before the other nodes can exclude this one; if it is lost already, that is the first event.
-        Errors: reading raises ``Excluded`` if the process fails.
+        A loss is reported before the other nodes can exclude this one. If the majority is lost already, that is the
+        first event.
+
+        Returns:
+            An async context manager that yields an async iterator of ``Majority`` events.
+
+        Raises:
+            Excluded: On reading, if the process has failed.
         """
         process, events = await self._running(), Stream[Majority]()
 
@@ -189,23 +314,76 @@ class Node:
     # -- Multicasts of clients, and to single processes -----------------------------------------
 
     async def cbcast(self, to: To, body: object) -> None:
-        """Multicast to groups and processes, as ``Group.cbcast`` does; the sender need not be a member."""
+        """Multicast in causal order, like ``Group.cbcast``. The sender need not be a member.
+
+        Args:
+            to: A group name or a process address, or several of them.
+            body: The content of the message.
+
+        Raises:
+            NoGroup: A named group does not exist.
+            Refused: A destination is invalid, or the body cannot be encoded or is too large.
+            Excluded: The process has failed, or earlier multicasts may be lost (see ``acknowledge_exclusion``).
+        """
         await self._multicast(to, body, "cbcast")
 
     async def abcast(self, to: To, body: object, *, uniform: bool = False) -> None:
-        """The same for ``Group.abcast``."""
+        """Multicast in total order, like ``Group.abcast``. The sender need not be a member.
+
+        Args:
+            to: A group name or a process address, or several of them.
+            body: The content of the message.
+            uniform: Also guarantee that if any destination delivers the message, all surviving ones do.
+
+        Raises:
+            NoGroup: A named group does not exist.
+            Refused: A destination is invalid, or the body cannot be encoded or is too large.
+            Excluded: The process has failed, or earlier multicasts may be lost (see ``acknowledge_exclusion``).
+        """
         await self._multicast(to, body, "uniform" if uniform else "abcast")
 
     async def gbcast(self, to: To, body: object) -> None:
-        """The same for ``Group.gbcast``."""
+        """Multicast in one order with all other multicasts, like ``Group.gbcast``. The sender need not be a member.
+
+        Args:
+            to: A group name or a process address, or several of them.
+            body: The content of the message.
+
+        Raises:
+            NoGroup: A named group does not exist.
+            Refused: A destination is invalid, or the body cannot be encoded or is too large.
+            Excluded: The process has failed, or earlier multicasts may be lost (see ``acknowledge_exclusion``).
+        """
         await self._multicast(to, body, "gbcast")
 
     async def flush(self) -> None:
-        """Wait until all that was multicast has reached its destinations.  Errors: ``Excluded`` if it may not."""
-        await (await self.process()).flush()
+        """Wait until every earlier multicast of this process has reached the nodes of its destinations.
+
+        Raises:
+            Excluded: The process has failed, so earlier multicasts may be lost.
+        """
+        await (await self._sending_process()).flush()
+
+    @overload
+    async def receive(self, messages: TypeForm[T]) -> Message[T] | Unreadable: ...
+
+    @overload
+    async def receive(self, messages: object = Any) -> Message | Unreadable: ...
 
     async def receive(self, messages: Any = Any) -> Message | Unreadable:
-        """The next message that was sent to this process itself, not to one of its groups."""
+        """Wait for the next message that was sent to this process itself rather than to one of its groups.
+
+        Cancelling the call loses no message.
+
+        Args:
+            messages: The type as which the body is decoded.
+
+        Returns:
+            The message, or ``Unreadable`` if its body has another type.
+
+        Raises:
+            Excluded: The process failed while it was waiting.
+        """
         inbox = (await self._running()).inbox
         inbox.expect(messages)
         return await anext(inbox)
@@ -213,40 +391,70 @@ class Node:
     # -- The node -------------------------------------------------------------------------------
 
     async def ready(self) -> Address:
-        """Wait until the node is in a view of its cluster; return the address of the application's process."""
+        """Wait until the node is in a view of its cluster, and has started the application's process.
+
+        Returns:
+            The address of the process. It changes after each exclusion.
+
+        Raises:
+            Refused: The node is not open.
+            StorageError: The node has stopped because it cannot write to its data directory.
+        """
         return (await self._running()).address
 
-    async def begin_anew(self) -> None:
-        """Wait until the node is ready, and forget that earlier multicasts may be lost: the application knows."""
+    async def acknowledge_exclusion(self) -> None:
+        """Wait until the node is ready, and confirm that the application knows that earlier multicasts may be lost.
+
+        After an exclusion with unflushed multicasts, the next multicast or flush of the node raises ``Excluded`` once,
+        so that a client never sends past a gap unknowingly. This call clears that error. ``vsync.run`` makes it before
+        each call of ``main``.
+        """
         await self._running()
         self._lost = ""
 
     async def stay_while_needed(self) -> None:
-        """Tell the other nodes that this one is done, and wait while those that are not need it for their majority."""
+        """Announce that this node is done, and wait while nodes that are still working need it for their majority.
+
+        It returns at once if the application is attached to a daemon.
+        """
         await self._access.stay_while_needed()
 
     def spawn(self) -> Node:
-        """Another process at the same site, which joins and fails on its own: ``async with node.spawn() as other``."""
+        """Create another process at the same site: ``async with node.spawn() as other``.
+
+        Returns:
+            A ``Node`` for the new process, which joins groups and fails independently of this one.
+        """
         return Node(replace(self.settings, journal=""), self._access.another())
 
-    async def process(self) -> Process:
-        """For tools: the process, to multicast.  Errors: ``Excluded``, once, if an earlier multicast may be lost."""
-        process = await self._running()
-        lost, self._lost = self._lost, ""
-        if lost:
-            raise Excluded(f"earlier multicasts may be lost, for {lost}")
-        return process
-
     def address_of(self, who: Address) -> str:
-        """The address of the node at which a process or a site is."""
+        """Find the node at which a process or a site runs.
+
+        Args:
+            who: The address of a process or a site.
+
+        Returns:
+            The ``host:port`` of its node.
+        """
         return self._about.nodes[who.site - 1]
 
     def machine_of(self, who: Address) -> str:
-        """The name of the machine on which a process or a site is. All nodes give the same answer."""
+        """Find the host on which a process or a site runs. All nodes give the same answer.
+
+        Args:
+            who: The address of a process or a site.
+
+        Returns:
+            The name of the host: its entry in the setting ``machines``, or else the host in its node's address.
+        """
         return self._about.machines[who.site - 1]
 
     def status(self) -> dict[str, Any]:
-        """How the node is: what ``vsync status --json`` shows."""
+        """Report the state of the node. With a daemon, the report is up to a second old.
+
+        Returns:
+            The fields that ``vsync status --json`` prints.
+        """
         return self._access.about().status
 
     # -- Helpers --------------------------------------------------------------------------------
@@ -256,7 +464,7 @@ class Node:
         return self._access.about()
 
     async def _running(self) -> Process:
-        """The process; a new one if it has failed."""
+        """Return the process; start a new one if it has failed."""
         while (before := self._process) is None or before.ended:
             async with self._starting:
                 if self._process is before:
@@ -266,19 +474,30 @@ class Node:
                     self._lost = before.ended if before and not before.is_flushed else self._lost
         return before
 
+    async def _sending_process(self) -> Process:
+        """Return the process for a multicast. Raise ``Excluded``, once, if earlier multicasts may be lost."""
+        process = await self._running()
+        lost, self._lost = self._lost, ""
+        if lost:
+            raise Excluded(f"earlier multicasts may be lost, because {lost}")
+        return process
+
+    process = _sending_process  # TRANSITIONAL
+    begin_anew = acknowledge_exclusion  # TEMPORARY
+
     async def _finish(self, process: Process) -> None:
-        """Wait until the multicasts have arrived, as long as they can."""
+        """Wait until the multicasts have arrived, unless the process fails or the majority is lost."""
         with contextlib.suppress(Excluded):
             await process.flush(patient=False)
         if not process.is_flushed:
             Log(self.address).warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
     async def _multicast(self, to: To, body: object, kind: Primitive) -> None:
-        process = await self.process()
+        process = await self._sending_process()
         listed = [to] if isinstance(to, str) or not isinstance(to, Iterable) else to
         addresses = tuple([await _named(process, each) if isinstance(each, str) else each for each in listed])
         route = fitting_route(addresses, kind)
-        if data := process.outbox.adds(route, body):
+        if not process.outbox.try_append(route, data := encode_body(body)):
             await process.multicast(route, data)
 
     def _second_over(self) -> None:
@@ -293,3 +512,6 @@ async def _named(process: Process, name: str) -> Address:
     if not (address := (await process.ask(calls.Lookup(name))).address):
         raise NoGroup(no_group(name))
     return address
+
+
+keep_old_names(__name__)

@@ -1,6 +1,6 @@
-"""Runs an application on a node, as the main program.
+"""Runs an application on a node as the main program, and restarts it when it is excluded.
 
-Paper: Birman and Joseph 1987, section 2.2: who is excluded goes through recovery.
+Paper: Birman and Joseph 1987, section 2.2 (an excluded process goes through recovery).
 """
 
 from __future__ import annotations
@@ -9,25 +9,37 @@ import asyncio
 import contextlib
 import signal
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import TypeVar, Unpack
 
 from vsync.errors import InputError
 from vsync.node.events import Excluded
 from vsync.node.log import Log
 from vsync.node.node import Node
+from vsync.node.settings import SettingsArguments
 
 T = TypeVar("T")
 Main = Callable[[Node], Awaitable[T]]
 
 
-def run(main: Main[T], **settings: Any) -> T | None:
-    """Run ``main`` on a node with these settings, and return its result; again, whenever it ends with ``Excluded``.
+def run(main: Main[T], **settings: Unpack[SettingsArguments]) -> T | None:
+    """Open a node, wait until it has joined its cluster, and run an application on it.
 
-    Ctrl-C and SIGTERM cancel it, so that it leaves its groups; the result is None then. Wrong settings end the program
-    with a message.
+    ``main`` is called again whenever it ends with ``Excluded``. When it returns, the node keeps running until its
+    multicasts have arrived, and as long as nodes that are still working need it for their majority. Ctrl-C and SIGTERM
+    cancel ``main``, so that it leaves its groups.
+
+    Args:
+        main: The application, ``async def main(node)``.
+        **settings: The fields of ``Settings``, and ``config``. Those that are not passed come from the environment.
+
+    Returns:
+        The result of ``main``, or None if it was cancelled.
+
+    Raises:
+        SystemExit: The settings are invalid, or another ``InputError`` was raised. Its message is printed.
     """
 
-    async def until_told() -> T:
+    async def until_cancelled() -> T:
         task = asyncio.current_task()
         assert task is not None
         with contextlib.suppress(NotImplementedError, RuntimeError):  # on Windows, or in another thread
@@ -35,7 +47,7 @@ def run(main: Main[T], **settings: Any) -> T | None:
         return await served(main, Node(**settings))
 
     try:
-        return asyncio.run(until_told())
+        return asyncio.run(until_cancelled())
     except (KeyboardInterrupt, asyncio.CancelledError):
         return None
     except InputError as error:
@@ -43,14 +55,14 @@ def run(main: Main[T], **settings: Any) -> T | None:
 
 
 async def served(main: Main[T], node: Node) -> T:
-    """Open the node, and run ``main`` on it until that ends otherwise than by an exclusion."""
+    """Open the node and run ``main`` on it, again after each exclusion, until it returns or fails."""
     async with node:
         while True:
-            await node.begin_anew()
+            await node.acknowledge_exclusion()
             try:
                 result = await main(node)
                 await node.stay_while_needed()
                 return result
             except* Excluded as excluded:
-                Log(node.address).warning("the application starts again", reason=excluded.exceptions[0])
+                Log(node.address).warning("restarting the application", reason=excluded.exceptions[0])
             await asyncio.sleep(0)

@@ -1,4 +1,4 @@
-"""The settings of a node: from arguments, the environment and a file, checked before anything starts."""
+"""The settings of a node. They come from arguments, the environment and a file, and are validated up front."""
 
 from __future__ import annotations
 
@@ -6,9 +6,9 @@ import hashlib
 import ipaddress
 import os
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, TypedDict
 
 import msgspec
 
@@ -19,7 +19,37 @@ _LISTS: Final = ("cluster", "machines", "keys")
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What a node is told; the manual explains each field.  Errors: ``InputError`` for what cannot work."""
+    """The settings of a node.
+
+    ``run`` and ``Node`` take them as keyword arguments. A setting that is not passed comes from the environment
+    (``VSYNC_ADDRESS`` and so on), and otherwise from the TOML file that ``config`` or ``VSYNC_CONFIG`` names.
+
+    Attributes:
+        address: Where the other nodes reach this one, as ``host:port``. Required unless ``socket`` is set.
+        cluster: The addresses of all nodes, in any order, spelled the same way at every node.
+        machines: A name for the host of each node, in the order of ``cluster``. Defaults to the hosts in the addresses.
+        socket: The Unix socket of a daemon. An application that uses a daemon needs no other setting.
+        directory: The data directory, where the node stores its views, votes and watermarks.
+        listen: The address to listen on, if it differs from ``address``.
+        keys: Key files created by ``vsync key``. The node presents the first and accepts all. Required unless all
+            addresses are loopback.
+        insecure: Run without a key even though the addresses are not loopback.
+        new: This node has never run, so a majority of such nodes may bootstrap the cluster. Use it for the first start
+            only: on a restart it can cause split brain.
+        trace: A file in which to record views, multicasts and deliveries for ``vsync check``.
+        steps: Also record each step of the protocols in the trace, including message bodies.
+        journal: A file in which to record all that the application receives, for ``vsync.testing.replay``.
+        metrics: The address at which to serve ``/metrics`` and ``/ready`` over HTTP.
+        unread_bytes_max: How many bytes of events may be unread in a group before its senders have to wait. An event
+            counts as 256 bytes plus its body.
+        unread_seconds_max: How long a process may keep others waiting without reading before it is excluded.
+        lease_seconds: The length of the node's lease from the majority, from 0.1 to 60.
+        trust_refusals: Whether a refused connection proves that a node has stopped. By default it does only if all
+            addresses are loopback.
+
+    Raises:
+        InputError: A required setting is missing, or the settings contradict each other.
+    """
 
     address: str = ""
     cluster: tuple[str, ...] = ()
@@ -45,42 +75,44 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     def check_site(self) -> None:
         """Raise ``InputError`` unless a site can run with these settings."""
-        for name in ("address", "cluster"):
+        for name, what in (("address", "node address"), ("cluster", "list of nodes")):
             if not getattr(self, name):
-                raise InputError(f"expected the {name} of the node; none came: give it, or set {PREFIX}{name.upper()}")
+                raise InputError(f"no {what}: set {PREFIX}{name.upper()} or pass {name}=")
         if self.machines and len(self.machines) != len(self.cluster):
-            raise InputError(f"expected a machine for each node of the cluster; {', '.join(self.machines)} came")
+            raise InputError(
+                f"machines has {len(self.machines)} names for {len(self.cluster)} nodes: give one for each node"
+            )
         if self.steps and not self.trace:
-            raise InputError("expected a trace to record the steps in; none came: set trace")
+            raise InputError("steps are recorded in the trace, but there is no trace file: set trace")
         if len({split(each) for each in self.cluster}) < len(self.cluster):
-            raise InputError(f"expected each node once in the cluster; {', '.join(self.cluster)} came")
+            raise InputError(f"the cluster lists a node twice ({', '.join(self.cluster)}): list each address once")
         if split(self.address) not in map(split, self.cluster):
             raise InputError(
-                f"expected the address {self.address} among those of the cluster; {', '.join(self.cluster)} came: "
-                "write it as it stands there, and set listen if the node has to listen elsewhere"
+                f"the address {self.address} is not in the cluster ({', '.join(self.cluster)}): "
+                "write it exactly as it is listed there, and set listen if the node has to listen elsewhere"
             )
         far = [each for each in (*self.cluster, self.listen or self.address) if not is_loopback(each)]
         if far and not self.keys and not self.insecure:
             raise InputError(
-                f"expected a key, for {far[0]} is no loopback address; none came: make one with `vsync key "
-                "cluster.key` and give it to each node, or set insecure if the network is yours alone"
+                f"a cluster key is required, because {far[0]} is not a loopback address: create one with `vsync key "
+                "cluster.key` and set keys at each node, or set insecure if you trust the network"
             )
         if self.metrics:
             split(self.metrics)
 
     @property
     def nodes(self) -> dict[int, str]:
-        """The addresses by the numbers of their sites. The order in which they were listed does not matter."""
+        """The addresses by node number. Numbers do not depend on the order of ``cluster``."""
         return dict(enumerate(sorted(self.cluster, key=split), start=1))
 
     @property
     def number(self) -> int:
-        """The number of this node's sites."""
+        """The number of this node, from 1."""
         return sorted(map(split, self.cluster)).index(split(self.address)) + 1
 
     @property
     def digest(self) -> str:
-        """What stands for the list of nodes when two compare theirs."""
+        """A hash of the list of nodes, which two nodes compare when they connect."""
         listed = [(*split(address), self.machine_of(address)) for address in self.nodes.values()]
         return hashlib.blake2b(repr(listed).encode(), digest_size=8).hexdigest()
 
@@ -95,15 +127,39 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         return all(map(is_loopback, self.cluster)) if self.trust_refusals is None else self.trust_refusals
 
     def machine_of(self, address: str) -> str:
-        """The name of the machine of a node in the list: its host, unless ``machines`` has another."""
+        """Return the name of a node's host: its entry in ``machines``, or else the host in its address."""
         return self.machines[self.cluster.index(address)] if self.machines else split(address)[0]
 
 
-def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
-    """The settings that are given; others from the environment; others from the TOML file that ``config`` names.
+class SettingsArguments(TypedDict, total=False):
+    """The keyword arguments of ``run`` and ``Node``: the fields of ``Settings``, and ``config``.
 
-    Errors: ``InputError`` if some are missing, unknown or wrong.
+    ``config`` names a TOML file with further settings. A list may also be one comma-separated string. An argument that
+    is None counts as not given.
     """
+
+    config: str | os.PathLike[str] | None
+    address: str | None
+    cluster: Sequence[str] | None
+    machines: Sequence[str] | None
+    socket: str | os.PathLike[str] | None
+    directory: str | os.PathLike[str] | None
+    listen: str | None
+    keys: Sequence[str | os.PathLike[str]] | os.PathLike[str] | None
+    insecure: bool | None
+    new: bool | None
+    trace: str | os.PathLike[str] | None
+    steps: bool | None
+    journal: str | os.PathLike[str] | None
+    metrics: str | None
+    unread_bytes_max: int | None
+    unread_seconds_max: float | None
+    lease_seconds: float | None
+    trust_refusals: bool | None
+
+
+def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
+    """Combine arguments, the environment and the ``config`` file, in that precedence, or raise ``InputError``."""
     names = (*Settings.__struct_fields__, "config")
     values = {name: value for name in names if (value := environment.get(PREFIX + name.upper()))}
     chosen: dict[str, Any] = values | {name: _plain(value) for name, value in given.items() if value is not None}
@@ -115,19 +171,19 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
     try:
         return msgspec.convert(chosen, Settings, strict=False)
     except msgspec.ValidationError as error:
-        raise InputError(f"expected settings of a node ({', '.join(names)}), but: {error}") from None
+        raise InputError(f"invalid setting: {error}. The settings are {', '.join(names)}") from None
 
 
 def split(address: str) -> tuple[str, int]:
-    """The host and the port of an address.  Errors: ``InputError`` if it has another form."""
+    """Return the host and the port of an address, or raise ``InputError``."""
     host, _, port = address.strip().lower().rpartition(":")
     if not host or not port.isdecimal() or not 0 < int(port) < 1 << 16:
-        raise InputError(f"expected an address like 127.0.0.1:7001 or [::1]:7001; {address!r} came")
+        raise InputError(f"invalid address {address!r}: write it like 127.0.0.1:7001 or [::1]:7001")
     return host.strip("[]"), int(port)
 
 
 def is_loopback(address: str) -> bool:
-    """Whether only this machine can reach the address."""
+    """Return whether only this host can reach the address."""
     host, _ = split(address)
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
@@ -146,4 +202,4 @@ def _read(path: Path) -> dict[str, Any]:
         data = path.read_bytes()
         return tomllib.loads(data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"))
     except (OSError, ValueError) as error:
-        raise InputError(f"{path}: expected a TOML file with the settings of a node, but: {error}") from None
+        raise InputError(f"cannot read settings from the TOML file {path}: {error}") from None

@@ -1,4 +1,4 @@
-"""A group, as a member sees it: one stream of views and messages, and the calls of a member.
+"""A group as one member sees it: a stream of views and messages, and the calls that a member can make.
 
 Spec: VirtualSynchrony, MulticastService.
 Paper: Birman and Joseph 1987, sections 3.1 to 3.4.
@@ -8,111 +8,210 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Mapping
 from types import MappingProxyType
-from typing import get_args
+from typing import Generic, get_args
 
+from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import calls
+from vsync.node.bodies import UNENCODABLE, encoded
 from vsync.node.client.membership import Membership
-from vsync.node.client.outbox import Route
+from vsync.node.client.outbox import Route, unencodable
 from vsync.node.client.process import Process
-from vsync.node.events import Event, Refused, View
+from vsync.node.events import Event, Refused, T, View
 from vsync.types import Address
 
 
-class Group:
-    """What ``Node.join`` gives. ``async for event in group`` reads its events; the first is a view.
+class Group(Generic[T]):
+    """A membership in a process group. Get one from ``Node.join`` or ``Node.added``; do not construct it.
 
-    ``name`` and ``address`` are those of the group, ``me`` is the address of this member. A multicast returns when the
-    node has taken the message; it waits only while receivers are behind, and if it is cancelled, nothing is sent.
-    Errors: each call raises ``Excluded`` if the member has failed, and ``Refused`` for what cannot be sent.
+    ``async for event in group`` reads the group's events, beginning with a ``View``. Members that survive a view change
+    together read the same messages before it. Cancelling a read loses no event, and reading raises ``Excluded`` if the
+    member has failed.
+
+    ``Group[T]`` sends and delivers bodies of type ``T``; a bare ``Group`` accepts any body. A body is anything that
+    msgspec can encode, including addresses, up to just under 1 MiB.
+
+    A multicast returns when the node has accepted the message, not when others have it. It waits only under
+    backpressure from slow readers, and sends nothing if it is cancelled. Consecutive multicasts of the same kind in one
+    event-loop iteration are batched.
+
+    Attributes:
+        name: The name of the group.
+        address: The address of the group.
+        me: The address of this member.
     """
+
+    name: str
+    address: Address
+    me: Address
 
     def __init__(self, process: Process, membership: Membership) -> None:
         self.name = membership.name
         self.address = membership.address
         self.me = process.address
-        self.process = process
+        self._process = process
         self._membership = membership
-        self._adds = process.outbox.adds
+        self._try_append = process.outbox.try_append
         self._routes: dict[str, Route] = {kind: ((self.address,), kind) for kind in get_args(Primitive)}
 
-    def __aiter__(self) -> AsyncIterator[Event]:
+    def __aiter__(self) -> AsyncIterator[Event[T]]:
         return self._membership
 
-    async def __anext__(self) -> Event:
+    async def __anext__(self) -> Event[T]:
         return await anext(self._membership)
 
     @property
     def view(self) -> View:
-        """The view that was read last; at the beginning, the first one."""
+        """The last view that was read; before the first read, the view in which this member joined."""
         assert self._membership.view is not None
         return self._membership.view
 
     @property
     def configuration(self) -> Mapping[str, str]:
-        """The configuration after the events that were read."""
+        """The group's configuration, as of the last event that was read."""
         return MappingProxyType(self._membership.configuration)
 
     @property
     def brought_state(self) -> bool:
-        """Whether no member gave this one a state: it has created the group, or all who had the state are gone."""
+        """Whether this member kept its own state: it created the group, or all members that had the state are gone."""
         return self._membership.is_anew
 
     @property
     def behind(self) -> int:
-        """How many events have not been read."""
+        """The number of events that have arrived and have not been read."""
         return self._membership.behind
 
-    @property
-    def came(self) -> int:
-        """How many events there have been, read or not."""
-        return self._membership.came
+    # The three multicasts encode inline, because one more call for each message would cost throughput.
 
-    async def cbcast(self, body: object) -> None:
-        """Multicast in causal order."""
+    async def cbcast(self, body: T) -> None:
+        """Multicast in causal order: everybody delivers the message after all that its sender had sent or delivered.
+
+        Args:
+            body: The content of the message.
+
+        Raises:
+            Refused: The body cannot be encoded, or is too large.
+            Excluded: This member has failed.
+        """
         route = self._routes["cbcast"]
-        if data := self._adds(route, body):
-            await self.process.multicast(route, data)
+        try:
+            data = encoded(body)
+        except UNENCODABLE as error:
+            raise unencodable(error) from None
+        if not self._try_append(route, data):
+            await self._process.multicast(route, data)
 
-    async def abcast(self, body: object, *, uniform: bool = False) -> None:
-        """Multicast in one order for all; a ``uniform`` message is delivered nowhere unless all survivors get it."""
+    async def abcast(self, body: T, *, uniform: bool = False) -> None:
+        """Multicast in total order: all surviving members deliver ABCASTs in the same order.
+
+        Args:
+            body: The content of the message.
+            uniform: Also guarantee that if any member delivers the message, even one that then crashes, all surviving
+                members do. This adds latency.
+
+        Raises:
+            Refused: The body cannot be encoded, or is too large.
+            Excluded: This member has failed.
+        """
         route = self._routes["uniform" if uniform else "abcast"]
-        if data := self._adds(route, body):
-            await self.process.multicast(route, data)
+        try:
+            data = encoded(body)
+        except UNENCODABLE as error:
+            raise unencodable(error) from None
+        if not self._try_append(route, data):
+            await self._process.multicast(route, data)
 
-    async def gbcast(self, body: object) -> None:
-        """Multicast in one order with all other multicasts."""
+    async def gbcast(self, body: T) -> None:
+        """Multicast a message that is ordered with respect to all other multicasts, of any kind.
+
+        Args:
+            body: The content of the message.
+
+        Raises:
+            Refused: The body cannot be encoded, or is too large.
+            Excluded: This member has failed.
+        """
         route = self._routes["gbcast"]
-        if data := self._adds(route, body):
-            await self.process.multicast(route, data)
+        try:
+            data = encoded(body)
+        except UNENCODABLE as error:
+            raise unencodable(error) from None
+        if not self._try_append(route, data):
+            await self._process.multicast(route, data)
 
     async def flush(self) -> None:
-        """Wait until all that this application has multicast has reached the nodes of all its destinations."""
-        await self.process.flush()
+        """Wait until every earlier multicast of this process, to any group, has reached its destinations' nodes.
+
+        Raises:
+            Excluded: This member has failed, so the multicasts may be lost.
+        """
+        await self._process.flush()
 
     async def configure(self, key: str, value: str) -> None:
-        """Set a part of the configuration, and wait until that is in the stream. Cancelled, it is set, too."""
-        self._must_be_member()
-        await self.process.ask(calls.Configure(self.name, key, value))
+        """Set a key of the group's configuration, and wait until the ``Configured`` event has arrived here.
+
+        The key is set even if the call is cancelled.
+
+        Args:
+            key: The key to set.
+            value: Its new value.
+
+        Raises:
+            Refused: This member has left, or an argument is not a string.
+            Excluded: This member has failed.
+        """
+        self._require_member()
+        await self._process.ask(calls.Configure(self.name, key, value))
 
     async def add(self, process: Address) -> None:
-        """Make another process a member, without the state; it gets the group from ``Node.added``."""
-        self._must_be_member()
-        await self.process.ask(calls.Add(self.name, process))
+        """Make another process a member, without a state transfer. It gets its ``Group`` from ``Node.added``.
+
+        Args:
+            process: The address of the process, as its ``Node.ready`` returns it. It needs no credentials.
+
+        Raises:
+            Refused: The process is a member already, or this member has left.
+            Excluded: This member has failed.
+        """
+        self._require_member()
+        await self._process.ask(calls.Add(self.name, process))
 
     async def kill(self) -> None:
-        """Let all members fail, this one too: it gets ``Excluded`` as they do."""
-        self._must_be_member()
-        await self.process.ask(calls.Kill(self.name))
+        """Make all members fail, including this one.
+
+        Raises:
+            Excluded: This is the normal outcome, as for all other members.
+            Refused: This member has left.
+        """
+        self._require_member()
+        await self._process.ask(calls.Kill(self.name))
 
     async def leave(self) -> None:
-        """Leave the group before the block ends. The stream ends behind the last event for this member."""
-        self.process.must_run()
+        """Leave the group before the ``async with`` block ends. Iteration stops after this member's last event.
+
+        Raises:
+            Excluded: This member has failed.
+        """
+        self._process.must_run()
         if not self._membership.is_over:
             self._membership.is_leaving = True
-            await self.process.ask(calls.Leave(self.name, reads_on=True))
+            await self._process.ask(calls.Leave(self.name, reads_on=True))
 
-    def _must_be_member(self) -> None:
-        self.process.must_run()
+    @property
+    def _event_count(self) -> int:
+        """The number of events that have arrived, read or not."""
+        return self._membership.came
+
+    def _require_member(self) -> None:
+        self._process.must_run()
         if self._membership.is_leaving:
-            raise Refused(f"expected a member of {self.name!r}, but this one has left: join again")
+            raise Refused(f"this process has left {self.name!r}: join the group again")
+
+    came = property(lambda self: self._event_count)  # TRANSITIONAL
+
+    @property  # TRANSITIONAL
+    def process(self) -> Process:
+        return self._process
+
+
+keep_old_names(__name__)

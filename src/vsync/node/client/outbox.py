@@ -14,7 +14,7 @@ from typing import Final
 
 from vsync.messages import Primitive
 from vsync.node import calls
-from vsync.node.bodies import BODY_BYTES_MAX, encoded, parcel_of
+from vsync.node.bodies import BODY_BYTES_MAX, UNENCODABLE, encoded, parcel_of
 from vsync.node.client.stream import TURN_SECONDS, clock
 from vsync.node.events import Refused
 from vsync.types import Address
@@ -27,6 +27,24 @@ BODY_BYTES: Final = 32
 UNANSWERED_BYTES_MAX: Final = 1 << 17
 
 Route = tuple[tuple[Address, ...], Primitive]
+
+
+def encode_body(body: object) -> bytes:
+    """Encode the body of a multicast, or raise ``Refused``."""
+    try:
+        return encoded(body)
+    except UNENCODABLE as error:
+        raise unencodable(error) from None
+
+
+def unencodable(error: Exception) -> Refused:
+    """Return the error for a body that the encoder has rejected."""
+    return Refused(f"this message cannot be sent: {error}")
+
+
+def too_large(data: bytes) -> Refused:
+    """Return the error for a body of more than ``BODY_BYTES_MAX``."""
+    return Refused(f"the body has {len(data)} bytes, but may have at most {BODY_BYTES_MAX} bytes: send it in parts")
 
 
 class Outbox:
@@ -55,20 +73,14 @@ class Outbox:
         """Whether the application has multicast for long, and has not let the loop go on."""
         return self._will_send and self._time() >= self._turn_ends
 
-    def adds(self, route: Route, body: object) -> bytes | None:
-        """Put a body into the open parcel, if it fits; else return its bytes.  Errors: ``Refused``."""
-        try:
-            data = encoded(body)
-        except (TypeError, ValueError, OverflowError, RecursionError) as error:
-            raise Refused(f"this message cannot be sent: {error}") from None
+    def try_append(self, route: Route, data: bytes) -> bool:
+        """Add an encoded body to the open batch, and return whether that was possible."""
         size = self._size + len(data) + BODY_BYTES
         if size <= PARCEL_BYTES and route == self._route and self._time() < self._turn_ends:
             self._size = size
             self._bodies.append(data)
-            return None
-        if len(data) > BODY_BYTES_MAX:
-            raise Refused(f"expected a body of at most {BODY_BYTES_MAX} bytes; {len(data)} came: send it in parts")
-        return data
+            return True
+        return False
 
     def begin(self, route: Route, data: bytes, *, may_go_alone: bool = False) -> None:
         """Begin the next parcel. It goes at the end of this turn; or now, if it may, and no company is expected."""

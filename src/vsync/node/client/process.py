@@ -22,9 +22,9 @@ from vsync.effects import ProcessEvent, SiteEvent
 from vsync.errors import LocalProtocolError
 from vsync.messages import Primitive
 from vsync.node import calls
-from vsync.node.bodies import ROOM_IN_CALLS, bodies_in, parcel_of
+from vsync.node.bodies import BODY_BYTES_MAX, ROOM_IN_CALLS, bodies_in, parcel_of
 from vsync.node.client.membership import Membership, Work
-from vsync.node.client.outbox import PARCEL, Outbox, Route
+from vsync.node.client.outbox import PARCEL, Outbox, Route, encode_body, too_large
 from vsync.node.client.stream import Order, Stream
 from vsync.node.events import Excluded, Message, NoGroup, Refused, StateLost, Unreadable, WrongCredentials
 from vsync.node.settings import Settings
@@ -186,6 +186,8 @@ class Process:
 
     async def multicast(self, route: Route, data: bytes) -> None:
         """Begin a parcel with what the outbox has not added, when there is room. Cancelled, this sends nothing."""
+        if len(data) > BODY_BYTES_MAX:
+            raise too_large(data)
         self.outbox.send()
         await self.room(route[0])
         self.outbox.begin(route, data, may_go_alone=True)
@@ -198,7 +200,9 @@ class Process:
     def post(self, route: Route, body: object) -> None:
         """Multicast at once, room or not: for replies, of which there are only as many as others wait for."""
         self.must_run()
-        if data := self.outbox.adds(route, body):
+        if not self.outbox.try_append(route, data := encode_body(body)):
+            if len(data) > BODY_BYTES_MAX:
+                raise too_large(data)
             self.outbox.begin(route, data)
 
     async def flush(self, *, patient: bool = True) -> None:
