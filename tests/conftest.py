@@ -1,16 +1,26 @@
-"""Hypothesis profiles: how long the state machines search.
+"""Settings for all tests: Hypothesis profiles, the markers `java` and `browser`, and the generated sample traces.
 
-``quick``, the default, makes the same choices in every run, so that a change that fails is at fault for it
-and not the dice; ``thorough`` (``--hypothesis-profile thorough``, or the environment variable
-HYPOTHESIS_PROFILE) searches anew each time, and longer.
+The default profile, ``quick``, makes the same choices in every run, so a failure is caused by the change under test and
+not by chance. ``thorough`` (``--hypothesis-profile thorough``, or the environment variable HYPOTHESIS_PROFILE) makes
+new choices each time, and searches longer.
+
+A test marked ``java`` or ``browser`` is skipped, with the reason, if TLC or Chromium is missing. If VSYNC_IN_CI is set,
+it fails instead.
 """
 
 from __future__ import annotations
 
+import functools
 import os
+import shutil
 import signal
+import warnings
 
+import pytest
 from hypothesis import HealthCheck, settings
+
+from vsync.errors import EngineError
+from vsync.sim.generated_traces import update_generated_traces
 
 COMMON = settings(
     deadline=None,
@@ -23,5 +33,39 @@ settings.register_profile("thorough", COMMON, max_examples=3000, stateful_step_c
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "quick"))
 
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
-    # As in the background of a script. Programs that the tests interrupt would inherit that, and go on for ever.
+    # A script's background jobs ignore SIGINT. Programs that the tests interrupt would inherit that, and never end.
     signal.signal(signal.SIGINT, signal.default_int_handler)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Generate the sample traces once, before the workers collect the tests that list them."""
+    if not hasattr(config, "workerinput"):
+        try:
+            update_generated_traces()
+        except EngineError as error:
+            warnings.warn(str(error), stacklevel=1)
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Skip a test whose marker names a program that is not installed."""
+    for marker, why_missing in (("java", _why_no_tlc), ("browser", _why_no_browser)):
+        if item.get_closest_marker(marker) and (reason := why_missing()):
+            (pytest.fail if os.environ.get("VSYNC_IN_CI") else pytest.skip)(reason)
+
+
+@functools.cache
+def _why_no_tlc() -> str | None:
+    from vsync.engines.tlc import find_jar, find_java
+
+    try:
+        find_java()
+        find_jar()
+    except EngineError as error:
+        return str(error)
+    return None
+
+
+@functools.cache
+def _why_no_browser() -> str | None:
+    names = ("chromium", "chromium-browser", "google-chrome", "chrome")
+    return None if any(map(shutil.which, names)) else "Chromium is not on the PATH"

@@ -17,6 +17,18 @@ from vsync.cli import main
 
 HEADER = '{"format":"vsync-trace","version":1}\n'
 VIEW = '{"event":"install","process":"a","view":{"id":1,"members":["a","b"]}}\n'
+ROWS = 25
+"""The height of the screen that a summary must fit."""
+
+
+def rows(text: str, columns: int = 80) -> int:
+    """Return how many rows a terminal needs for the output."""
+    return sum(max(1, -(-len(line) // columns)) for line in text.splitlines())
+
+
+def unwrapped(text: str) -> str:
+    """Return the output without line breaks."""
+    return " ".join(text.split())
 
 
 def written(path: Path, *lines: str) -> str:

@@ -1,10 +1,11 @@
-"""The command `vsync`.
+"""The `vsync` command.
 
-Exit codes: 0, all holds; 1, something is violated; 2, something is not judged. A command that is interrupted (by
-Ctrl-C, a full disk, or a closed pipe) ends with 2 and a one-line message, and leaves no processes and no incomplete
-files. `vsync.cli.outcome` describes the output of `--json`.
+Exit code 0 means success, 1 a negative result (such as a violated guarantee), and 2 that there is no result. The help
+of each command gives its own meanings. A command that is interrupted (by Ctrl-C, a full disk, or a closed pipe) exits
+with 2 and a one-line message, and leaves no processes and no incomplete files behind. `vsync.cli.outcome` describes
+the output of `--json`.
 
-This module imports a command's module only when the command runs, so that `vsync --help` and shell completion are fast.
+This module imports a command's module only when the command runs, so that `vsync --help` is fast.
 """
 
 from __future__ import annotations
@@ -13,39 +14,45 @@ import sys
 from typing import TYPE_CHECKING
 
 from vsync import __version__
-from vsync.cli.commands import BEFORE_DEV, DEV, EVERYDAY
+from vsync.cli.commands import ALIASES, COMMANDS, DEV, GROUPS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
 __all__ = ["main"]
 
-NOT_JUDGED = 2  # Exit.NOT_JUDGED, whose module takes longer to import than the help to write
-EXIT_CODES = "Exit codes: 0 all holds, 1 something is violated, 2 something is not judged."
+_NO_RESULT = 2  # Exit.NOT_CHECKED; importing its module takes longer than printing the help
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Runs the command line `argv`, that of the process if None, and returns the exit code."""
+    """Run a `vsync` command.
+
+    Args:
+        argv: The arguments after the program name. Defaults to `sys.argv[1:]`.
+
+    Returns:
+        The exit code. Errors are printed to standard error, not raised.
+    """
     words = list(sys.argv[1:] if argv is None else argv)
     if hasattr(sys.stdout, "reconfigure"):  # a name that the terminal or the file cannot encode is no reason to fail
         sys.stdout.reconfigure(errors="backslashreplace")
     if words[:1] == ["help"]:
         words = [*words[1:], "--help"]
     if not words:
-        print(_overview(), file=sys.stderr)
-        return NOT_JUDGED
-    first = words.pop(0)
-    if first in ("-h", "--help"):
-        return _say(_overview())
-    if first == "--version":
-        return _say(f"vsync {__version__}")
-    known: Mapping[str, str] = {**EVERYDAY, **dict.fromkeys(BEFORE_DEV, ""), "completion": ""}
-    if first == "dev":
+        print(_help(), file=sys.stderr)
+        return _NO_RESULT
+    name = words.pop(0)
+    if name in ("-h", "--help"):
+        return _print(_help())
+    if name == "--version":
+        return _print(f"vsync {__version__}")
+    if name == "dev":
         if not words or words[0] in ("-h", "--help"):
-            return _say(_overview_of_dev())
-        first, known = words.pop(0), DEV
-    if first not in known:
-        return _unknown(first, words, known)
+            return _print(_dev_help())
+        if (name := words.pop(0)) not in DEV:
+            return _report_unknown(name, words, DEV, "vsync dev")
+    elif name not in COMMANDS and name not in ALIASES:
+        return _report_unknown(name, words, COMMANDS | {f"dev {each}": DEV[each] for each in DEV}, "vsync")
 
     from vsync.jobs.interrupts import held_back
 
@@ -54,74 +61,63 @@ def main(argv: Sequence[str] | None = None) -> int:
             from vsync.cli.running import run_command
     except KeyboardInterrupt:
         print("vsync: stopped by Ctrl-C", file=sys.stderr)
-        return NOT_JUDGED
-    return run_command(first, words)
+        return _NO_RESULT
+    return run_command(name, words)
 
 
-def _overview() -> str:
-    """Returns the text of `vsync --help`."""
-    lines = [
-        "usage: vsync COMMAND [...]",
-        "",
-        "Run the protocols of virtual synchrony, judge traces, check the specification.",
-        "",
-        *_listed(EVERYDAY),
-        "",
-        "vsync dev lists the tools for work on the protocols themselves.",
-        "vsync completion prints a script that makes your shell complete commands.",
-        "",
-        "vsync COMMAND --help describes a command. With --json, a command writes JSON.",
-        EXIT_CODES,
-    ]
-    return "\n".join(lines)
+def _help() -> str:
+    return "\n\n".join(
+        [
+            "Run a fault-tolerant cluster on virtual synchrony; check, replay and model it.",
+            "usage: vsync COMMAND [options]",
+            *(f"{heading}:\n{_listing(commands)}" for heading, commands in GROUPS.items()),
+            "Run 'vsync COMMAND --help' for the options and exit codes of a command.\n"
+            "Run 'vsync dev' for the tools that are used to develop vsync itself.",
+        ]
+    )
 
 
-def _overview_of_dev() -> str:
-    """Returns the text of `vsync dev`."""
-    lines = [
-        "usage: vsync dev COMMAND [...]",
-        "",
-        "Tools for work on the protocols themselves.",
-        "",
-        *_listed(DEV),
-        "",
-        EXIT_CODES,
-    ]
-    return "\n".join(lines)
+def _dev_help() -> str:
+    return "\n\n".join(
+        [
+            "Tools for developing vsync itself.",
+            "usage: vsync dev COMMAND [options]",
+            _listing(DEV, width=10),
+            "Run 'vsync dev COMMAND --help' for the options and exit codes of a command.",
+        ]
+    )
 
 
-def _listed(commands: Mapping[str, str]) -> Iterator[str]:
-    width = max(map(len, commands))
-    return (f"    {name:{width}}  {what}" for name, what in commands.items())
+def _listing(commands: Mapping[str, str], width: int = 15) -> str:
+    return "\n".join(f"  {name:{width}} {summary}" for name, summary in commands.items())
 
 
-def _say(text: str) -> int:
+def _print(text: str) -> int:
     try:
         print(text, flush=True)
     except BrokenPipeError:
         sys.stdout = None
-        return NOT_JUDGED
+        return _NO_RESULT
     return 0
 
 
-def _unknown(word: str, others: Sequence[str], known: Mapping[str, str]) -> int:
-    """Reports an unknown command, with the most similar one."""
+def _report_unknown(name: str, arguments: Sequence[str], known: Mapping[str, str], program: str) -> int:
+    """Report an unknown command, and suggest the most similar one."""
     import difflib
-    from pathlib import Path
+    import os
 
-    near = difflib.get_close_matches(word, known, n=1)
-    if near:
-        hint = f"did you mean {near[0]}?"
-    elif Path(word).exists():
-        hint = f"did you mean vsync check {word}?"
+    if similar := difflib.get_close_matches(name, known, n=1):
+        hint = f"Did you mean {similar[0]!r}?"
+    elif os.path.exists(name):
+        hint = f"Did you mean 'vsync check {name}'?"
     else:
-        hint = f"choose from {', '.join(known if known is DEV else EVERYDAY)}"
-    error = f"expected a command, came {word!r}: {hint}"
+        hint = f"Run '{program} --help' for a list of commands."
+    error = f"unknown command {name!r}. {hint}"
     print(f"vsync: {error}", file=sys.stderr)
-    if "--json" in (word, *others):
+    if "--json" in (name, *arguments):
         import json
 
         from vsync.cli.outcome import Exit, Outcome
 
-        print(json.dumps(Outcome(exit=Exit.NOT_JUDGED, error=error).as_json(word), indent=2))
-    return NOT_JUDGED
+        print(json.dumps(Outcome(exit=Exit.NOT_CHECKED, error=error).as_json(name), indent=2))
+    return _NO_RESULT

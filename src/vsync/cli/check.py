@@ -38,7 +38,6 @@ from typing import Any
 import attrs
 from rich.text import Text
 
-from vsync.check.checker import streamed
 from vsync.check.examination import Examination
 from vsync.check.explain_words import listed
 from vsync.check.profiles import Terms
@@ -258,8 +257,6 @@ def _judged_together(files: Sequence[tuple[str, Path]], terms: Terms, scratch: P
 def _judged_alone(name: str, path: Path, terms: Terms, *, is_only: bool = False) -> Checked:
     """Returns what the streaming judge says of a file with one trace. Raises AnotherTrace if it has several."""
     try:
-        if check_result := streamed(path, terms):
-            return Checked(file=name, path=path, terms=terms, check_result=check_result)
         examination = Examination(path, terms)
         kept = examination if is_only else None
         return Checked(file=name, path=path, terms=terms, check_result=examination.check_result, examination=kept)

@@ -12,7 +12,7 @@ from itertools import islice
 from pathlib import Path
 
 import attrs
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
 from vsync.check.examination import Examination
@@ -22,7 +22,7 @@ from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Finding, Status, TlcCheckResult
 from vsync.check.summary import ViewSummary
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
-from vsync.cli.options import again
+from vsync.cli.options import repeat_options
 from vsync.cli.outcome import Exit
 from vsync.engines.agreement import SpecCheckResult
 from vsync.engines.parts import Parts
@@ -36,7 +36,7 @@ VIOLATIONS_MAX = 3
 BEGINNING = 1000
 """The number of lines that are searched for protocol events."""
 STANDARD_INPUT = "standard input"
-STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_JUDGED: "yellow"}
+STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_CHECKED: "yellow"}
 OF_STATUS = {Status.HELD: "green", Status.VIOLATED: "bold red", Status.FOLLOWS: "red", Status.NOT_JUDGED: "dim"}
 UNTESTED, UNASKED, LACKING = "it was not put to the test", "it was not asked for", "no event of this kind is recorded: "
 """The beginnings of the judge's reasons why a guarantee is not judged."""
@@ -82,7 +82,9 @@ class Checked:
     def options(self) -> tuple[str, ...]:
         """The options with which another command judges the file alike."""
         assert self.check_result is not None, "what could not be read has no verdict"
-        return again(self.terms, (each.guarantee for each in self.check_result.violations), self.check_result.profile)
+        return repeat_options(
+            self.terms, (each.guarantee for each in self.check_result.violations), self.check_result.profile
+        )
 
     @property
     def disagreement(self) -> str:
@@ -110,12 +112,12 @@ class Checked:
     def exit(self) -> Exit:
         """The exit code for this file alone."""
         if self.check_result is None or (self.error and self.check_result.accepted):
-            return Exit.NOT_JUDGED
+            return Exit.NOT_CHECKED
         if not self.check_result.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
             return Exit.VIOLATED
         if self.missing or self.unmet:
-            return Exit.NOT_JUDGED
-        return Exit.HOLDS if self.check_result.with_status(Status.HELD) or self._steps else Exit.NOT_JUDGED
+            return Exit.NOT_CHECKED
+        return Exit.HOLDS if self.check_result.with_status(Status.HELD) or self._steps else Exit.NOT_CHECKED
 
     @property
     def _steps(self) -> int:
@@ -167,7 +169,7 @@ def verdict(each: Checked) -> str:
     if each.missing:
         return f"not judged: no event is called {each.missing}{and_tlc}"
     held, silent = len(check_result.with_status(Status.HELD)), sum(map(len, _reasons(check_result).values()))
-    if not held and each.exit is Exit.NOT_JUDGED:
+    if not held and each.exit is Exit.NOT_CHECKED:
         return f"not judged: it puts no guarantee to the test{and_tlc}"
     return f"holds: {counted(held, 'guarantee')} held{f', {silent} not judged' if silent else ''}{and_tlc}"
 
@@ -368,7 +370,7 @@ def _summary(checked: Sequence[Checked]) -> Text:
     verbs = {
         Exit.HOLDS: ("holds", "hold"),
         Exit.VIOLATED: ("does not hold", "do not hold"),
-        Exit.NOT_JUDGED: ("is not judged", "are not judged"),
+        Exit.NOT_CHECKED: ("is not judged", "are not judged"),
     }
     numbers = {exit: ends.count(exit) for exit in verbs if exit in ends}
     what = "file" if all(each.stays for each in checked) else "trace"
@@ -421,7 +423,7 @@ def table(check_result: CheckResult) -> Table:
     alike: dict[tuple[int, Status, str], list[Finding]] = defaultdict(list)
     for finding in check_result.findings:
         alike[places[finding.guarantee], finding.status, _sentence(finding)].append(finding)
-    result = Table("Guarantee", *(["Groups"] if several else []), "Verdict")
+    result = Table(Column("Guarantee", no_wrap=True), *(["Groups"] if several else []), "Verdict")
     result.add_column("Tests", justify="right")
     result.add_column("What")
     for (_, status, sentence), findings in sorted(alike.items(), key=lambda item: item[0][0]):

@@ -1,57 +1,84 @@
-"""The names of the commands, a line about each, and their modules.
+"""The commands by name, each with a one-line summary.
 
-A module is imported only when its command runs, so that `vsync --help` is fast. It has `DESCRIPTION`,
-`add_arguments(parser)` and `run(arguments, terminal)`, and may have `EXAMPLES`, which the help shows.
+A command's module is imported only when the command runs, so that `vsync --help` is fast. The module defines:
+
+- `DESCRIPTION`: the paragraphs at the top of its help;
+- `EXIT_CODES`: a dictionary that says what each exit code means (2 has a default);
+- `EXAMPLES`, optionally: command lines for its help;
+- `add_arguments(parser)`, and `run(arguments, terminal)`, which returns an `Outcome`.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-EVERYDAY: Final = {
-    "demo": "run a cluster of three processes, kill one, and judge the run",
-    "key": "make the key for a cluster",
-    "node": "run a daemon: one site for all processes of a machine",
-    "status": "ask a running node how it is",
-    "go-on": "tell nodes to go on whose majority is lost for good",
-    "evict": "exclude a process that hangs from its groups",
-    "force-recovery": "restart a service from a log that may be behind",
-    "check": "judge traces, of vsync or of any other system",
-    "import": "make a trace of the logs of Corosync, JGroups or Spread",
-    "explain": "say why a trace breaks a guarantee",
-    "show": "draw a trace as a space-time diagram",
-    "simulate": "run the protocols once from a seed, and write the trace",
-    "replay": "run a recorded trace again, step by step if you like",
-    "scenario": "play stories, such as a crash in the middle of a view change",
-    "models": "model-check the specification, or a model of your own",
-    "verify": "check everything here in about a minute",
-    "learn": "open lessons in the browser, in which you break the protocols",
-    "examples": "write sample traces and a small application, to try things with",
+GROUPS: Final = {
+    "Get started": {
+        "demo": "start a three-node cluster, kill a node, and check the run",
+        "examples": "copy sample applications and traces into a directory",
+        "learn": "open interactive lessons in the browser",
+        "completion": "print a completion script for your shell",
+    },
+    "Run a cluster": {
+        "key": "generate the shared key of a cluster",
+        "node": "run a node as a daemon for the processes of one host",
+        "status": "show the state of a running node",
+        "evict": "remove a hung process from its groups",
+        "force-quorum": "continue after the majority of nodes is permanently lost",
+        "force-recovery": "restart a service from a log that may be out of date",
+    },
+    "Check traces of any system": {
+        "check": "check traces against the guarantees of virtual synchrony",
+        "explain": "explain why a trace violates a guarantee",
+        "show": "draw a trace as a space-time diagram",
+        "import": "convert logs of Corosync, JGroups or Spread to a trace",
+    },
+    "Simulate and replay": {
+        "simulate": "simulate one run with faults, and write its trace",
+        "replay": "replay a recorded run, optionally step by step",
+        "scenario": "run scripted scenarios, such as a crash in a view change",
+    },
+    "Model-check": {
+        "models": "model-check the TLA+ specification, or your own model",
+        "verify": "check the specification and the implementation together",
+    },
 }
-"""The commands that most people need."""
+"""The commands of `vsync`, grouped by use."""
+
+COMMANDS: Final = {name: summary for group in GROUPS.values() for name, summary in group.items()}
 
 DEV: Final = {
-    "campaign": "run the protocols from many seeds, and judge every run",
-    "tools": "run the tools and their applications from many seeds",
-    "faults": "kill and stop real nodes on this machine, and judge their traces",
+    "campaign": "simulate the protocols from many seeds, and check every run",
+    "tools": "simulate the toolkit and its applications from many seeds",
+    "faults": "kill and pause real nodes on this host, and check their traces",
     "prove": "prove guarantees for any number of processes, with z3",
     "paths": "run TLC's paths through small models on the implementation",
-    "mutants": "plant bugs in code and specification, and see which checks find them",
-    "negatives": "change accepted traces, and compare the verdicts of both judges",
+    "mutants": "plant bugs in code and specification; see which checks find them",
+    "negatives": "corrupt valid traces, and compare the checker's verdicts with TLC's",
     "coverage": "find parts of code and specification that no run exercises",
     "cost": "count the messages that each kind of multicast takes",
-    "memory": "measure whether what a site keeps grows with the past",
-    "bench": "measure the speed of the judges, TLC and the simulator",
-    "fuzz": "give the decoder random and damaged input",
-    "recorded": "make the recorded traces of this package anew",
+    "memory": "measure whether the memory of a site grows over time",
+    "bench": "benchmark protocols, nodes, tools, checker, TLC and simulator",
+    "fuzz": "feed random and corrupted input to the decoder",
+    "recorded": "regenerate the recorded traces of this package",
 }
 """The commands of `vsync dev`."""
 
-BEFORE_DEV: Final = tuple(name for name in DEV if name not in ("faults", "fuzz", "memory", "recorded", "tools"))
-"""The commands of `vsync dev` that can also be called without `dev`."""
+ALIASES: Final = {"go-on": "force-quorum"} | {
+    name: name for name in ("campaign", "prove", "paths", "mutants", "negatives", "coverage", "cost", "bench")
+}
+"""Released spellings that still work but are not listed: an old name, and commands that needed no `dev`."""
+
+EVERYDAY = COMMANDS  # TEMPORARY
+BEFORE_DEV = ALIASES  # TEMPORARY
+
+
+def full_name(command: str) -> str:
+    """Return what one types after `vsync` to run the command."""
+    return f"dev {command}" if command in DEV else command
 
 
 def module_of(command: str) -> str:
-    """Returns the name of a command's module."""
+    """Return the name of the module that implements the command."""
     command = "import_logs" if command == "import" else command
     return f"vsync.cli.{'dev.' if command in DEV else ''}{command.replace('-', '_')}"

@@ -1,4 +1,7 @@
-"""`vsync completion`: prints a script that makes a shell complete commands, options, names and files."""
+"""`vsync completion`: prints a shell script that completes commands, options, names and files.
+
+JSON: `script`.
+"""
 
 import argparse
 import sys
@@ -8,71 +11,63 @@ from typing import Any
 
 import shtab
 
-from vsync.cli.commands import BEFORE_DEV, DEV, EVERYDAY, module_of
+from vsync.cli.commands import COMMANDS, DEV, module_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 
-DESCRIPTION = """\
-Print a script by which your shell completes commands, options, names and files. Write it where the shell looks:
-  bash        vsync completion bash > ~/.local/share/bash-completion/completions/vsync
-              (needs the package bash-completion; without it, source the file in ~/.bashrc)
-  zsh         vsync completion zsh > DIR/_vsync, where DIR is one of the folders in $fpath
-  fish        vsync completion fish > ~/.config/fish/completions/vsync.fish
-Then open a new shell."""
+DESCRIPTION = (
+    "Print a script with which your shell completes commands, options, names and files. Save it where your shell looks "
+    "for completions, then open a new shell.\n\n"
+    "bash: ~/.local/share/bash-completion/completions/vsync (without the package bash-completion, source the file from "
+    "~/.bashrc).\n\n"
+    "zsh: a file _vsync in one of the directories of $fpath.\n\n"
+    "fish: ~/.config/fish/completions/vsync.fish"
+)
+EXIT_CODES = {0: "the script was printed"}
 
-FILES = {"FILE", "FILE.svg"}
-"""What stands in a help text for a file."""
-DIRECTORY = "DIR"
+FILE_METAVARS = {"FILE", "FILE.svg"}
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    command.add_argument("shell", choices=shtab.SUPPORTED_SHELLS, help="your shell")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("shell", choices=shtab.SUPPORTED_SHELLS, help="your shell")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
-    script = shtab.complete(whole_parser(), shell=arguments.shell)
+    """Run the command."""
+    parser = _CompletingParser(prog="vsync")
+    commands = parser.add_subparsers()
+    _add_commands(commands, COMMANDS)
+    _add_commands(commands.add_parser("dev", help="tools for developing vsync itself").add_subparsers(), DEV)
+    script = shtab.complete(parser, shell=arguments.shell)
     if not terminal.json:
         sys.stdout.write(script + "\n")
     return Outcome(exit=Exit.HOLDS, fields={"script": script})
 
 
-def whole_parser() -> argparse.ArgumentParser:
-    """Returns one parser of all commands, which only completion needs: it imports every command."""
-    parser = _Completed(prog="vsync")
-    commands = parser.add_subparsers()
-    _add(commands, EVERYDAY)
-    _add(commands, {name: DEV[name] for name in BEFORE_DEV})
-    _add(commands, {"completion": "print a script that completes these words"})
-    _add(commands.add_parser("dev", help="tools for work on the protocols").add_subparsers(), DEV)
-    return parser
+def _add_commands(commands: "argparse._SubParsersAction[_CompletingParser]", summaries: Mapping[str, str]) -> None:
+    for name, summary in summaries.items():
+        parser = commands.add_parser(name, help=summary)
+        parser.add_argument("--json", action="store_true", help="print the result as one JSON object")
+        import_module(module_of(name)).add_arguments(parser)
 
 
-def _add(commands: "argparse._SubParsersAction[_Completed]", names: Mapping[str, str]) -> None:
-    for name, what in names.items():
-        command = commands.add_parser(name, help=what)
-        command.add_argument("--json", action="store_true", help="write the result as one JSON object")
-        import_module(module_of(name)).add_arguments(command)
+class _CompletingParser(argparse.ArgumentParser):
+    """A parser that tells shtab how to complete each argument: with files, directories, or known names."""
 
-
-class _Completed(argparse.ArgumentParser):
-    """A parser whose arguments say how they are completed: by files, by folders, or by names."""
-
-    def add_argument(self, *names: str, **how: Any) -> argparse.Action:
-        """Declares an argument."""
-        action = super().add_argument(*names, **how)
-        if action.metavar in FILES:
+    def add_argument(self, *names: str, **options: Any) -> argparse.Action:
+        action = super().add_argument(*names, **options)
+        if action.metavar in FILE_METAVARS:
             action.complete = shtab.FILE  # type: ignore[attr-defined]
-        elif action.metavar == DIRECTORY:
+        elif action.metavar == "DIR":
             action.complete = shtab.DIRECTORY  # type: ignore[attr-defined]
         elif action.choices is None:
-            action.choices = _names_for(self.prog, action.dest)
+            action.choices = _known_values(self.prog, action.dest)
         return action
 
 
-def _names_for(command: str, argument: str) -> Iterable[str] | None:
-    """Returns the names that an argument of a command may have; None if they are not known."""
+def _known_values(command: str, argument: str) -> Iterable[str] | None:
+    """Return the values that an argument of a command can have, or None if they are not known."""
     if argument == "guarantee":
         from vsync.check.properties import GUARANTEES
 

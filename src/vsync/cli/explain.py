@@ -30,7 +30,7 @@ from vsync.check.minimise import Progress, minimised, write_minimised
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
-from vsync.cli.options import add_terms, again, refuse_beside, terms_of
+from vsync.cli.options import add_terms, refuse_beside, repeat_options, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
@@ -92,7 +92,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         )
     elif arguments.file != STANDARD_STREAM:
         file = small["file"] if small and small["file"] else arguments.file
-        show = command("vsync", "show", file, *again(terms, asked or (), check_result.profile))
+        show = command("vsync", "show", file, *repeat_options(terms, asked or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": small}
     return Outcome(exit=_exit(check_result), fields=fields)
@@ -184,4 +184,4 @@ def _nothing(check_result: CheckResult) -> str:
 def _exit(check_result: CheckResult) -> Exit:
     if not check_result.accepted:
         return Exit.VIOLATED
-    return Exit.HOLDS if check_result.with_status(Status.HELD) else Exit.NOT_JUDGED
+    return Exit.HOLDS if check_result.with_status(Status.HELD) else Exit.NOT_CHECKED

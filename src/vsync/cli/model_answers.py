@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from rich.text import Text
 
-from vsync.cli.layout import BESIDE, command, models_as_expected
+from vsync.cli.layout import command, counted
 from vsync.engines.findings import Step
 from vsync.engines.models import Model, ModelResult
 
@@ -24,7 +24,7 @@ def in_columns(rows: Iterable[tuple[Text | str, Text | str]]) -> Iterator[Text]:
     known = [(Text(first) if isinstance(first, str) else first, second) for first, second in rows]
     width = max((len(first) for first, _ in known), default=0)
     for first, second in known:
-        yield Text.assemble(first, " " * (width - len(first)) + BESIDE, second)
+        yield Text.assemble(first, " " * (width - len(first)) + "  ", second)
 
 
 def of_models(results: Sequence[ModelResult]) -> Iterator[Text]:
@@ -50,6 +50,13 @@ def summary(results: Sequence[ModelResult]) -> Text:
     return Text(models_as_expected(wrong, len(results)), style="bold red" if wrong else "green")
 
 
+def models_as_expected(wrong: Sequence[str], number: int) -> str:
+    """Return a sentence that names the models with an unexpected result, or says that there is none."""
+    if wrong:
+        return f"Not as expected: {', '.join(wrong)} ({len(wrong)} of {counted(number, 'model')})."
+    return "The model is as expected." if number == 1 else f"All {number} models are as expected."
+
+
 def listed(models: Sequence[Model]) -> Iterator[Text]:
     """Yields the names of models with what each is about, module by module."""
     of_modules: dict[str, list[Model]] = defaultdict(list)
@@ -57,7 +64,7 @@ def listed(models: Sequence[Model]) -> Iterator[Text]:
         of_modules[model.checks].append(model)
     for module, of_it in of_modules.items():
         yield Text(module, style="bold")
-        yield from in_columns((f"{BESIDE}{model.name}", model.note) for model in of_it)
+        yield from in_columns((f"  {model.name}", model.note) for model in of_it)
 
 
 def more(models: Sequence[Model], chosen: Sequence[Model], names: Sequence[str]) -> str:

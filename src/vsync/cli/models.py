@@ -39,7 +39,7 @@ from vsync.engines.models import (
     run_models,
     select,
 )
-from vsync.engines.pins import update_pins, update_tables
+from vsync.engines.pins import update_pins
 from vsync.engines.tlc import Verdict
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
@@ -119,9 +119,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     }
     if arguments.pin:
         fields["pinned"] = list(update_pins(results))
-        readme = path / "models" / "README.md"
-        if readme.is_file():
-            update_tables(readme, load_models(path))
         terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'nothing new'}")
     return Outcome(exit=exit_of(results), fields=fields)
 
@@ -164,7 +161,7 @@ def _exit(result: ModelResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
     judged = result.tlc is not None and (result.tlc.verdict is Verdict.HOLDS or result.tlc.verdict.violated)
-    return Exit.VIOLATED if judged else Exit.NOT_JUDGED
+    return Exit.VIOLATED if judged else Exit.NOT_CHECKED
 
 
 class _Told:

@@ -1,4 +1,4 @@
-"""Checks that several commands need: numbers within bounds, and options that need or exclude others."""
+"""Options and argument checks that several commands share."""
 
 import argparse
 import sys
@@ -9,70 +9,75 @@ from vsync.check.results import selected
 from vsync.errors import InputError
 
 
-def at_least(least: int) -> Callable[[str], int]:
-    """Returns a function that reads an integer, and refuses numbers below `least`."""
+def at_least(minimum: int) -> Callable[[str], int]:
+    """Return an argparse type for integers that are not below `minimum`."""
 
     def number(word: str) -> int:
         digits = word.removeprefix("-")
-        value = int(word) if digits.isascii() and digits.isdigit() else least - 1
-        if value < least:
-            raise argparse.ArgumentTypeError(f"expected a number of at least {least}, came {word!r}")
-        return value
+        if not (digits.isascii() and digits.isdigit()) or int(word) < minimum:
+            raise argparse.ArgumentTypeError(f"must be a whole number of at least {minimum}, not {word!r}")
+        return int(word)
 
     return number
 
 
 positive = at_least(1)
-"""Reads a number of at least 1."""
+"""An argparse type for integers from 1."""
 
 
-def add_terms(command: argparse.ArgumentParser) -> None:
-    """Declares the options that say what a system promises."""
-    command.add_argument("--profile", choices=PROFILES, metavar="NAME", help=f"what is promised: {', '.join(PROFILES)}")
-    command.add_argument("--without", action="append", metavar="NAME", help="leave out this guarantee")
+def add_terms(parser: argparse.ArgumentParser) -> None:
+    """Add the options that select which guarantees a system promises."""
+    parser.add_argument(
+        "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
+    )
+    parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
 
 
-def terms_of(arguments: argparse.Namespace, only: Iterable[str] | None, more: Iterable[str] = ()) -> Terms:
-    """Returns what these options say, with guarantees to judge alone or besides. Raises InputError for a wrong name."""
-    more, without = tuple(more), tuple(arguments.without or ())
-    only = None if only is None else (*only, *more)
-    selected([*(only or ()), *more, *without], None)
-    return Terms(guarantees=only, profile=arguments.profile, promises=more, without=without)
+def terms_of(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> Terms:
+    """Return the guarantees to check: `only` these, or those of the profile, and `also` these.
+
+    Raises InputError for an unknown name.
+    """
+    also, without = tuple(also), tuple(arguments.without or ())
+    only = None if only is None else (*only, *also)
+    selected([*(only or ()), *also, *without], None)
+    return Terms(guarantees=only, profile=arguments.profile, promises=also, without=without)
 
 
-def again(terms: Terms, broken: Iterable[str], profile: str) -> tuple[str, ...]:
-    """Returns the options by which another command finds the same violations."""
-    unusual = [name for name in broken if name in (*(terms.guarantees or ()), *terms.promises)]
-    unusual = [name for name in unusual if name not in PROFILES[profile]]
-    pairs = [("--profile", profile)] * bool(terms.profile) + [("--guarantee", name) for name in unusual[:1]]
-    return tuple(word for pair in (*pairs, *(("--without", name) for name in terms.without)) for word in pair)
+def repeat_options(terms: Terms, violated: Iterable[str], profile: str) -> tuple[str, ...]:
+    """Return the options with which another command finds the same violations."""
+    requested = [name for name in violated if name in (*(terms.guarantees or ()), *terms.promises)]
+    beyond_profile = [name for name in requested if name not in PROFILES[profile]]
+    pairs = [("--profile", profile)] if terms.profile else []
+    pairs += [("--guarantee", name) for name in beyond_profile[:1]]
+    pairs += [("--without", name) for name in terms.without]
+    return tuple(word for pair in pairs for word in pair)
 
 
 def refuse_alone(arguments: argparse.Namespace, needed: str, options: Iterable[str], *, why: str) -> None:
-    """Raises InputError if one of `options` was given without `needed`; `why` is the reason."""
-    if _given(arguments, needed):
-        return
+    """Raise InputError if one of `options` was given without `needed`; `why` is the reason."""
     for option in options:
-        if _given(arguments, option):
-            raise InputError(f"expected {needed} beside {option}: {why}")
+        if _given(arguments, option) and not _given(arguments, needed):
+            raise InputError(f"{option} requires {needed}: {why}")
 
 
 def refuse_beside(arguments: argparse.Namespace, option: str, others: Iterable[str], *, why: str) -> None:
-    """Raises InputError if `option` was given together with one of `others`; `why` is the reason."""
-    if not _given(arguments, option):
-        return
+    """Raise InputError if `option` was given together with one of `others`; `why` is the reason."""
     for other in others:
-        if _given(arguments, other):
-            raise InputError(f"expected {option} without {other}: {why}")
+        if _given(arguments, option) and _given(arguments, other):
+            raise InputError(f"{option} cannot be combined with {other}: {why}")
 
 
 def _given(arguments: argparse.Namespace, option: str) -> bool:
-    """Says whether an option was given. Its default must be None, False, "" or an empty list."""
+    """Return whether an option was given. Its default must be None, False, "" or an empty list."""
     return getattr(arguments, option.removeprefix("--").replace("-", "_")) not in (None, False, [], "")
 
 
-def confirm(question: str) -> None:
-    """Asks on the terminal, and raises ``InputError`` unless the answer is yes."""
-    print(question, end="", file=sys.stderr, flush=True)
-    if (answer := sys.stdin.readline().strip()).lower() != "yes":
-        raise InputError(f"the answer was {answer or 'empty'}, not yes, so nothing has changed")
+def confirm(prompt: str) -> None:
+    """Ask for confirmation, and raise InputError unless the answer is "yes"."""
+    print(prompt, end="", file=sys.stderr, flush=True)
+    answer = sys.stdin.readline()
+    if not (answer.endswith("\n") and sys.stdin.isatty()):  # no newline was echoed
+        print(file=sys.stderr)
+    if answer.strip().lower() != "yes":
+        raise InputError("Aborted. Nothing has changed.")

@@ -7,21 +7,29 @@ import sys
 import threading
 import traceback
 from collections.abc import Iterator, Sequence
-from importlib import import_module
 from types import FrameType
 
-from vsync.cli.commands import module_of
+from vsync.cli.commands import ALIASES
 from vsync.cli.layout import visible
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.parser import asks_for_json, parser_of
+from vsync.cli.parser import asks_for_json, load_command
 from vsync.cli.terminal import Terminal
-from vsync.errors import VsyncError
+from vsync.errors import EngineError, VsyncError
 from vsync.jobs.interrupts import ended_by_signals
+
+OPTIONAL_PACKAGES = {
+    "z3": "z3-solver",
+    "hypothesis": "hypothesis",
+    "pytest": "pytest",
+    "coverage": "coverage",
+    "distributed": "distributed",
+}
+"""The modules that an installation may lack, and what pip calls their packages."""
 
 
 def run_command(name: str, words: Sequence[str]) -> int:
-    """Runs the command with these arguments, and returns the exit code."""
-    code: int = Exit.NOT_JUDGED
+    """Run the command with these arguments, and return the exit code."""
+    code: int = Exit.NOT_CHECKED
     try:
         with _one_interrupt(), ended_by_signals():
             code = _run(name, words)
@@ -30,12 +38,12 @@ def run_command(name: str, words: Sequence[str]) -> int:
     except BrokenPipeError:
         pass  # the reader has closed the pipe
     except (KeyboardInterrupt, MemoryError, OSError) as error:
-        code = Exit.NOT_JUDGED  # the answer may not have been written
-        _complain(_in_words(error))
+        code = Exit.NOT_CHECKED  # the result may not have been written
+        _print_error(_message(error))
     except SystemExit as end:
-        code = end.code if isinstance(end.code, int) else Exit.NOT_JUDGED
+        code = end.code if isinstance(end.code, int) else Exit.NOT_CHECKED
     except Exception:
-        _report_defect()
+        _report_bug()
     _abandon_output()
     return code
 
@@ -44,47 +52,60 @@ def _run(name: str, words: Sequence[str]) -> int:
     in_json = asks_for_json(words)
     terminal = Terminal(json=in_json)
     try:
-        module = import_module(module_of(name))
-        outcome: Outcome = module.run(parser_of(name, module).parse_args(words), terminal)
+        with _explaining_missing_packages():
+            command = load_command(ALIASES.get(name, name))
+            outcome = command.run(command.parser.parse(words), terminal)
     except (VsyncError, KeyboardInterrupt, MemoryError, OSError) as error:
         if isinstance(error, BrokenPipeError) or (isinstance(error, OSError) and not in_json):
             raise  # it may be standard output that cannot be written to
-        _complain(_in_words(error))
-        outcome = Outcome(exit=Exit.NOT_JUDGED, error=_in_words(error))
+        _print_error(_message(error))
+        outcome = Outcome(exit=Exit.NOT_CHECKED, error=_message(error))
     except Exception as error:
-        _report_defect()
-        outcome = Outcome(exit=Exit.NOT_JUDGED, error=f"a defect of vsync itself: {type(error).__name__}: {error}")
+        _report_bug()
+        outcome = Outcome(exit=Exit.NOT_CHECKED, error=f"internal error: {type(error).__name__}: {error}")
     terminal.finish(outcome.as_json(name))
     return outcome.exit
 
 
-def _report_defect() -> None:
-    """Says that the present exception is no fault of the user, and where it comes from."""
-    _complain("this is a defect of vsync itself, and nothing is known; please report it with these lines:")
+@contextlib.contextmanager
+def _explaining_missing_packages() -> Iterator[None]:
+    """Turn the failed import of an optional package into an error that says what to install."""
+    try:
+        yield
+    except ModuleNotFoundError as error:
+        if error.name not in OPTIONAL_PACKAGES:
+            raise
+        raise EngineError(
+            f"this command needs {error.name}, which is not installed. Run: pip install {OPTIONAL_PACKAGES[error.name]}"
+        ) from None
+
+
+def _report_bug() -> None:
+    """Report the current exception as a bug in vsync, with its traceback."""
+    _print_error("internal error. This is a bug in vsync; please report it with the following traceback.")
     traceback.print_exc()
 
 
-def _in_words(error: BaseException) -> str:
-    """Returns the message for an error: what was expected, what came, and what to do."""
+def _message(error: BaseException) -> str:
+    """Return the one-line message for an error."""
     if isinstance(error, KeyboardInterrupt):
-        return "stopped by Ctrl-C: nothing is known of what was not finished"
+        return "stopped by Ctrl-C before the result was complete"
     if isinstance(error, MemoryError):
-        return "expected enough memory, but there is no more: use fewer cores, or smaller input"
+        return "out of memory. Use fewer cores or a smaller input."
     if isinstance(error, OSError):
         where = f"{error.filename}: " if error.filename else ""
-        what = error.strerror or str(error)
-        return f"{where}expected to read and write, but: {what}: make room, or name another place"
+        return f"{where}{error.strerror or error}"
     return str(error)
 
 
-def _complain(message: str) -> None:
-    """Prints an error, if standard error is still open."""
+def _print_error(message: str) -> None:
+    """Print an error, if standard error is still open."""
     with contextlib.suppress(OSError):
         print(f"vsync: {visible(message)}", file=sys.stderr, flush=True)
 
 
 def _abandon_output() -> None:
-    """Discards unwritten output, because the interpreter would try to write it again at its end."""
+    """Discard unwritten output, which the interpreter would otherwise try to write again when it exits."""
     with contextlib.suppress(OSError, ValueError):
         try:
             sys.stdout.flush()
@@ -96,7 +117,7 @@ def _abandon_output() -> None:
 
 @contextlib.contextmanager
 def _one_interrupt() -> Iterator[None]:
-    """Ignores every Ctrl-C after the first, so that the clean-up is not interrupted."""
+    """Ignore every Ctrl-C after the first, so that the clean-up is not interrupted."""
     alone = threading.current_thread() is threading.main_thread()
     if not alone or signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
         yield

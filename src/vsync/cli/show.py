@@ -27,7 +27,7 @@ from vsync.check.explain import Explanation, explanations
 from vsync.check.properties import GUARANTEES
 from vsync.check.results import CheckResult, Status
 from vsync.cli.layout import command, suggested
-from vsync.cli.options import add_terms, again, positive, terms_of
+from vsync.cli.options import add_terms, positive, repeat_options, terms_of
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
@@ -94,7 +94,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(Text(f"{output}: {shown} of {len(record.events)} events drawn{_others(groups, output)}."))
     terminal.show(Text(verdict, style="green" if holds else "bold red"))
     if found and not is_itf:
-        explain = command("vsync", "explain", arguments.file, *again(examined.terms, asked, check_result.profile))
+        explain = command(
+            "vsync", "explain", arguments.file, *repeat_options(examined.terms, asked, check_result.profile)
+        )
         terminal.show(Text(), suggested({explain: "says why, event by event"}, terminal.columns))
     fields = {
         "file": str(arguments.file),

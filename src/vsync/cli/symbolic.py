@@ -20,7 +20,8 @@ from typing import Any
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.layout import counted, models_as_expected
+from vsync.cli.layout import counted
+from vsync.cli.model_answers import models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.symbolic_models import (
@@ -88,7 +89,7 @@ def _meant(models: Sequence[SymbolicModel], names: Sequence[str]) -> tuple[Symbo
 def _exit(result: SymbolicResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
-    return Exit.VIOLATED if result.judged else Exit.NOT_JUDGED
+    return Exit.VIOLATED if result.judged else Exit.NOT_CHECKED
 
 
 def _summary(results: Sequence[SymbolicResult]) -> str:

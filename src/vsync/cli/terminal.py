@@ -1,7 +1,7 @@
-"""Output of commands: results go to standard output, progress and errors to standard error.
+"""The output of a command: results go to standard output, progress and errors to standard error.
 
-On a terminal, progress is a bar that vanishes at the end. Elsewhere, as in the log of a build, it is a line from time
-to time. If standard output is not a terminal, tables are as wide as they need to be, unless COLUMNS is set.
+On a terminal, text is wrapped and progress is a bar that disappears at the end. In a pipe or a CI log, text is not
+wrapped (unless COLUMNS is set), and progress is an occasional line.
 """
 
 import contextlib
@@ -13,73 +13,63 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TextIO
 
 from rich.console import Console, ConsoleOptions, RenderableType
-from rich.progress import (
-    BarColumn,
-    MofNCompleteColumn,
-    Progress,
-    SpinnerColumn,
-    TextColumn,
-    TimeElapsedColumn,
-)
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 from rich.segment import Segment
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.layout import fit, visible, wrapped
+from vsync.cli.layout import is_verbatim, visible
 
-COLUMNS = 80
-"""The assumed width of the screen if it is unknown."""
-WIDTH_ELSEWHERE = 150
-"""The largest width of a table if there is no terminal."""
-LINES_OF_PROGRESS = 10
-"""The number of progress lines without notes if there is no terminal."""
+DEFAULT_COLUMNS = 80
+"""The width that summaries are laid out for if there is no terminal."""
+LOG_TABLE_WIDTH = 150
+"""The maximum width of a table if there is no terminal."""
+PROGRESS_LINES = 10
+"""The number of progress lines if there is no terminal."""
 
 
 class Terminal:
-    """The output of a command.
-
-    With `json` results are not shown to people: only `finish` writes to standard output.
-    """
+    """Where a command writes. With `json`, only `finish` writes to standard output."""
 
     def __init__(self, *, json: bool) -> None:
         self.json = json
-        self.results = _console(sys.stdout)
-        self.messages = _console(sys.stderr)
+        self.results = _Console(sys.stdout)
+        self.messages = _Console(sys.stderr)
 
     def results_to_messages(self) -> None:
-        """Sends results to standard error, because standard output is needed for something else."""
+        """Send results to standard error, because the command writes a file to standard output."""
         self.results = self.messages
 
     def show(self, *results: RenderableType) -> None:
-        """Prints results, unless `--json` was given."""
+        """Print results, unless `--json` was given."""
         if not self.json:
             for result in results:
-                _print(self.results, result)
+                self.results.show(result)
 
     def say(self, message: str, style: str = "") -> None:
-        """Prints a message that is not part of the result."""
-        _print(self.messages, Text(message, style=style))
+        """Print a message that is not part of the result."""
+        self.messages.show(Text(message, style=style))
 
     @property
     def is_screen(self) -> bool:
-        """Whether results go to a screen and must fit it, not to a file or a log."""
-        return _is_screen(self.results)
+        """Whether results go to a screen and should fit it, rather than to a file or a pipe."""
+        return self.results.is_screen
 
     @property
     def columns(self) -> int:
-        """The width for results."""
-        return self.results.width if _is_screen(self.results) else COLUMNS
+        """The width to lay out results for."""
+        return self.results.width if self.is_screen else DEFAULT_COLUMNS
 
     def finish(self, fields: Mapping[str, Any]) -> None:
-        """Writes the JSON object of a command, if `--json` was given."""
+        """Write the JSON object of the command, if `--json` was given."""
         if self.json:
             print(json.dumps(fields, indent=2), file=self.results.file)
 
     @contextlib.contextmanager
     def progress(self, what: str, total: int | None) -> Iterator["Meter"]:
-        """Yields a progress meter with `total` steps, or None if their number is unknown."""
-        if not self.messages.file.isatty():  # is_terminal is also true where somebody only forces colours
-            yield _Lines(self.messages, what, total)
+        """Yield a progress meter for `total` steps; `total` is None if their number is unknown."""
+        if not self.messages.file.isatty():  # rich's is_terminal is also true if only FORCE_COLOR is set
+            yield _LogMeter(self.messages, what, total)
             return
         columns = (
             SpinnerColumn(),
@@ -90,21 +80,21 @@ class Terminal:
             TextColumn("{task.fields[note]}", markup=False),
         )
         with Progress(*columns, console=self.messages, transient=True) as bar:
-            yield _Bar(bar, what, total)
+            yield _BarMeter(bar, what, total)
 
 
 class Meter:
     """Shows the progress of a command."""
 
     def advance(self, steps: int = 1, done: str = "") -> None:
-        """Advances by a number of steps; `done` is a line about the finished step, if it deserves one."""
+        """Advance by a number of steps; `done` is an optional line about the step that has finished."""
         raise NotImplementedError
 
     def note(self, doing: str) -> None:
-        """Shows a note about the present step."""
+        """Show a note about the current step."""
 
 
-class _Bar(Meter):
+class _BarMeter(Meter):
     def __init__(self, bar: Progress, what: str, total: int | None) -> None:
         self._bar = bar
         self._task = bar.add_task(what, total=total, note="")
@@ -118,59 +108,42 @@ class _Bar(Meter):
         self._bar.update(self._task, note=doing)
 
 
-class _Lines(Meter):
+class _LogMeter(Meter):
     def __init__(self, console: Console, what: str, total: int | None) -> None:
         self._console = console
         self._what = what
         self._total = total
-        self._reached = 0
+        self._completed = 0
 
     def advance(self, steps: int = 1, done: str = "") -> None:
-        before, self._reached = self._reached, self._reached + steps
+        before, self._completed = self._completed, self._completed + steps
         if self._total is None:
             return
-        tenths = [reached * LINES_OF_PROGRESS // max(1, self._total) for reached in (before, self._reached)]
-        if done or tenths[0] != tenths[1]:
-            text = f"{self._what}: {self._reached} of {self._total}" + (f": {done}" if done else "")
+        tenths = {completed * PROGRESS_LINES // max(1, self._total) for completed in (before, self._completed)}
+        if done or len(tenths) > 1:
+            text = f"{self._what}: {self._completed} of {self._total}" + (f": {done}" if done else "")
             self._console.print(Text(text), soft_wrap=True)
 
 
 class _Console(Console):
-    """A console that shows control characters as visible signs, and lets its caller handle a closed pipe."""
+    """A console that makes control characters visible, and leaves a closed pipe to its caller."""
+
+    def __init__(self, stream: TextIO) -> None:
+        self.is_screen = stream.isatty() or os.environ.get("COLUMNS", "").lstrip("0").isdecimal()
+        width = shutil.get_terminal_size().columns if self.is_screen else LOG_TABLE_WIDTH
+        super().__init__(file=stream, width=width, highlight=False, emoji=False)
+
+    def show(self, result: RenderableType) -> None:
+        if isinstance(result, Table):
+            for column in result.columns:
+                column.overflow = "fold"  # the default would replace the end of a name with an ellipsis
+            self.print(result)
+        else:
+            self.print(result, soft_wrap=not self.is_screen or is_verbatim(result))
 
     def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
-        """Yields the parts of a result, with visible signs for control characters in its texts."""
         for segment in super().render(renderable, options):
             yield segment if segment.control else segment._replace(text=visible(segment.text))
 
     def on_broken_pipe(self) -> None:
         raise BrokenPipeError
-
-
-def _print(console: Console, result: RenderableType) -> None:
-    """Prints a result without cutting names."""
-    if isinstance(result, Table):
-        fit(result, console)
-        console.print(result, crop=False)
-        return
-    if not isinstance(result, Text) or not _is_screen(console):
-        console.print(result, soft_wrap=True)
-        return
-    for line in wrapped(result, console.width):
-        console.print(line, soft_wrap=True)
-
-
-def _is_screen(console: Console) -> bool:
-    """Says whether lines must be broken: on a terminal, or if COLUMNS is set."""
-    return console.file.isatty() or _columns_asked() is not None
-
-
-def _console(stream: TextIO) -> Console:
-    width = _columns_asked() or (shutil.get_terminal_size().columns if stream.isatty() else WIDTH_ELSEWHERE)
-    return _Console(file=stream, width=width, highlight=False, emoji=False)
-
-
-def _columns_asked() -> int | None:
-    """Returns the width in COLUMNS, or None if it is not set or 0."""
-    columns = os.environ.get("COLUMNS", "")
-    return int(columns) if columns.isascii() and columns.isdigit() and int(columns) else None

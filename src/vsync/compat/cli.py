@@ -5,6 +5,7 @@ MODULES: dict[str, str] = {
     "cli.campaign": "cli.dev.campaign",
     "cli.cost": "cli.dev.cost",
     "cli.coverage": "cli.dev.coverage",
+    "cli.go_on": "cli.force_quorum",
     "cli.mutants": "cli.dev.mutants",
     "cli.negatives": "cli.dev.negatives",
     "cli.paths": "cli.dev.paths",

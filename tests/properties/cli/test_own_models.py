@@ -1,12 +1,10 @@
 """`vsync models my/Small.cfg` checks a model of one's own, which may extend the modules of the specification."""
 
-import re
 from pathlib import Path
 
 import pytest
 
 from support.command_line import Spoken
-from vsync.locate import spec_directory
 
 SMALL = """
 ---- MODULE Small ----
@@ -64,14 +62,3 @@ def test_files_that_are_missing_are_told(vsync: Spoken, my: Path) -> None:
     assert "expected the module Small.tla beside" in vsync.err
     assert vsync("models", my / "Small.cfg", "MCFlush") == 2
     assert vsync("models", my / "Small.cfg", "--pin") == 2
-
-
-def test_the_model_on_the_page_holds(vsync: Spoken, tmp_path: Path) -> None:
-    """The example in spec/README.md can be checked as it is, and has as many states as the page says."""
-    page = (spec_directory() / "README.md").read_text(encoding="utf-8")
-    for language in ("tla", "cfg"):
-        (text,) = re.findall(rf"^```{language}\n(.*?)^```$", page, re.DOTALL | re.MULTILINE)
-        (tmp_path / f"FiveProcesses.{language}").write_text(text)
-    assert vsync("models", tmp_path / "FiveProcesses.cfg") == 0
-    (states,) = re.findall(r"It holds in (\d+) states", page)
-    assert f"in all {states} states" in vsync.out

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import vsync
-from vsync.cli.commands import DEV, EVERYDAY
+from vsync.cli.commands import COMMANDS, DEV
 
 IMITATION = Path(__file__).with_name("without_unix")
 RUN_ALL = """
@@ -58,7 +58,7 @@ def run_without_unix(directory, *words):
 
 def test_every_command_starts_without_unix(tmp_path):
     """Each command can be imported."""
-    helps = [[*dev, name, "--help"] for dev, names in (((), EVERYDAY), (("dev",), DEV)) for name in names]
+    helps = [[*dev, name, "--help"] for dev, names in (((), COMMANDS), (("dev",), DEV)) for name in names]
     done = run_without_unix(tmp_path, "-c", RUN_ALL, json.dumps(helps))
     assert done.returncode == 0, done.stderr
 

@@ -1,69 +1,14 @@
-"""`vsync models` and `vsync verify` say what came of each model and each run, and leave nothing behind."""
+"""`vsync models`: checks, lists and pins the models of a specification."""
 
 import signal
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from support.command_line import HEADER, VIEW, Spoken, needs_proc, stop_in_the_middle, written
-from support.promises import missing_keys
+from vsync.cli.model_answers import models_as_expected
 from vsync.engines.models import load_models
 from vsync.locate import spec_directory
-from vsync.sim.world import World
-
-COUNTER = """
----- MODULE Counter ----
-EXTENDS Naturals
-CONSTANT Limit
-VARIABLE x
-Spec == x = 0 /\\ [][x < Limit /\\ x' = x + 1]_x
-Small == x < 3
-====
-"""
-MODELS = """
-[CounterSmall]
-module = "Counter"
-checks = "Counter"
-kind = "safety"
-tier = "quick"
-verdict = "holds"
-note = "up to 2"
-
-[CounterLarge]
-module = "Counter"
-checks = "Counter"
-kind = "planted bug"
-tier = "full"
-verdict = "violated"
-by = "Small"
-note = "up to 5"
-
-[CounterEndless]
-module = "Counter"
-checks = "Counter"
-kind = "safety"
-tier = "full"
-verdict = "holds"
-note = "up to the moon"
-"""
-
-
-@pytest.fixture
-def spec(tmp_path: Path) -> Path:
-    """A specification of one module: a quick model that holds, one that is violated, one that never ends."""
-    directory = tmp_path / "spec"
-    directory.mkdir()
-    (directory / "Counter.tla").write_text(COUNTER)
-    (directory / "models.toml").write_text(MODELS)
-    for name, limit in (("Small", 2), ("Large", 5), ("Endless", 1_000_000_000)):
-        invariant = "" if name == "Endless" else "INVARIANT Small"
-        text = f"CONSTANT Limit = {limit}\nSPECIFICATION Spec\n{invariant}\n"
-        (directory / f"Counter{name}.cfg").write_text(text)
-    return directory
-
-
-# ------------------------------------------------------------------------------------------------- models
 
 
 def test_models_are_checked_listed_and_named(vsync: Spoken, spec: Path) -> None:
@@ -138,47 +83,17 @@ def test_without_an_engine_nothing_is_judged(
     assert vsync("check", trace) == 0, "the streaming judge needs no Java"
 
 
-# ------------------------------------------------------------------------------------------------- verify
-
-
-def test_verify_tells_of_models_campaign_and_judges(vsync: Spoken, spec: Path, tmp_path: Path) -> None:
-    """The table has each model with its states, the campaign with its counts, and what each judge says."""
-    few = ("--runs", "6", "--sample", "1", "--seed", "1", "--keep", tmp_path / "kept")
-    assert vsync("verify", "--spec-directory", spec, *few, "--json") == 0
-    told = vsync.json
-    assert missing_keys(told) == []
-    assert [model["model"] for model in told["models"]] == ["CounterSmall"]
-    assert len(told["scenarios"]) > 20
-    assert not any(story["failures"] for story in told["scenarios"])
-    (campaign,) = told["campaigns"]
-    assert campaign["runs"] == 6
-    assert campaign["spec"]["traces"] == campaign["spec"]["accepted"] == 1
-    assert campaign["spec"]["disagreements"] == campaign["failures"] == told["problems"] == []
-    assert not (tmp_path / "kept").exists()
-
-
-def test_verify_fails_where_the_implementation_does(
-    vsync: Spoken, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """A bug in the implementation ends with 1, and names the guarantee, the seed and the trace."""
-    original = World._event
-
-    def twice(self: World, event: str, process: Any, **fields: Any) -> None:
-        for _ in range(2 if event == "deliver" else 1):
-            original(self, event, process, **fields)
-
-    monkeypatch.setattr(World, "_event", twice)
-    few = ("--runs", "2", "--sample", "0", "--cores", "1", "--keep", tmp_path / "kept")
-    assert vsync("verify", "--spec-directory", spec, *few) == 1
-    assert "NoDuplication is violated" in vsync.out
-    assert "vsync replay --step" in vsync.out
-    assert "vsync scenario --golden" in vsync.out
-    assert vsync.out.rstrip().splitlines()[-1].startswith("NOT VERIFIED")
-    (kept, *_) = (tmp_path / "kept").iterdir()
-    assert vsync("check", kept) == 1
-
-
-# ------------------------------------------------------------------------- what is stopped leaves nothing
+@pytest.mark.parametrize(
+    ("wrong", "number", "sentence"),
+    [
+        ([], 1, "The model is as expected."),
+        ([], 3, "All 3 models are as expected."),
+        (["MCFlush"], 1, "Not as expected: MCFlush (1 of 1 model)."),
+    ],
+)
+def test_the_summary_of_models_agrees_with_their_number(wrong: list[str], number: int, sentence: str) -> None:
+    """One model is spoken of in the singular."""
+    assert models_as_expected(wrong, number) == sentence
 
 
 @needs_proc

@@ -1,0 +1,158 @@
+"""Help, completion, and the errors for wrong commands and options."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from support.command_line import HEADER, VIEW, Spoken, written
+from vsync.locate import traces_directory
+
+TRACES = traces_directory()
+
+
+BROKEN_TWICE = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
+
+
+def test_without_arguments_the_help_is_shown(vsync: Spoken) -> None:
+    """`vsync` alone prints the help, but its exit code is not that of success."""
+    assert vsync() == 2
+    for command in ("verify", "models", "simulate", "check", "replay"):
+        assert command in vsync.err
+
+
+def test_help_and_version_are_answers(vsync: Spoken) -> None:
+    """Asking for help or the version succeeds."""
+    assert vsync("--version") == 0
+    assert vsync.out.startswith("vsync ")
+    for command in ("verify", "models", "simulate", "check", "replay"):
+        assert vsync(command, "--help") == 0
+        assert "--json" in vsync.out
+
+
+def test_an_unknown_command_is_told_with_the_nearest(vsync: Spoken) -> None:
+    """An unknown command is answered with the most similar one."""
+    assert vsync("chekc", "x") == 2
+    assert vsync.err == "vsync: unknown command 'chekc'. Did you mean 'check'?\n"
+    assert vsync("dance") == 2
+    assert "Run 'vsync --help' for a list of commands." in vsync.err
+    assert vsync("check", "--dance", "x") == 2
+    assert vsync("models", "--cores", "0") == 2
+    assert "--cores: must be a whole number of at least 1, not '0'" in vsync.err
+
+
+def test_a_mistake_in_the_words_is_told_with_what_was_meant(vsync: Spoken, tmp_path: Path) -> None:
+    """Unknown options, missing arguments and files in the place of a command are explained."""
+    assert vsync("check", "--gaurantee", "FIFO", "x") == 2
+    assert vsync.err == "vsync: unrecognized arguments: --gaurantee. Did you mean --guarantee?\n"
+    assert vsync("check") == 2
+    assert vsync.err == "vsync: the following arguments are required: FILE. See 'vsync check --help'.\n"
+    trace = written(tmp_path / "run.jsonl", HEADER)
+    assert vsync(trace) == 2
+    assert f"Did you mean 'vsync check {trace}'?" in vsync.err
+
+
+@pytest.mark.parametrize(
+    ("words", "told"),
+    [
+        (("simulate", "--seed", "x"), "argument --seed: invalid int value: 'x'"),
+        (("simulate", "--seed"), "argument --seed: expected one argument"),
+        (("campaign", "--runs", "0"), "argument --runs: must be a whole number of at least 1, not '0'"),
+        (("scenario", "--golden", "--write-golden"), "argument --write-golden: not allowed with argument --golden"),
+    ],
+)
+def test_a_slip_in_an_option_is_told_like_any_other(vsync: Spoken, words: tuple[str, ...], told: str) -> None:
+    """The message is argparse's, followed by the command that prints the help."""
+    assert vsync(*words) == 2
+    assert vsync.err.startswith(f"vsync: {told}. See 'vsync")
+
+
+def test_files_may_stand_before_and_after_options(vsync: Spoken, tmp_path: Path) -> None:
+    """Files can be named before and after options."""
+    one, two = (written(tmp_path / name, HEADER, VIEW) for name in ("a.jsonl", "b.jsonl"))
+    assert vsync("check", one, "--json", two) == 0
+    assert [file["file"] for file in vsync.json["files"]] == [one, two]
+
+
+@pytest.mark.parametrize(
+    "words",
+    [("chekc",), ("--json",), ("dev", "dance"), ("check",), ("check", "--cores", "0", "x"), ("replay", "a", "b")],
+)
+def test_with_json_a_mistake_is_an_object_too(vsync: Spoken, words: tuple[str, ...]) -> None:
+    """With `--json`, errors are JSON objects, too."""
+    assert vsync(*words, "--json") == 2
+    assert (vsync.json["verdict"], vsync.json["exit_code"]) == ("not judged", 2)
+    assert f"vsync: {vsync.json['error']}\n" == vsync.err
+
+
+def test_with_json_a_defect_is_an_object_too(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Whoever reads the answer by program gets one, whatever goes wrong."""
+    monkeypatch.setattr("vsync.cli.explain.Examination", lambda *_: 1 // 0)
+    assert vsync("explain", "run.jsonl", "--json") == 2
+    assert vsync.json["verdict"] == "not judged"
+    assert "ZeroDivisionError" in vsync.json["error"]
+    assert "Traceback" in vsync.err
+
+
+def test_help_answers_at_once() -> None:
+    """Help imports only the names of the commands, so it is fast."""
+    code = "import sys; from vsync.cli import main; main(sys.argv[1:]); print(*sys.modules, file=sys.stderr)"
+    for words in (["--help"], ["help"], ["dev"]):
+        done = subprocess.run([sys.executable, "-c", code, *words], capture_output=True, text=True, check=True)
+        assert "check" in done.stdout or "paths" in done.stdout
+        imported = set(done.stderr.split())
+        own = {name for name in imported if name.startswith("vsync") and not name.startswith("vsync.compat")}
+        assert own == {"vsync", "vsync.cli", "vsync.cli.commands"}
+        assert not imported & {"argparse", "attrs", "json", "rich", "subprocess", "z3"}
+
+
+def test_the_help_of_a_command_fits_a_screen(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The help of the everyday commands has its examples, and fits a terminal."""
+    monkeypatch.setenv("COLUMNS", "80")
+    for command in ("check", "explain", "show", "simulate", "replay", "scenario"):
+        assert vsync("help", command) == 0
+        assert f"  vsync {command}" in vsync.out.partition("example")[2]
+
+
+@pytest.mark.skipif(shutil.which("bash") is None, reason="asks bash")
+def test_bash_completes_commands_names_and_files(vsync: Spoken, tmp_path: Path) -> None:
+    """The completion script makes bash offer commands, options, names and files where they fit."""
+    assert vsync("completion", "bash") == 0
+    (tmp_path / "script").write_text(vsync.out)
+    written(tmp_path / "run.jsonl", HEADER)
+    for words, expected in {
+        "vsync ch": "check",
+        "vsync dev ca": "campaign",
+        "vsync check --gua": "--guarantee",
+        "vsync check --guarantee Vir": "VirtualSynchrony",
+        "vsync check ru": "run.jsonl",
+        "vsync scenario flush/join_dur": "flush/join_during_a_flush",
+    }.items():
+        typed = words.split()
+        ask = f"source ./script; COMP_WORDS=({' '.join(typed)}); COMP_CWORD={len(typed) - 1}; _shtab_vsync vsync "
+        ask += f"{typed[-1]} {typed[-2]}; echo ${{COMPREPLY[@]}}"
+        done = subprocess.run(["bash", "-c", ask], cwd=tmp_path, capture_output=True, text=True, check=True)
+        assert expected in done.stdout.split(), words
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("explain", "--examples", "--guarantee", "FIFO"),
+        ("explain", "--examples", "-o", "small.jsonl"),
+        ("show", BROKEN_TWICE, "--guarantee", "WeakTotalOrder"),
+        ("scenario", "--list", "--spec"),
+        ("scenario", "--list", "--write-golden"),
+        ("scenario", "flush", "--cores", "2"),
+        ("cost", "--no-growth", "--sites", "4"),
+        ("paths", "--list", "--mutants"),
+        ("simulate", "--seed", "1", "--groups", "1", "--memberships", "2"),
+    ],
+)
+def test_an_option_without_effect_is_refused(vsync: Spoken, words: tuple[str | Path, ...]) -> None:
+    """An option that would be ignored is refused, with the reason."""
+    assert vsync(*words) == 2
+    assert vsync.err.startswith("vsync: ")
+    assert "See 'vsync" not in vsync.err, "argparse accepts the options"

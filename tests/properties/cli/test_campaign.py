@@ -1,0 +1,33 @@
+"""`vsync dev campaign`: its report, and its check that runs are deterministic."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from support.command_line import Spoken
+from vsync.sim.world import World
+
+
+def test_a_campaign_tells_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_path: Path) -> None:
+    """A campaign reports its speed, and how many runs were made twice."""
+    assert vsync("campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
+    (campaign,) = vsync.json["campaigns"]
+    assert (campaign["runs"], campaign["twice"]) == (6, 2)
+    assert vsync.json["runs_per_second"] > 0
+    assert not (tmp_path / "kept").exists()
+
+
+def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
+    vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A run that differs when it is repeated gives exit code 1 and the first line that differs."""
+    calls = iter(range(10**9))
+    original = World._event
+
+    def numbered(self: World, event: str, process: Any, **fields: Any) -> None:
+        original(self, event, process, **fields, call=next(calls))
+
+    monkeypatch.setattr(World, "_event", numbered)
+    assert vsync("campaign", "--runs", "1", "--twice", "1", "--cores", "1", "--keep", tmp_path / "kept") == 1
+    assert "made twice, the run is another from line" in vsync.out

@@ -1,0 +1,149 @@
+"""`vsync simulate`: its options, where the trace goes, and what it reports."""
+
+import contextlib
+import json
+import os
+import pty
+import resource
+import signal
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import attrs
+import pytest
+
+from support.command_line import (
+    HEADER,
+    VIEW,
+    Spoken,
+    as_process,
+    needs_proc,
+    stop_in_the_middle,
+)
+from vsync.cli.simulate import MEANINGS
+from vsync.sim.configuration import Configuration
+from vsync.sim.world import World
+
+
+def test_each_field_of_the_configuration_is_a_flag(vsync: Spoken, tmp_path: Path) -> None:
+    """Each field of the configuration has an option, and its value is in the trace's header."""
+    assert set(MEANINGS) == {field.name for field in attrs.fields(Configuration)}
+    defaults = attrs.asdict(Configuration())
+    given = {
+        name: True if isinstance(default, bool) else number
+        for number, (name, default) in enumerate(defaults.items(), start=1)
+    }
+    given["memberships"] = given["groups"]  # a process is in each group once
+    flags = [f"--{name.replace('_', '-')}" + ("" if value is True else f"={value}") for name, value in given.items()]
+    assert vsync("simulate", "--seed", "7", "-o", tmp_path / "7.jsonl", *flags) == 0
+    with open(tmp_path / "7.jsonl") as trace:
+        header = json.loads(trace.readline())
+    assert header["configuration"] == given
+    assert (header["seed"], header["source"]) == (7, "vsync simulate")
+    assert vsync("simulate", "--seed", "1", "--sites", "0", "-o", tmp_path / "0.jsonl") == 2
+    assert "sites" in vsync.err
+    assert not (tmp_path / "0.jsonl").exists()
+
+
+def test_an_option_about_links_implies_them(vsync: Spoken, tmp_path: Path) -> None:
+    """Options for datagrams imply `--links`."""
+    for option, links in (["--loss", "10"], True), (["--all-steps"], True), (["--all-steps", "--detector"], False):
+        assert vsync("simulate", "--seed", "3", *option, "-o", tmp_path / "3.jsonl", "--json") == 0
+        assert vsync.json["configuration"]["links"] is links
+        assert ("action Link!Transmit" in vsync.json["counts"]) is (links and "--all-steps" in option)
+    assert vsync("simulate", "--seed", "3", "--all-steps", "--service-only") == 2
+    assert "--service-only cannot be combined with --all-steps" in vsync.err
+
+
+def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
+    """On a terminal the trace goes to a file, which replaces only earlier runs."""
+    trace = tmp_path / "run.jsonl"
+    for seed, code, told in (3, 0, "The trace is in run.jsonl."), (4, 0, "in place of the run with seed 3"), (5, 2, ""):
+        if seed == 5:
+            trace.write_text(HEADER + VIEW)
+        ours, theirs = pty.openpty()
+        command = subprocess.Popen(
+            as_process("simulate", "--seed", str(seed)),
+            cwd=tmp_path,
+            env=os.environ | {"COLUMNS": "80"},
+            stdin=subprocess.DEVNULL,
+            stdout=theirs,
+            stderr=subprocess.STDOUT,
+        )
+        os.close(theirs)
+        said = b""
+        with contextlib.suppress(OSError):  # the other end has been closed
+            while more := os.read(ours, 4096):
+                said += more
+        os.close(ours)
+        assert command.wait(timeout=60) == code
+        assert told in said.decode()
+        assert said.count(b"\n") < 25
+    assert trace.read_text() == HEADER + VIEW
+    assert "name another file with --output" in " ".join(said.decode().split())
+
+
+def test_a_violating_run_is_told_and_kept(vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A run that breaks a guarantee gives exit code 1, and its trace is written."""
+    original = World._event
+
+    def twice(self: World, event: str, process: Any, **fields: Any) -> None:
+        for _ in range(2 if event == "deliver" else 1):
+            original(self, event, process, **fields)
+
+    monkeypatch.setattr(World, "_event", twice)
+    assert vsync("simulate", "--seed", "3", "-o", tmp_path / "3.jsonl") == 1
+    assert "NoDuplication is violated (lines" in vsync.out
+    assert vsync("check", tmp_path / "3.jsonl") == 1
+
+
+def test_a_seed_is_the_same_bytes_in_every_process(tmp_path: Path) -> None:
+    """The trace of a seed does not depend on the process, nor on Python's hash seed."""
+    written = []
+    for number in ("1", "2"):
+        environment = os.environ | {"PYTHONHASHSEED": number}
+        command = as_process("simulate", "--seed", "11", "--drawn")
+        done = subprocess.run(command, env=environment, capture_output=True, timeout=120, check=True)
+        assert b"guarantees hold" in done.stderr
+        written.append(done.stdout)
+    assert written[0] == written[1]
+    assert len(written[0].splitlines()) > 100
+
+
+def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
+    """If a trace cannot be written completely, no part of it is left, and an old file stays as it was."""
+
+    def little_room() -> None:
+        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (20_000, 20_000))
+
+    (tmp_path / "old.jsonl").write_text("the old one")
+    done = subprocess.run(
+        as_process("simulate", "--seed", "1", "-o", tmp_path / "old.jsonl"),
+        preexec_fn=little_room,
+        capture_output=True,
+        text=True,
+        timeout=120,
+        check=False,
+    )
+    assert done.returncode == 2
+    assert "File too large" in done.stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["old.jsonl"]
+    assert (tmp_path / "old.jsonl").read_text() == "the old one"
+
+
+def test_a_place_that_cannot_be_written_to_is_told(vsync: Spoken, tmp_path: Path) -> None:
+    """A missing directory, or a directory in the place of a file, is reported."""
+    for path in (tmp_path / "missing" / "a.jsonl", tmp_path):
+        assert vsync("simulate", "--seed", "1", "-o", path) == 2
+        assert "expected a place to write a trace to" in vsync.err
+    assert list(tmp_path.iterdir()) == []
+
+
+@needs_proc
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_simulation_that_is_stopped_leaves_nothing(tmp_path: Path, number: signal.Signals) -> None:
+    """Ctrl-C ends all processes and removes all files, and the command says so."""
+    words = ("simulate", "--seed", "1", "--multicasts", "100000", "-o", "long.jsonl")
+    stop_in_the_middle(words, tmp_path, lambda place, _: bool(list(place.iterdir())), number)
