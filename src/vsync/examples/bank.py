@@ -1,42 +1,70 @@
-"""A bank in which no account is overdrawn. `test_worked.py` finds the mistake of `LeakyBank`."""
+"""A bank in which no account is overdrawn, and each order is executed at most once, however often it is retried.
+
+Start it once for each address in VSYNC_CLUSTER, with its VSYNC_ADDRESS. `test_worked.py` finds the mistake of `leaky`.
+"""
 
 import json
+from dataclasses import dataclass
 
-from vsync.testing import Address, Application, Call, SymbolTable
+import vsync
 
 
-class Bank(Application):
-    """One server's copy of the accounts. A client may send an order again, so each is carried out once only."""
+@dataclass(frozen=True)
+class Transfer:
+    order: int
+    source: str
+    target: str
+    amount: int
 
-    def __init__(self, process: Address) -> None:
-        super().__init__(process)
+
+class Bank:
+    """One server's replica: the accounts, and the orders that were executed."""
+
+    def __init__(self) -> None:
         self.accounts = {"a": 10, "b": 10}
-        self.done: list[int] = []
+        self.executed: list[int] = []
 
-    @staticmethod
-    def transfer(order: int, source: str, amount: int) -> Call:
-        """The multicast that moves money to the other account."""
-        return Call(payload={"order": order, "from": source, "amount": amount}, kind="abcast")
+    def apply(self, transfer: Transfer) -> None:
+        if transfer.order not in self.executed and self.accounts[transfer.source] >= transfer.amount:
+            self.executed.append(transfer.order)
+            self.accounts[transfer.source] -= transfer.amount
+            self.accounts[transfer.target] += transfer.amount
 
-    def delivered(self, sender: Address, message: SymbolTable) -> None:
-        source, amount = message["from"], message["amount"]
-        if message["order"] not in self.done and self.accounts[source] >= amount:
-            self.done.append(message["order"])
-            self.accounts[source] -= amount
-            self.accounts["b" if source == "a" else "a"] += amount
+    def save(self) -> bytes:
+        return json.dumps([self.accounts, self.executed]).encode()
 
-    def state(self) -> bytes:
-        return json.dumps([self.accounts, self.done]).encode()
+    def load(self, data: bytes) -> None:
+        self.accounts, self.executed = json.loads(data)
 
-    def restore(self, state: bytes) -> None:
-        self.accounts, self.done = json.loads(state)
+
+async def serve(node: vsync.Node, bank: Bank) -> None:
+    """Keep a replica up to date. Each server has one customer, who retries an order whenever the servers change."""
+    source, target = ("a", "b") if node.number % 2 else ("b", "a")
+    async with node.join("bank", state=bank, messages=Transfer) as group:
+        async for event in group:
+            match event:
+                case vsync.View():
+                    await group.abcast(Transfer(node.number, source, target, amount=node.number))
+                case vsync.Message(transfer):
+                    bank.apply(transfer)
+                    assert min(bank.accounts.values()) >= 0, "an account is overdrawn"
+                    assert sum(bank.accounts.values()) == 20, "money has appeared or vanished"
+                    print(f"after order {transfer.order}: {bank.accounts}")
+
+
+async def main(node: vsync.Node) -> None:
+    await serve(node, Bank())
 
 
 class LeakyBank(Bank):
-    """A new server gets the accounts, but not the orders that are done."""
+    def save(self) -> bytes:
+        return json.dumps([self.accounts, []]).encode()
 
-    def state(self) -> bytes:
-        return json.dumps(self.accounts).encode()
 
-    def restore(self, state: bytes) -> None:
-        self.accounts = json.loads(state)
+async def leaky(node: vsync.Node) -> None:
+    """A mistake: a new server gets the accounts but not the executed orders, so it executes a retried order again."""
+    await serve(node, LeakyBank())
+
+
+if __name__ == "__main__":
+    vsync.run(main)

@@ -1,35 +1,40 @@
-"""A chat log: every server has the same lines in the same order. `test_worked.py` finds the mistake of `HastyChat`."""
+"""A chat log: every server has the same lines in the same order. Each server greets the others at every view.
+
+Start it once for each address in VSYNC_CLUSTER, with its VSYNC_ADDRESS. `test_worked.py` finds the mistake of `hasty`.
+"""
 
 import json
 
-from vsync.testing import Address, Application, Call, SymbolTable
+import vsync
 
 
-class Chat(Application):
-    """One server's copy of the log."""
+class Log(list[str]):
+    """One server's replica of the log."""
 
-    kind = "abcast"
+    def save(self) -> bytes:
+        return json.dumps(self).encode()
 
-    def __init__(self, process: Address) -> None:
-        super().__init__(process)
-        self.lines: list[str] = []
-
-    @classmethod
-    def say(cls, text: str) -> Call:
-        """The multicast that adds a line."""
-        return Call(payload=text, kind=cls.kind)
-
-    def delivered(self, sender: Address, message: SymbolTable) -> None:
-        self.lines.append(message.text)
-
-    def state(self) -> bytes:
-        return json.dumps(self.lines).encode()
-
-    def restore(self, state: bytes) -> None:
-        self.lines = json.loads(state)
+    def load(self, data: bytes) -> None:
+        self[:] = json.loads(data)
 
 
-class HastyChat(Chat):
-    """Causal order puts an answer behind its question. It does not order two who speak at once."""
+async def main(node: vsync.Node, *, total_order: bool = True) -> None:
+    log = Log()
+    async with node.join("chat", state=log, messages=str) as group:
+        say = group.abcast if total_order else group.cbcast
+        async for event in group:
+            match event:
+                case vsync.View():
+                    await say(f"hi from {node.number}")
+                case vsync.Message(line):
+                    log.append(line)
+                    print(line)
 
-    kind = "cbcast"
+
+async def hasty(node: vsync.Node) -> None:
+    """A mistake: causal order puts an answer after its question, but does not order two who speak at once."""
+    await main(node, total_order=False)
+
+
+if __name__ == "__main__":
+    vsync.run(main)

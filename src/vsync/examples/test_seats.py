@@ -1,30 +1,28 @@
-"""Tests of `seats.py` on simulated servers: one story, and a search for a run that breaks it."""
+"""Tests of `seats.py` on simulated servers: one scripted run, and a search for a run that breaks it."""
 
-from hypothesis import settings
-from hypothesis import strategies as st
-from seats import Seats
+import asyncio
 
-from vsync.testing import SimulatedGroup
-from vsync.testing.machine import ApplicationMachine
+from seats import Seats, book, main, serve
+
+from vsync.testing import Cluster, search, simulate
 
 
 def test_two_guests_want_one_seat() -> None:
-    """Two servers book the same seat at the same time, and a third one crashes."""
-    group = SimulatedGroup(Seats, sites=3)
-    one, two, three = group.members()
-    group.call(one, Seats.book("A1", "Ann"))
-    group.call(two, Seats.book("A1", "Ben"))
-    group.crash_site(three.at)
-    group.settle()  # everything arrives; fails if the copies differ
-    assert group.replicas()[one].state() in (b'{"A1": ["Ann", "Ben"]}', b'{"A1": ["Ben", "Ann"]}')
+    """Two servers book the same seat at the same time, and the third one crashes."""
+    replicas = {number: Seats() for number in (1, 2, 3)}
+
+    async def faults(cluster: Cluster) -> None:
+        await cluster.ready()
+        await asyncio.sleep(1)  # virtual time: waiting costs nothing
+        cluster.run_at(1, book(cluster.nodes[1], "B7", "Ann"))
+        cluster.run_at(2, book(cluster.nodes[2], "B7", "Ben"))
+        cluster.crash(3)
+
+    simulate(lambda node: serve(node, replicas[node.number]), faults=faults, seconds=10)
+    assert replicas[1].guests["B7"] in (["Ann", "Ben"], ["Ben", "Ann"])
+    assert replicas[1].guests == replicas[2].guests
 
 
-class SeatsMachine(ApplicationMachine):
-    """Makes runs at random: bookings, crashes, joins, late messages. The copies must be equal at every view."""
-
-    application = Seats
-    calls = st.builds(Seats.book, seat=st.just("A1"), guest=st.sampled_from(["Ann", "Ben", "Cleo", "Dan"]))
-
-
-TestSeats = SeatsMachine.TestCase
-TestSeats.settings = settings(max_examples=100, stateful_step_count=15)
+def test_the_replicas_agree_under_faults() -> None:
+    """Servers crash, lose power and are partitioned at random. Their states must be equal at every view."""
+    search(main, runs=10)

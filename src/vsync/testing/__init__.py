@@ -1,26 +1,17 @@
-"""Tests your own application on simulated sites, with crashes, joins and wrong suspicions.
+"""Test an application under faults: the same ``async def main(node)`` that ``vsync.run`` runs on a real node.
 
-Write the application as a subclass of `Application`: the state of one process, and its reactions to messages and new
-views. Then either
+- ``search`` makes many runs with random crashes and partitions, compares the replicas, and reduces a failing run.
+- ``simulate`` makes one run in virtual time, with the faults that you inject through a ``Cluster``.
+- ``replay`` runs the application again on the journal of a real node.
+- ``History`` records what clients asked and were told; ``check_linearizable`` and the other checkers check it.
 
-- search for a failing run: derive from `vsync.testing.machine.ApplicationMachine`, a Hypothesis state machine; or
-- write one run yourself: with a `SimulatedGroup`, or with the pytest fixture in `vsync.testing.fixtures`. You can also
-  draw runs from the strategies in `vsync.testing.faults`.
-
-Each event is checked against all guarantees of virtual synchrony. All members must have the same state at each view and
-at the end, and your own conditions must hold.
-
-An application that is written for real nodes (`vsync.node`) runs as it is under `simulate`, `search` and `replay`.
-Record what its clients are told in a `History`, and check that with `check_linearizable` and the other checkers.
-
-`README.md` in this folder is the manual, and `vsync.testing.cars` an example. Searching needs Hypothesis, which the
-extra `testing` of the package installs.
+Every simulated run is also checked against the guarantees of virtual synchrony.
 """
 
-from vsync.symbol_table import SymbolTable
-from vsync.testing.application import Application, Call
-from vsync.testing.cluster import Cluster, crashes, simulate
-from vsync.testing.group import SimulatedGroup
+from typing import TYPE_CHECKING
+
+from vsync.compat.testing import callback_name
+from vsync.testing.cluster import Cluster, Faults, Part
 from vsync.testing.histories import (
     COUNTER,
     KEY_VALUE,
@@ -39,29 +30,26 @@ from vsync.testing.histories import (
 )
 from vsync.testing.journals import Diverged, replay
 from vsync.testing.searching import search
+from vsync.testing.simulation import Simulated, crashes, simulate
 from vsync.testing.states import ReplicasDiffer
 from vsync.testing.virtual_loop import block
-from vsync.types import Address, View
 
 __all__ = [
     "COUNTER",
     "KEY_VALUE",
     "REGISTER",
-    "Address",
-    "Application",
-    "Call",
     "Cluster",
     "Diverged",
+    "Faults",
     "History",
     "HistoryViolation",
     "Model",
     "Operation",
+    "Part",
     "ReplicasDiffer",
-    "SimulatedGroup",
-    "SymbolTable",
+    "Simulated",
     "Undecided",
     "Verdict",
-    "View",
     "block",
     "check_durable",
     "check_linearizable",
@@ -73,3 +61,6 @@ __all__ = [
     "search",
     "simulate",
 ]
+
+if not TYPE_CHECKING:
+    __getattr__ = callback_name

@@ -1,4 +1,4 @@
-"""A simulated cluster: the application and the nodes of a real one, in virtual time, under faults drawn from a seed.
+"""A simulated cluster: real nodes and a real application, in virtual time, under faults drawn from a seed.
 
 Spec: VSProperties, against which the traces of the nodes are checked.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -7,25 +7,21 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 import asyncio
-import tempfile
 from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from itertools import permutations
 from pathlib import Path
-from random import Random
 from typing import Any, Final, Literal, TypeVar
 
 from attrs import frozen
 
-from vsync.check.checker import GuaranteeViolated, check_file
-from vsync.check.results import CheckResult
 from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.embedded import Embedded
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.settings import Settings, settings_of
-from vsync.testing.virtual_loop import VirtualLoop, VirtualProcess
+from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
 from vsync.traces.format import open_trace
 from vsync.traces.joined import join
@@ -40,7 +36,7 @@ POLL_SECONDS: Final = 0.05
 
 @frozen
 class _Running:
-    """A process that runs, its connections, and what stops it without a word to anybody."""
+    """A running process, its network attachments, and the function that stops it without telling anybody."""
 
     process: VirtualProcess
     plugs: tuple[Plug, ...]
@@ -48,10 +44,17 @@ class _Running:
 
 
 class Cluster:
-    """The nodes of a simulation, numbered from 1, and the faults that can be injected. Draw from ``chance`` only.
+    """The nodes of a simulation, numbered from 1, and the faults that can be injected into them.
 
-    ``nodes`` has the ``Node`` of each application that runs, and ``sites`` each site, embedded or in a daemon.
-    ``on_block`` is called with the node and the seconds whenever application code calls ``block``.
+    ``simulate`` makes the cluster and passes it to your ``faults`` function.
+
+    Attributes:
+        numbers: The numbers of all nodes.
+        chance: The seeded random generator. Draw only from this one, so that a run can be repeated.
+        nodes: The ``Node`` of each running application, by number.
+        sites: Each running site, embedded or in a daemon, by number.
+        results: What ``main`` has returned at each node since its last start.
+        on_block: Called with the node's number and the seconds whenever application code calls ``block``.
     """
 
     def __init__(
@@ -83,7 +86,11 @@ class Cluster:
     # -- Processes ------------------------------------------------------------------------------
 
     def start(self, *numbers: int) -> None:
-        """Start the applications and daemons of these nodes, unless they run."""
+        """Start the applications and daemons of these nodes, unless they are running.
+
+        Args:
+            *numbers: The nodes.
+        """
         for number in numbers:
             if self.has_daemons and number not in self.sites:
                 self._start_daemon(number)
@@ -91,9 +98,15 @@ class Cluster:
                 self._start_application(number)
 
     def crash(self, *numbers: int, power: bool = True, only: Part | None = None) -> None:
-        """Kill these nodes, or ``only`` their application or their daemon. All tasks of a killed process are cancelled.
+        """Kill these nodes, as SIGKILL does. All tasks of a killed process are cancelled.
 
-        Without ``power``, the hosts fall silent, and only timeouts tell the others.
+        Args:
+            *numbers: The nodes. Those that are not running are skipped.
+            power: If False, the hosts lose power: they close no connections, so only timeouts tell the other nodes.
+            only: Kill only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons, or together with ``power=False``.
         """
         if only and not power:
             raise InputError("a loss of power ends all processes of a host: leave out only= or power=False")
@@ -111,46 +124,88 @@ class Cluster:
             self._killed[key] = running.process
 
     def pause(self, *numbers: int, only: Part | None = None) -> None:
-        """Stop these nodes as SIGSTOP does, or ``only`` their application or their daemon.
+        """Stop these nodes, as SIGSTOP does. Their hosts still accept connections and buffer bytes.
 
-        Nothing of a paused process runs, but its host still accepts connections and buffers bytes.
+        Args:
+            *numbers: The nodes.
+            only: Pause only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons.
         """
         for key in self._parts(numbers, only):
             self._running[key].process.pause()
 
     def resume(self, *numbers: int, only: Part | None = None) -> None:
-        """Let these paused nodes continue, or ``only`` their application or their daemon."""
+        """Let these paused nodes continue, as SIGCONT does.
+
+        Args:
+            *numbers: The nodes.
+            only: Resume only the ``"application"`` or the ``"daemon"``.
+
+        Raises:
+            InputError: ``only`` is given without daemons.
+        """
         for key in self._parts(numbers, only):
             self._running[key].process.resume()
 
     def run_at(self, number: int, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """Run a coroutine in the application's process at a node that runs, so that it is paused and killed with it."""
+        """Run a coroutine in the application's process at a node, so that it is paused and killed with it.
+
+        Args:
+            number: A running node.
+            coroutine: The coroutine, such as a client.
+
+        Returns:
+            Its task.
+
+        Raises:
+            KeyError: The node is not running.
+        """
         task: asyncio.Task[T] = self._running[number, "application"].process.run(asyncio.create_task, coroutine)
         return task
 
     def is_suspended(self, number: int, only: Part | None = None) -> bool:
-        """Whether a process of this node is paused, or blocked by its own code."""
+        """Return whether a process of this node is paused, or blocked by its own code.
+
+        Args:
+            number: The node.
+            only: Consider only the ``"application"`` or the ``"daemon"``.
+        """
         return any(self._running[key].process.is_suspended for key in self._parts([number], only))
 
     # -- The network ----------------------------------------------------------------------------
 
     def cut(self, *numbers: int, direction: Literal["both", "in", "out"] = "both", reject: bool = False) -> None:
-        """Partition these nodes from the others. With a ``direction``, only what goes "in" to them or "out" is lost.
+        """Partition these nodes from the others, until ``heal``.
 
-        With ``reject``, a firewall refuses and resets the connections instead of dropping their packets. The others
-        may then take these nodes for dead, unless all have the setting ``trust_refusals=False``.
+        Args:
+            *numbers: The nodes.
+            direction: ``"in"`` or ``"out"`` makes a one-way partition, which drops only what goes to or from them.
+            reject: A firewall refuses and resets connections instead of dropping packets. The others may then take
+                these nodes for dead, unless all have the setting ``trust_refusals=False``.
         """
         out = [(one, other) for one in numbers for other in self.numbers if other not in numbers]
         self._cut(out * (direction != "in") + [(other, one) for one, other in out] * (direction != "out"), reject)
 
     def cut_link(self, source: int, destination: int, *, one_way: bool = False, reject: bool = False) -> None:
-        """Cut the link between two nodes; if ``one_way``, only from the first to the second."""
+        """Cut the link between two nodes, until ``heal``.
+
+        Args:
+            source: One node.
+            destination: The other.
+            one_way: Drop only what goes from ``source`` to ``destination``.
+            reject: As for ``cut``.
+        """
         self._cut([(source, destination), (destination, source)][: 1 if one_way else 2], reject)
 
     def partition(self, *sides: Collection[int], reject: bool = False) -> None:
-        """Let two nodes reach each other only if they share a side. The nodes that are not listed form one more side.
+        """Let two nodes reach each other only if they share a side, until ``heal``.
 
-        Sides may overlap: with ``partition([1, 2], [2, 3])``, node 2 is a bridge.
+        Args:
+            *sides: Sets of nodes; those that are not listed form one more side. Sides may overlap: with
+                ``partition([1, 2], [2, 3])``, node 2 is a bridge.
+            reject: As for ``cut``.
         """
         sides = (*sides, [number for number in self.numbers if not any(number in side for side in sides)])
         pairs = permutations(self.numbers, 2)
@@ -162,7 +217,15 @@ class Cluster:
         self._wires.rejected.clear()
 
     def limit_bandwidth(self, *numbers: int, bytes_per_second: float | None) -> None:
-        """Limit what each of these nodes sends to the others, over all its connections; None ends the limit."""
+        """Limit what each of these nodes sends to the others, over all its connections.
+
+        Args:
+            *numbers: The nodes.
+            bytes_per_second: The limit; None removes it.
+
+        Raises:
+            InputError: The limit is not positive.
+        """
         if bytes_per_second is not None and bytes_per_second <= 0:
             raise InputError(f"a bandwidth of {bytes_per_second} is not positive: use cut() to let nothing pass")
         for address in map(_address, numbers):
@@ -172,28 +235,49 @@ class Cluster:
                 self._wires.bandwidth[address] = bytes_per_second
 
     def skew_clock(self, number: int, seconds: float) -> None:
-        """Set the wall clock of a node's host so many seconds ahead; behind, if negative. Timers are not affected."""
+        """Set the wall clock of a node's host ahead. Timers are not affected.
+
+        Args:
+            number: The node.
+            seconds: How far ahead; negative for behind.
+        """
         self._wires.skew[_address(number)] = seconds
 
     # -- Files ----------------------------------------------------------------------------------
 
     def directory(self, number: int) -> Path:
-        """The data directory of a node.  Errors: ``InputError`` if the nodes have none."""
+        """Return the data directory of a node.
+
+        Raises:
+            InputError: The simulation was started without ``directories=True``.
+        """
         if not self.has_directories:
             raise InputError("the nodes have no data directories: pass directories=True to simulate")
         return self._folder / str(number)
 
     def backup(self, number: int) -> dict[str, bytes]:
-        """A snapshot of a node's data directory, for ``restore``. The node may be running."""
+        """Take a snapshot of a node's data directory, for ``restore``. The node may be running.
+
+        Returns:
+            The content of each file, by its relative path.
+
+        Raises:
+            InputError: The nodes have no data directories.
+        """
         folder = self.directory(number)
         files = sorted(path for path in folder.rglob("*") if path.is_file())
         return {path.relative_to(folder).as_posix(): path.read_bytes() for path in files}
 
     async def restore(self, number: int, backup: Mapping[str, bytes], files: str = "*") -> None:
-        """Put the ``files`` of a crashed node back to what they were in a backup; those that it lacks are deleted.
+        """Put files of a crashed node back to what they were in a backup. Those that the backup lacks are deleted.
 
-        ``files`` is a glob pattern: ``"bank.log.*"`` is the log of the service "bank", with SQLite's journal.
-        Errors: ``InputError`` if the application runs, or if a daemon runs and its own file matches.
+        Args:
+            number: The node.
+            backup: The result of ``backup``.
+            files: A glob pattern. ``"bank.log.*"`` is the log of the service "bank", with SQLite's journal.
+
+        Raises:
+            InputError: The application is running, or a daemon is running and its own file matches.
         """
         folder = self.directory(number)
         if number in self.nodes or (number in self.sites and fnmatchcase("memory.sqlite", files)):
@@ -209,13 +293,21 @@ class Cluster:
                 (folder / name).write_bytes(data)
 
     async def lose_files(self, number: int, files: str = "*") -> None:
-        """Delete the data directory of a crashed node, or some ``files`` in it; see ``restore``."""
+        """Delete the data directory of a crashed node, or some files in it.
+
+        Args:
+            number: The node.
+            files: A glob pattern, as for ``restore``.
+
+        Raises:
+            InputError: The node has these files open.
+        """
         await self.restore(number, {}, files)
 
     # -- The run --------------------------------------------------------------------------------
 
     async def ready(self) -> None:
-        """Wait until all nodes that run, and are not paused, are in one view."""
+        """Wait until all nodes that are running and not paused are in one view."""
         part: Part = "daemon" if self.has_daemons else "application"
         while True:
             statuses = [site.status() for n, site in self.sites.items() if not self._running[n, part].process.is_paused]
@@ -225,7 +317,17 @@ class Cluster:
             await asyncio.sleep(POLL_SECONDS)
 
     async def run(self, faults: Faults | None, seconds: float) -> None:
-        """Start all nodes, and run until the time is over, an error is raised, or all applications have returned."""
+        """Start all nodes, and run until the time is over, an error is raised, or all applications have returned.
+
+        ``simulate`` calls this; a ``faults`` function never needs to.
+
+        Args:
+            faults: The function that injects faults, if any.
+            seconds: The limit in virtual time.
+
+        Raises:
+            TimeoutError: ``faults`` has not returned in time.
+        """
         self.start(*self.numbers)
         injecting = asyncio.ensure_future(faults(self) if faults else asyncio.sleep(0))
         loop = asyncio.get_running_loop()
@@ -237,7 +339,7 @@ class Cluster:
         if self._errors:
             raise self._errors[0]
         if not injecting.done():
-            raise TimeoutError(f"the faults are not over after {seconds} s: give more seconds, if nothing hangs")
+            raise TimeoutError(f"the faults have not ended after {seconds} s: raise seconds=, unless they hang")
         injecting.result()
 
     # -- Helpers --------------------------------------------------------------------------------
@@ -275,11 +377,11 @@ class Cluster:
         self._launch(number, "daemon", _Running(VirtualProcess(), plugs, daemon.abort), serve)
 
     def _start_application(self, number: int) -> None:
-        has_begun = False
+        has_started = False
 
         async def main(node: Node) -> None:
-            nonlocal has_begun
-            has_begun = True
+            nonlocal has_started
+            has_started = True
             self.results[number] = await self._main(node)
             await asyncio.Event().wait()  # the others may need this node for their majority
 
@@ -288,7 +390,7 @@ class Cluster:
                 try:
                     await served(main, node)
                 except InputError:
-                    if has_begun or not self.has_daemons or (number in self.sites and not self.is_suspended(number)):
+                    if has_started or not self.has_daemons or (number in self.sites and not self.is_suspended(number)):
                         raise  # else it has given up waiting for its daemon, and a supervisor starts it again
 
         settings = self._settings_of(number)
@@ -318,81 +420,7 @@ class Cluster:
 
 
 Faults = Callable[[Cluster], Awaitable[object]]
-
-
-@frozen(kw_only=True)
-class Simulated:
-    """What the application has returned at each node where it has; the verdicts; and the traces that were checked.
-
-    There is one trace for each time that the cluster was bootstrapped.
-    """
-
-    results: dict[int, Any]
-    judgements: tuple[CheckResult, ...]
-    traces: tuple[bytes, ...]
-
-
-def simulate(
-    main: Main[Any],
-    *,
-    nodes: int = 3,
-    seed: int = 0,
-    faults: Faults | None = None,
-    seconds: float = 60,
-    delay_seconds: tuple[float, float] = (0.0002, 0.005),
-    directories: bool = False,
-    daemons: bool = False,
-    on_trace: Callable[[bytes], object] | None = None,
-    **settings: Any,
-) -> Simulated:
-    """Run an application on simulated nodes, as ``vsync.run`` does on a real one. The same seed gives the same run.
-
-    Arguments: ``faults`` is called with the ``Cluster``; the run ends after so many virtual ``seconds`` at the latest;
-    bytes take between the two ``delay_seconds``; with ``directories``, each node has one, which survives its crashes;
-    with ``daemons``, each node is a daemon, and the application is attached to it from a process of its own;
-    ``on_trace`` gets the traces, also of a run that fails; further ``settings`` are those of the nodes.
-    Errors: whatever the application raises; ``GuaranteeViolated``.
-    """
-    with tempfile.TemporaryDirectory(prefix="vsync-cluster-") as scratch:
-        cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, Path(scratch), settings, daemons=daemons)
-        cluster.has_directories = directories
-        try:
-            try:
-                with asyncio.Runner(loop_factory=VirtualLoop) as runner:
-                    runner.run(cluster.run(faults, seconds))
-            finally:
-                traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
-                for trace in traces:
-                    if on_trace:
-                        on_trace(trace.read_bytes())
-            judgements = tuple(map(check_file, traces))
-            if violations := [violation for check_result in judgements for violation in check_result.violations]:
-                raise GuaranteeViolated(violations)
-        except Exception as error:
-            error.add_note(f"in the simulation with seed={seed}")
-            raise
-        return Simulated(results=cluster.results, judgements=judgements, traces=tuple(map(Path.read_bytes, traces)))
-
-
-def crashes(times: int, *, cuts: bool = False) -> Faults:
-    """So many times, a minority of the nodes crashes and comes back; with ``cuts``, it may be partitioned instead."""
-
-    async def strike(cluster: Cluster) -> None:
-        chance, most = cluster.chance, max(1, (len(cluster.numbers) - 1) // 2)
-        for _ in range(times):
-            await cluster.ready()
-            await asyncio.sleep(chance.choice((0.02, 0.2, 1)) * chance.random())
-            victims = chance.sample(cluster.numbers, chance.randint(1, most))
-            if cuts and chance.random() < 0.5:
-                cluster.cut(*victims)
-            else:
-                cluster.crash(*victims, power=chance.random() < 0.5)
-            await asyncio.sleep(chance.choice((0.1, 2, 6)) * chance.random())
-            cluster.heal()
-            cluster.start(*victims)
-        await cluster.ready()
-
-    return strike
+"""An ``async`` function that injects faults into the ``Cluster`` that it is given."""
 
 
 def joined_by_run(logs: Sequence[Path]) -> list[Path]:

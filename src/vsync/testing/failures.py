@@ -1,6 +1,6 @@
-"""A failing run: made small, told step by step, and written down for `vsync show`.
+"""Reduces a failing run, lists its steps in the error, and writes its trace for `vsync show`.
 
-Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
+Paper: Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
 
 from __future__ import annotations
@@ -23,30 +23,30 @@ from vsync.traces.format import FAILURE, Header
 TRACES = Path(".hypothesis") / "vsync"
 """The folder for the traces of failing runs, in the folder in which the tests are run."""
 SECONDS_MAX: Final = 30
-"""So much processor time is spent on making a run smaller."""
+"""The processor time that may be spent on reducing a run."""
 
 S = TypeVar("S")
 
 
 def kinds() -> tuple[type[BaseException], ...]:
-    """The errors by which a test fails. That of ``pytest.fail`` is no ``Exception``."""
+    """The exceptions by which a test fails. That of ``pytest.fail`` is not an ``Exception``."""
     return (Exception, pytest.fail.Exception) if (pytest := sys.modules.get("pytest")) else (Exception,)
 
 
 def asserted(name: str, result: object) -> None:
     """Fail if a condition has returned ``False`` instead of asserting."""
     if result is False:
-        raise AssertionError(f"{name}() has returned False; with assert, it would tell more")
+        raise AssertionError(f"{name}() returned False: use assert for a better message")
 
 
 def cause_of(error: BaseException) -> tuple[object, ...]:
-    """What is equal for two failures with one cause: the kind of error, and the line that raises it."""
+    """A key that is equal for two failures with one cause: the type of the error, and the line that raised it."""
     last = traceback.extract_tb(error.__traceback__)[-1]
     return type(error).__name__, Path(last.filename).name, last.lineno
 
 
 def smallest(steps: Sequence[S], fails: Callable[[Sequence[S]], bool], simpler: Callable[[S], Iterable[S]]) -> list[S]:
-    """Fewer and simpler steps that fail, too. None of them can be left out, unless the time is over first."""
+    """Return fewer and simpler steps that still fail. None can be left out, unless the time ran out first."""
     ends, left = time.process_time() + SECONDS_MAX, list(steps)
 
     def some_fail(places: Collection[int]) -> bool:
@@ -66,27 +66,27 @@ def smallest(steps: Sequence[S], fails: Callable[[Sequence[S]], bool], simpler: 
             return left
 
 
-def with_failure(header: Header, error: BaseException | None, story: Sequence[str]) -> Header:
-    """The header of a trace, with what has failed in the run."""
+def with_failure(header: Header, error: BaseException | None, steps: Sequence[str]) -> Header:
+    """Return the header of a trace with a description of the failure."""
     if error is None:
         return header
-    said = f"{type(error).__name__}: {error}".splitlines()[0]
+    summary = f"{type(error).__name__}: {error}".splitlines()[0]
     table = error.table if isinstance(error, ReplicasDiffer) else ()
     return attrs.evolve(
-        header, configuration={**header.configuration, FAILURE: {"error": said, "steps": story, "table": table}}
+        header, configuration={**header.configuration, FAILURE: {"error": summary, "steps": steps, "table": table}}
     )
 
 
-def report(error: BaseException, story: Sequence[str], test: Any, write: Callable[[Path], object]) -> None:
+def report(error: BaseException, steps: Sequence[str], test: Any, write: Callable[[Path], object]) -> None:
     """Add the steps to an error, and the name of its trace. The last trace of a test is also kept under its name."""
     name = getattr(test, "__name__", "run").strip("<>")
     digest = hashlib.sha256(repr((getattr(test, "__module__", ""), cause_of(error))).encode()).hexdigest()[:6]
-    error.add_note("\n".join(["The run:", *(f"  {number}. {step}" for number, step in enumerate(story, start=1))]))
+    error.add_note("\n".join(["The run:", *(f"  {number}. {step}" for number, step in enumerate(steps, start=1))]))
     try:
         TRACES.mkdir(parents=True, exist_ok=True)
         write(path := TRACES / f"{name}-{digest}.jsonl")
         shutil.copy(path, TRACES / f"{name}.jsonl")
     except OSError as problem:
-        error.add_note(f"The run cannot be written down in {TRACES}: {problem.strerror}.")
+        error.add_note(f"The trace cannot be written to {TRACES}: {problem.strerror}.")
     else:
-        error.add_note(f"The run is written down in {path}: see vsync show {path} -o page.html")
+        error.add_note(f"The trace is in {path}: see vsync show {path} -o page.html")

@@ -1,7 +1,7 @@
-"""Replay: an application is told again what a journal has, alone, in virtual time.
+"""Replays a node's journal: the application gets the recorded events again, alone and in virtual time.
 
-Each notice comes at its time, and not before the calls that came before it. So an answer never comes before its
-question. An application that has been mended may multicast otherwise, but has to make its other calls as it did.
+Each notice comes at its recorded time, and not before the calls that preceded it, so a response never precedes its
+request. Fixed code may make different multicast, lookup and flush calls, but must make its other calls as before.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from vsync.node.settings import Settings
 from vsync.node.waiters import Waiters
 from vsync.testing.virtual_loop import VirtualLoop
 
-PATIENCE_SECONDS: Final = 60
+REQUIRED_CALL_SECONDS: Final = 60
 """How much later than in the journal the application may make a call, or come to its end."""
 
-MOMENT_SECONDS: Final = 0.1
-"""The same for what a mended application may do without: multicasts, lookups and flushes."""
+OPTIONAL_CALL_SECONDS: Final = 0.1
+"""The same for the calls that fixed code may leave out: multicasts, lookups and flushes."""
 
 UNANSWERED: Final = calls.State | calls.Unmonitor | calls.Give | calls.Loaded | calls.Stalled
 """The calls on which no notice of the journal depends."""
@@ -39,23 +39,33 @@ T = TypeVar("T")
 
 
 class Diverged(VsyncError):
-    """The application does not make a call that the journal has."""
+    """The replayed application did not make a call that the journal records."""
 
 
 def replay(main: Main[T], journal: str | os.PathLike[str]) -> T | None:
-    """Run an application on what a node has noted. Return its result; None if it outlives the journal.
+    """Run an application on the events that a node recorded with the setting ``journal``.
 
-    No time passes while a debugger holds the run.
-    Errors: whatever the application raises; ``Diverged``; ``InputError`` for a file that is no journal.
+    No virtual time passes while a debugger holds the run. An exception of ``main`` is raised here.
+
+    Args:
+        main: The application, an ``async`` function that takes a ``Node``.
+        journal: The path of the journal.
+
+    Returns:
+        The result of ``main``, or None if it is still running when the journal ends.
+
+    Raises:
+        Diverged: The application did not make a call that the journal records.
+        InputError: The file is not a journal.
     """
 
     async def run() -> T | None:
-        async def noted(node: Node) -> None:
+        async def keep_result(node: Node) -> None:
             results.append(await main(node))
 
         results: list[T] = []
         player = _Player(entries_of(Path(journal)))
-        application = asyncio.create_task(served(noted, Node(Settings(socket=os.fspath(journal)), player)))
+        application = asyncio.create_task(served(keep_result, Node(Settings(socket=os.fspath(journal)), player)))
         playing = asyncio.create_task(player.play())
         await asyncio.wait((application, playing), return_when=asyncio.FIRST_COMPLETED)
         (application if application.done() else playing).result()
@@ -71,13 +81,13 @@ class _Player:
     def __init__(self, entries: Iterator[Entry]) -> None:
         _, about = next(entries, (0, None))
         if not isinstance(about, calls.About):
-            raise InputError("expected a journal that begins with its node, but it is cut off: take another one")
+            raise InputError("the journal is truncated: it does not begin with a description of its node")
         self._about = about
         self._entries = entries
-        self._hearer: calls.NoticeListener | None = None
+        self._listener: calls.NoticeListener | None = None
         self._starting: calls.NoticeListener | None = None
-        self._made: list[calls.Call] = []  # what the application has called, and the journal has not come to
-        self._ids: dict[int, int] = {0: 0}  # for those of the journal, those of now
+        self._made: list[calls.Call] = []  # calls of the application that the journal has not reached
+        self._ids: dict[int, int] = {0: 0}  # the id of each call in the journal, and in this run
         self._owed = 0  # how many more bodies the journal has multicast than the application
         self._looking: dict[int, str] = {}
         self._found: dict[str | None, calls.Done] = {}
@@ -93,7 +103,7 @@ class _Player:
     stay_while_needed = close = open
 
     def another(self) -> calls.Access:
-        raise Diverged("expected one process, for a journal has no others; the application spawns one")
+        raise Diverged("the application spawns a process, but a journal records only one")
 
     def abort(self) -> None:
         pass
@@ -114,49 +124,51 @@ class _Player:
     def watch_lease(self, is_watched: bool) -> None:
         pass
 
-    async def start(self, hearer: calls.NoticeListener) -> calls.Line:
-        self._starting = hearer
+    async def start(self, listener: calls.NoticeListener) -> calls.Line:
+        self._starting = listener
         self._waiters.wake()
-        await self._waiters.until(lambda: self._hearer is hearer)
+        await self._waiters.until(lambda: self._listener is listener)
         return self
 
-    def take(self, call: calls.Call, *, at_once: bool = False) -> None:
-        if isinstance(call, calls.Multicast) and self._hearer:
+    def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
+        if isinstance(call, calls.Multicast) and self._listener:
             self._owed -= count_of(call.bodies)
             ahead_seconds = 0 if self._owed >= 0 else 0.1  # so time passes while an application floods
-            self._loop.call_later(ahead_seconds, self._hearer.told, calls.Done(PARCEL))
+            self._loop.call_later(ahead_seconds, self._listener.told, calls.Done(PARCEL))
         elif not isinstance(call, UNANSWERED):
             self._made.append(as_noted(call))
             if isinstance(call, calls.Lookup | calls.Flush):
-                self._loop.call_later(MOMENT_SECONDS, self._answer_extra, call)
+                self._loop.call_later(OPTIONAL_CALL_SECONDS, self._answer_extra, call)
         self._waiters.wake()
+
+    take = submit  # TRANSITIONAL
 
     async def play(self) -> None:
         """Go through the journal, and give the application time to finish."""
-        for seconds, said in self._entries:
+        for seconds, entry in self._entries:
             if seconds > self._loop.time():
                 await asyncio.sleep(seconds - self._loop.time())
-            if isinstance(said, calls.Ready):
-                await self._begin(said)
-            elif isinstance(said, calls.Multicast):
-                self._owed += count_of(said.bodies)
-                if not await self._comes(lambda: self._owed <= 0, MOMENT_SECONDS):
+            if isinstance(entry, calls.Ready):
+                await self._begin(entry)
+            elif isinstance(entry, calls.Multicast):
+                self._owed += count_of(entry.bodies)
+                if not await self._wait_until(lambda: self._owed <= 0, OPTIONAL_CALL_SECONDS):
                     self._owed = 0
-            elif isinstance(said, calls.Notice):
-                await self._tell(said)
-            elif not isinstance(said, UNANSWERED):
-                await self._await(said, seconds)
-        await asyncio.sleep(PATIENCE_SECONDS)
+            elif isinstance(entry, calls.Notice):
+                await self._notify(entry)
+            elif not isinstance(entry, UNANSWERED):
+                await self._await(entry, seconds)
+        await asyncio.sleep(REQUIRED_CALL_SECONDS)
 
     async def _begin(self, ready: calls.Ready) -> None:
-        if not await self._comes(lambda: self._starting is not self._hearer):
-            raise Diverged(f"expected the application to go on as the process {ready.process}, but it makes no call")
-        self._hearer, self._made, self._ids, self._owed = self._starting, [], {0: 0}, 0
-        await self._tell(ready)
+        if not await self._wait_until(lambda: self._starting is not self._listener):
+            raise Diverged(f"the journal continues with the process {ready.process}, but the application makes no call")
+        self._listener, self._made, self._ids, self._owed = self._starting, [], {0: 0}, 0
+        await self._notify(ready)
         self._waiters.wake()
 
     async def _await(self, call: calls.Call, seconds: float) -> None:
-        """Wait for a call of the journal. A leave or a flush may have come of the failure that has been mended."""
+        """Wait for a call of the journal. A leave or a flush may have been caused by the bug that was fixed."""
 
         def made() -> list[calls.Call]:
             return [each for each in self._made if replace(each, id=call.id) == call]
@@ -164,20 +176,20 @@ class _Player:
         if isinstance(call, calls.Lookup):
             self._looking[call.id] = call.group
         is_needed = not isinstance(call, calls.Leave | calls.Flush | calls.Lookup)
-        if await self._comes(made, PATIENCE_SECONDS if is_needed else MOMENT_SECONDS):
+        if await self._wait_until(made, REQUIRED_CALL_SECONDS if is_needed else OPTIONAL_CALL_SECONDS):
             self._ids[call.id] = made()[0].id
             self._made.remove(made()[0])
         elif is_needed:
-            instead = ", ".join(map(str, self._made)) or "none"
-            raise Diverged(f"expected the call {call}, as in the journal after {seconds:.3f} s; {instead} came")
+            instead = ", ".join(map(str, self._made)) or "no call"
+            raise Diverged(f"the journal has the call {call} after {seconds:.3f} s, but the application made {instead}")
 
     def _answer_extra(self, call: calls.Lookup | calls.Flush) -> None:
         """Answer a call that the journal does not have; a lookup as the last one was."""
-        if call in self._made and self._hearer:
+        if call in self._made and self._listener:
             self._made.remove(call)
-            self._hearer.told(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
+            self._listener.told(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
 
-    async def _tell(self, notice: Any) -> None:
+    async def _notify(self, notice: Any) -> None:
         if isinstance(notice, calls.About):
             self._about = notice
         elif isinstance(notice, calls.Done) and notice.id in self._looking:
@@ -187,12 +199,12 @@ class _Player:
             if getattr(notice, field) not in self._ids:
                 return
             notice = replace(notice, **{field: self._ids[getattr(notice, field)]})
-        if self._hearer:
-            self._hearer.told(notice)
+        if self._listener:
+            self._listener.told(notice)
         await asyncio.sleep(0)
 
-    async def _comes(self, is_so: Callable[[], object], seconds: float = PATIENCE_SECONDS) -> bool:
+    async def _wait_until(self, condition: Callable[[], object], seconds: float = REQUIRED_CALL_SECONDS) -> bool:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                await self._waiters.until(is_so)
-        return bool(is_so())
+                await self._waiters.until(condition)
+        return bool(condition())

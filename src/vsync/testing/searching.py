@@ -1,6 +1,6 @@
-"""Searches for a run in which an ``async`` application fails, and makes that run small.
+"""Searches for a run in which an application fails, and reduces that run.
 
-The members of a group are compared by the ``state`` that they have given to ``join``: at each view, and at the end.
+The members of a group are compared by the ``state`` that they pass to ``join``: at each view, and at the end.
 
 Spec: VSProperties (StateAtJoin). Paper: Birman and Joseph 1987, section 2.1.
 """
@@ -23,26 +23,27 @@ from vsync.node.client.state import at_once, transferable
 from vsync.node.events import Event, Message, State, View
 from vsync.node.node import Node
 from vsync.node.running import Main
-from vsync.testing.cluster import Cluster, Simulated, simulate
+from vsync.testing.cluster import Cluster
 from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
+from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
 
-KINDS: Final = {"crashes": "starts again", "loses its power": "starts again", "is cut off": "is reached again"}
-SECONDS_FOR_A_FAULT: Final = 60
+KINDS: Final = {"crashes": "restarts", "loses power": "restarts", "is partitioned": "is reachable again"}
+SECONDS_PER_FAULT: Final = 60
 
 
-class Blow(NamedTuple):
-    """So long after all nodes are in one view, something befalls one of them, and lasts so long."""
+class Fault(NamedTuple):
+    """A fault of one node: it begins ``after`` seconds from when all nodes are in one view, and has a ``duration``."""
 
     after: float
     node: int
     kind: str
-    lasts: float
+    duration: float
 
     def __str__(self) -> str:
-        return f"after {self.after:g} s, node {self.node} {self.kind}; {self.lasts:g} s later it {KINDS[self.kind]}"
+        return f"after {self.after:g} s, node {self.node} {self.kind}; {self.duration:g} s later it {KINDS[self.kind]}"
 
 
 def search(
@@ -56,34 +57,54 @@ def search(
     at_end: Callable[[Simulated], object] | None = None,
     **settings: Any,
 ) -> None:
-    """Run an application so many times, as ``simulate`` does, each time with up to so many ``faults``.
+    """Run an application many times under random faults, and raise the error of the first run that fails.
 
-    A run goes on for some virtual ``seconds`` after the last fault; ``at_end`` may then assert something.
-    Errors: those of the first run that fails, with as few faults as it takes: ``ReplicasDiffer``, or whatever the
-    application raises.
+    In each run, nodes crash, lose power or are partitioned, one at a time. The ``state`` that members pass to ``join``
+    is compared at each view, and at the end among the members that have read the same events. A failing run is reduced
+    to as few faults as it needs. The error lists them, and names a trace for ``vsync show``. An exception of ``main``
+    or ``at_end``, such as a failed ``assert``, fails the run too. If there was nothing to check, a warning says so.
+
+    Args:
+        main: The application, an ``async`` function that takes a ``Node``.
+        runs: The number of runs.
+        nodes: The number of nodes. With fewer than three, there are no faults.
+        seed: The seed of the first run; the others follow it.
+        faults: The most faults in one run.
+        seconds: How long a run continues after its last fault, in virtual time.
+        at_end: Called with the outcome of each run, to assert your own conditions.
+        **settings: Further arguments of ``simulate``, and settings of the nodes.
+
+    Raises:
+        ReplicasDiffer: Two members have different states.
+        GuaranteeViolated: A run violates a guarantee of virtual synchrony. That is a bug in vsync.
+        InputError: ``main`` is not ``async``, or a setting is wrong.
     """
     __tracebackhide__ = True
     for name in settings.keys() & {"run", "node", "fault", "second"}:
-        raise InputError(f"expected an argument of search, or a setting; {name} came: did you mean {name}s?")
+        raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
     has_compared = False
     for number in range(seed, seed + runs):
         chance = Random(f"faults {number}")
-        blows = [_drawn(chance, nodes) for _ in range(chance.randint(min(1, faults), faults) if nodes > 2 else 0)]
-        trial = _Trial(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
-        if error := trial.error_with(blows):
-            raise trial.told(blows, error)
-        has_compared |= trial.has_compared
+        schedule = [
+            _random_fault(chance, nodes) for _ in range(chance.randint(min(1, faults), faults) if nodes > 2 else 0)
+        ]
+        run = _Run(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
+        if error := run.error_with(schedule):
+            raise run.reduced(schedule, error)
+        has_compared |= run.has_compared
     if not has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
-        warnings.warn(f"search has compared no states: {remedy}", stacklevel=2)
+        warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
 
 
-def _drawn(chance: Random, nodes: int) -> Blow:
-    after, lasts = (round(chance.choice(most) * chance.random(), 3) for most in ((0.05, 0.3, 1), (0.1, 2, 4)))
-    return Blow(after, chance.randint(1, nodes), chance.choice([*KINDS]), lasts)
+def _random_fault(chance: Random, nodes: int) -> Fault:
+    after, duration = (round(chance.choice(most) * chance.random(), 3) for most in ((0.05, 0.3, 1), (0.1, 2, 4)))
+    return Fault(after, chance.randint(1, nodes), chance.choice([*KINDS]), duration)
 
 
-class _Trial:
+class _Run:
+    """The run of one seed, which can be repeated with other faults."""
+
     def __init__(
         self, main: Main[Any], seconds: float, at_end: Callable[[Simulated], object] | None, settings: dict[str, Any]
     ) -> None:
@@ -91,47 +112,47 @@ class _Trial:
         self.traces: list[bytes] = []
         self.has_compared = False
 
-    def error_with(self, blows: Sequence[Blow]) -> BaseException | None:
-        """Make the run with these faults."""
-        watch, self.traces = _Watch(), []
+    def error_with(self, schedule: Sequence[Fault]) -> BaseException | None:
+        """Make the run with these faults, and return its error, if any."""
+        comparison, self.traces = _Comparison(), []
 
         async def watched(node: Node) -> Any:
-            watch.over(node)
+            comparison.attach(node)
             if not inspect.isawaitable(running := self.main(node)):
-                raise InputError(f"expected an async function; it has returned {brief(running)}: write async def")
+                raise InputError(f"main returned {brief(running)}, not a coroutine: write async def")
             return await running
 
-        async def strike(cluster: Cluster) -> None:
-            for blow in blows:
+        async def inject(cluster: Cluster) -> None:
+            for fault in schedule:
                 await cluster.ready()
-                await asyncio.sleep(blow.after)
-                if blow.kind == "is cut off":
-                    cluster.cut(blow.node)
+                await asyncio.sleep(fault.after)
+                if fault.kind == "is partitioned":
+                    cluster.cut(fault.node)
                 else:
-                    cluster.crash(blow.node, power=blow.kind == "crashes")
-                await asyncio.sleep(blow.lasts)
+                    cluster.crash(fault.node, power=fault.kind == "crashes")
+                await asyncio.sleep(fault.duration)
                 cluster.heal()
-                cluster.start(blow.node)
+                cluster.start(fault.node)
             await cluster.ready()
             await asyncio.sleep(self.seconds)
-            watch.at_rest()
-            self.has_compared = watch.has_compared
+            comparison.at_rest()
+            self.has_compared = comparison.has_compared
             cluster.crash(*cluster.numbers)
 
         try:
-            with _unlogged():
-                most = self.seconds + SECONDS_FOR_A_FAULT * (1 + len(blows))
-                result = simulate(watched, faults=strike, seconds=most, on_trace=self.traces.append, **self.settings)
+            with _without_warnings():
+                most = self.seconds + SECONDS_PER_FAULT * (1 + len(schedule))
+                result = simulate(watched, faults=inject, seconds=most, on_trace=self.traces.append, **self.settings)
             if self.at_end:
                 asserted("at_end", self.at_end(result))
         except kinds() as error:
-            return watch.error or error
-        return watch.error
+            return comparison.error or error
+        return comparison.error
 
-    def told(self, blows: Sequence[Blow], error: BaseException) -> BaseException:
-        """The same error with fewer faults, and with its story."""
+    def reduced(self, schedule: Sequence[Fault], error: BaseException) -> BaseException:
+        """Reproduce the error with as few faults as possible, and add them and the trace to it."""
 
-        def fails(some: Sequence[Blow]) -> bool:
+        def fails(some: Sequence[Fault]) -> bool:
             return (other := self.error_with(some)) is not None and cause_of(other) == cause_of(error)
 
         def write(path: Path) -> None:
@@ -140,20 +161,20 @@ class _Trial:
             if self.traces:
                 with open_trace(path) as reader:
                     header, lines = reader.header, [fields for _, fields in reader.objects()]
-            with TraceWriter(path, with_failure(header, error, story)) as writer:
+            with TraceWriter(path, with_failure(header, error, steps)) as writer:
                 for fields in lines:
                     writer.write(fields)
 
-        blows = smallest(blows, fails, lambda blow: [blow._replace(kind="crashes")])
-        error = self.error_with(blows) or error
-        story = [f"{self.settings['nodes']} nodes start (seed={self.settings['seed']})", *map(str, blows)]
-        report(error, story, self.main, write)
+        schedule = smallest(schedule, fails, lambda fault: [fault._replace(kind="crashes")])
+        error = self.error_with(schedule) or error
+        steps = [f"{self.settings['nodes']} nodes start (seed={self.settings['seed']})", *map(str, schedule)]
+        report(error, steps, self.main, write)
         return error
 
 
 @contextlib.contextmanager
-def _unlogged() -> Iterator[None]:
-    """The nodes would report each fault of each run."""
+def _without_warnings() -> Iterator[None]:
+    """Silence the nodes, which would log each fault of each run."""
     log = logging.getLogger("vsync")
     level = log.level
     log.setLevel(logging.ERROR)
@@ -163,24 +184,24 @@ def _unlogged() -> Iterator[None]:
         log.setLevel(level)
 
 
-class _Watch:
-    """The members with a state, of all nodes. The first difference is kept, so that no application can swallow it."""
+class _Comparison:
+    """Compares the members of all nodes. The first difference is kept, so that no application can swallow it."""
 
     def __init__(self) -> None:
         self.states = States()
-        self.members: dict[_Watched, None] = {}
-        self.left: list[_Watched] = []  # those that have ended their ``join`` block without an error
+        self.members: dict[_WatchedGroup, None] = {}
+        self.left: list[_WatchedGroup] = []  # those that have ended their ``join`` block without an error
         self.has_compared = False
         self.error: Exception | None = None
 
-    def over(self, node: Node) -> None:
+    def attach(self, node: Node) -> None:
         @contextlib.asynccontextmanager
         async def join(name: str, *, state: State | None = None, **options: Any) -> AsyncIterator[Group]:
             async with Node.join(node, name, state=state, **options) as group:
                 if state is None:
                     yield group
                     return
-                self.members[member := _Watched(group, state, self)] = None
+                self.members[member := _WatchedGroup(group, state, self)] = None
                 try:
                     yield member
                     member.note()
@@ -194,47 +215,47 @@ class _Watch:
         """Compare the members that have read the same events in their last view, in whichever order."""
         first: dict[object, Trail] = {}
         for member in (*self.members, *self.left):
-            if not member.busy_with and member.has_read:
+            if not member.current_event and member.has_read:
                 point = member.address, member.view.number, member.read_in_view, member in self.members
                 compare(first.setdefault(point, member.trail), member.trail)
 
 
-class _Watched(Group):
-    """A member whose state is noted whenever it asks for the next event, as a joiner would get it."""
+class _WatchedGroup(Group):
+    """A member whose state is recorded whenever it asks for the next event, as a joiner would get it."""
 
-    def __init__(self, group: Group, state: State, watch: _Watch) -> None:
+    def __init__(self, group: Group, state: State, comparison: _Comparison) -> None:
         vars(self).update(vars(group))
-        self._state, self._watch = transferable(state, group.name), watch
+        self._state, self._comparison = transferable(state, group.name), comparison
         self.trail = Trail(str(self.me), [])
-        self.busy_with = "joins"
+        self.current_event = "joins"
         self.has_read = False
         self.read_in_view = 0  # a sum of hashes, which stands for the events
-        self._is_anew = self._membership.is_anew
+        self._has_own_state = self._membership.is_anew
 
-    def __aiter__(self) -> _Watched:
+    def __aiter__(self) -> _WatchedGroup:
         return self
 
     def note(self) -> None:
-        """Note the state after the last event."""
-        if self.busy_with:
-            self.trail.add(self.busy_with, at_once(self._state.save_whole()))
-            self.busy_with = ""
+        """Record the state after the last event."""
+        if self.current_event:
+            self.trail.add(self.current_event, at_once(self._state.save_whole()))
+            self.current_event = ""
 
     async def __anext__(self) -> Event:
         self.note()
         event = await super().__anext__()
-        self.has_read = self._watch.has_compared = True
+        self.has_read = self._comparison.has_compared = True
         if isinstance(event, View):
             try:
-                if not self._is_anew:
-                    self._watch.states.at_view(self.address, event.number, self.trail)
+                if not self._has_own_state:
+                    self._comparison.states.at_view(self.address, event.number, self.trail)
             except AssertionError as error:
-                self._watch.error = self._watch.error or error
-            self.trail, self.read_in_view, self.busy_with = Trail(str(self.me), []), 0, f"reads view {event.number}"
-            self._is_anew &= event.rank > 0
+                self._comparison.error = self._comparison.error or error
+            self.trail, self.read_in_view, self.current_event = Trail(str(self.me), []), 0, f"reads view {event.number}"
+            self._has_own_state &= event.rank > 0
         else:
-            self.busy_with = (
+            self.current_event = (
                 f"reads {brief(event.body)} of {event.sender}" if isinstance(event, Message) else brief(event)
             )
-            self.read_in_view += hash(self.busy_with)
+            self.read_in_view += hash(self.current_event)
         return event

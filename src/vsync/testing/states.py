@@ -1,4 +1,4 @@
-"""Compares the states of members, and shows how two have come apart.
+"""Compares the states of members, and shows where two of them diverged.
 
 Spec: VSProperties (StateAtJoin). Paper: Birman and Joseph 1987, section 3.2.
 """
@@ -15,9 +15,10 @@ SHOWN_BYTES: Final = 60
 
 
 class ReplicasDiffer(AssertionError):
-    """Two members have different states at the same view, or after everything was delivered.
+    """Two members have different states at the same view, or after all messages were delivered.
 
-    ``table`` has a column for each: its name, then what it has done, and its state after that.
+    Attributes:
+        table: Rows of two cells, one for each member: first their addresses, then each event with the resulting state.
     """
 
     def __init__(self, sentence: str = "", table: tuple[tuple[str, str], ...] = ()) -> None:
@@ -27,15 +28,15 @@ class ReplicasDiffer(AssertionError):
 
 
 class Trail(NamedTuple):
-    """What a member has done in its present view, each with its state afterwards."""
+    """The events that a member has processed in its current view, each with the resulting state."""
 
     process: str
     steps: list[tuple[str, bytes]]
 
     def add(self, what: str, state: bytes) -> None:
-        """Note a step. Of very many, the first ones are kept, and the last."""
+        """Record a step. Of very many, only the first ones and the last are kept."""
         if len(self.steps) > KEPT_MAX:
-            self.steps[-1] = f"... and at last {what}", state
+            self.steps[-1] = f"... and finally {what}", state
         else:
             self.steps.append((what, state))
 
@@ -46,18 +47,18 @@ class Trail(NamedTuple):
 
 
 class States:
-    """The first trail that has come to each point, such as a view of a group."""
+    """The trail of the first member that reached each view."""
 
     def __init__(self) -> None:
         self._first: dict[Hashable, Trail] = {}
 
     def at_view(self, group: Hashable, view: int, trail: Trail) -> None:
-        """Compare a member that comes to a view with the first that did.  Errors: ``ReplicasDiffer``."""
+        """Raise ``ReplicasDiffer`` unless a member reaches a view with the same state as the first that did."""
         first = self._first.setdefault((group, view), trail)
         compare(first, trail, f"at view {view}, before anything is delivered there,")
 
 
-def compare(one: Trail, other: Trail, when: str = "at rest (all is delivered)") -> None:
+def compare(one: Trail, other: Trail, when: str = "after all messages were delivered,") -> None:
     """Raise ``ReplicasDiffer`` unless two trails end with the same state."""
     if one.state == other.state:
         return
@@ -86,6 +87,6 @@ def compare(one: Trail, other: Trail, when: str = "at rest (all is delivered)") 
 
 
 def brief(value: object) -> str:
-    """A message or a call in a few characters."""
+    """A short ``repr`` of a message or a call."""
     text = repr(value)
     return text if len(text) <= SHOWN_BYTES else text[: SHOWN_BYTES - 3] + "..."

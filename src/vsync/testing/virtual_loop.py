@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 
-TURN_SECONDS: Final = 1e-5
+ITERATION_SECONDS: Final = 1e-5
 """How long an iteration of the loop takes, so that time passes even if no task ever waits for it."""
 RESOLUTION_SECONDS: Final = 1e-9
 
@@ -89,11 +89,14 @@ class VirtualProcess:
 
 
 def block(seconds: float) -> None:
-    """Block the calling process for so many seconds, as ``time.sleep`` or a long computation would.
+    """Block the calling process, as ``time.sleep`` or a long computation would.
 
     In a simulation, the call returns at once with the loop's time advanced for this process alone. Its other tasks and
     timers, and its embedded node, run again when the rest of the cluster has reached that time. Outside a simulation,
     the call sleeps.
+
+    Args:
+        seconds: For how long.
     """
     loop = asyncio._get_running_loop()
     if isinstance(loop, VirtualLoop):
@@ -178,7 +181,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     def _run_once(self) -> None:
         ready, timers = self._ready, self._timers
-        now = self._shared_now + TURN_SECONDS
+        now = self._shared_now + ITERATION_SECONDS
         if not ready and not self._stopping:
             while timers and timers[0][2].cancelled():
                 heappop(timers)

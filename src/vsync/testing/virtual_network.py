@@ -145,7 +145,7 @@ class _End(asyncio.Transport):
         self.is_closed = False
         self._process = context.get(PROCESS)
         self._is_local = is_local
-        self._room = BUFFER_BYTES  # what the kernel takes before the other process reads
+        self._window = BUFFER_BYTES  # what the kernel takes before the other process reads
         self._buffered: deque[memoryview] = deque()  # the write buffer
         self._buffered_bytes = 0
         self._high, self._low = 1 << 16, 1 << 14
@@ -199,8 +199,8 @@ class _End(asyncio.Transport):
         if self.is_closed or not data:
             return
         data = bytes(data)
-        if len(data) <= self._room and not self._buffered:
-            self._room -= len(data)
+        if len(data) <= self._window and not self._buffered:
+            self._window -= len(data)
             self._send(data)
             return
         self._buffered.append(memoryview(data))
@@ -225,12 +225,12 @@ class _End(asyncio.Transport):
     # -- Sending --------------------------------------------------------------------------------
 
     def _fill_kernel(self) -> None:
-        while self._buffered and self._room:
+        while self._buffered and self._window:
             data = self._buffered.popleft()
-            if len(data) > self._room:
-                self._buffered.appendleft(data[self._room :])
-                data = data[: self._room]
-            self._room -= len(data)
+            if len(data) > self._window:
+                self._buffered.appendleft(data[self._window :])
+                data = data[: self._window]
+            self._window -= len(data)
             self._buffered_bytes -= len(data)
             self._send(bytes(data))
 
@@ -245,11 +245,11 @@ class _End(asyncio.Transport):
         if self._queued or (self.plug.address in self.wires.bandwidth and not self._is_local):
             self._queued.append(data if isinstance(data, Signal) else memoryview(data))
             if len(self._queued) == 1:
-                self._take_turn()
+                self._reserve_bandwidth()
         else:
             self._launch(data)
 
-    def _take_turn(self) -> None:
+    def _reserve_bandwidth(self) -> None:
         """Reserve the host's bandwidth for the next segment."""
         wires, address, head = self.wires, self.plug.address, self._queued[0]
         when = max(self.loop.time(), wires.busy_until.get(address, 0))
@@ -263,7 +263,7 @@ class _End(asyncio.Transport):
             self._queued.appendleft(head[SEGMENT_BYTES:])
         self._launch(head if isinstance(head, Signal) else bytes(head[:SEGMENT_BYTES]))
         if self._queued:
-            self._take_turn()
+            self._reserve_bandwidth()
 
     def _launch(self, data: bytes | Signal) -> None:
         when = self.loop.time() + (LOCAL_DELAY_SECONDS if self._is_local else self.wires.delay())
@@ -305,7 +305,7 @@ class _End(asyncio.Transport):
             self._unread.append(data)
             self._read_soon()
         else:
-            self.context.run(self._hand_over, data)
+            self.context.run(self._deliver, data)
 
     def _is_suspended(self) -> bool:
         return self._process is not None and self._process.is_suspended
@@ -317,16 +317,16 @@ class _End(asyncio.Transport):
 
     def _read(self) -> None:
         while self._unread and not (self._is_reading_paused or self._is_suspended()):
-            self._hand_over(self._unread.popleft())
+            self._deliver(self._unread.popleft())
         self._will_read = False
         self._read_soon()
 
-    def _hand_over(self, data: bytes | Signal) -> None:
+    def _deliver(self, data: bytes | Signal) -> None:
         if not isinstance(data, bytes):
             self.abort()
             return
         sender = self.other
-        sender._room += len(data)
+        sender._window += len(data)
         if sender._buffered and not sender._will_write:
             sender._will_write = True
             self.loop.call_soon(sender._writable, context=sender.context)

@@ -117,7 +117,7 @@ class Caller:
 
     # -- For the process ------------------------------------------------------------------------
 
-    def takes(self, sender: Address, body: bytes) -> bool:
+    def intercept(self, sender: Address, body: bytes) -> bool:
         """Take a message for this process, if it is its own request, or the answer to one."""
         try:
             said = decoder_of(Envelope)(body) if is_envelope(body) else None
@@ -135,7 +135,7 @@ class Caller:
                 over.set()
         return True
 
-    def told(self, notice: calls.Notice) -> None:
+    def notify(self, notice: calls.Notice) -> None:
         """Look at any other notice."""
         match notice:
             case calls.Done(id, address, members) if id in self._monitors:
@@ -149,6 +149,9 @@ class Caller:
             case calls.Excluded():
                 for _, _, over in self._calls.values():
                     over.set()
+
+    takes = intercept  # TRANSITIONAL
+    told = notify  # TRANSITIONAL
 
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]

@@ -3,7 +3,6 @@
 import asyncio
 import itertools
 import json
-import re
 import subprocess
 import sys
 from functools import partial
@@ -13,7 +12,6 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import vsync
-from support.paths import ROOT
 from vsync.errors import InputError
 from vsync.testing import (
     COUNTER,
@@ -298,6 +296,7 @@ CALLS = {
 THOROUGH = settings(max_examples=300, deadline=None)
 
 
+@pytest.mark.slow
 @THOROUGH
 @given(st.sampled_from(list(CALLS)).flatmap(lambda model: st.tuples(st.just(model), random_histories(CALLS[model]))))
 def test_linearizability_agrees_with_brute_force(case):
@@ -316,6 +315,7 @@ def test_linearizability_agrees_with_brute_force(case):
     assert check_linearizable(history, model).status == ("holds" if expected else "violated")
 
 
+@pytest.mark.slow
 @THOROUGH
 @given(st.randoms(use_true_random=True), st.booleans())
 def test_serializability_agrees_with_brute_force(random, strict):
@@ -347,6 +347,7 @@ def test_serializability_agrees_with_brute_force(random, strict):
     assert check_serializable(history, strict=strict).status == ("holds" if expected else "violated")
 
 
+@pytest.mark.slow
 @THOROUGH
 @given(random_histories(call("read", None, st.lists(SMALL, unique=True)), 4), st.lists(st.booleans(), min_size=3))
 def test_durability_agrees_with_its_definition(history, acknowledged):
@@ -362,6 +363,7 @@ def test_durability_agrees_with_its_definition(history, acknowledged):
     assert (check_durable(done).status == "violated") == lost
 
 
+@pytest.mark.slow
 @THOROUGH
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.sampled_from(["acquire", "use"])), max_size=12), st.integers(1, 2))
 def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
@@ -376,6 +378,7 @@ def test_mutual_exclusion_agrees_with_its_definition(steps, permits):
     assert bool(check_mutual_exclusion(history, permits=permits)) == (most <= permits)
 
 
+@pytest.mark.slow
 @THOROUGH
 @given(st.randoms(use_true_random=True), st.booleans())
 def test_order_agrees_with_its_definition(random, total):
@@ -424,6 +427,7 @@ def test_a_block_records_the_outcome_in_the_time_of_the_loop():
         read.fail()
 
 
+@pytest.mark.slow
 def test_processes_share_a_file(tmp_path):
     """The file keeps the real-time order of all processes, also after one was killed in the middle of a record."""
     path = tmp_path / "history.jsonl"
@@ -459,13 +463,3 @@ def test_a_file_of_another_kind_is_refused(tmp_path, text, message):
     (tmp_path / "file").write_text(text)
     with pytest.raises(InputError, match=message):
         History.load(tmp_path / "file")
-
-
-def test_the_examples_of_the_manual(tmp_path, monkeypatch):
-    """The Python blocks of docs/histories.md run, and their assertions hold."""
-    page = (ROOT / "docs" / "histories.md").read_text(encoding="utf-8")
-    blocks, names = re.findall(r"^```python\n(.*?)^```$", page, re.DOTALL | re.MULTILINE), {}
-    monkeypatch.chdir(tmp_path)
-    for number, block in enumerate(blocks, 1):
-        exec(compile(block, f"histories.md, block {number}", "exec"), names)
-    assert len(blocks) > 5

@@ -1,7 +1,7 @@
 """Client histories: record what the clients of a system asked and were told, then check that for consistency.
 
 The checkers know nothing of the protocols. They see only a ``History``, so they also find faults in the layers above
-the protocols, and in the application itself. ``docs/histories.md`` is the manual.
+the protocols, and in the application itself. ``docs/guides/histories.md`` is the manual.
 """
 
 from vsync.testing.histories.durability import check_durable

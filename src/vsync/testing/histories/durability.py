@@ -17,9 +17,16 @@ def check_durable(history: Iterable[Operation]) -> Verdict:
 
     Each key is a collection that only grows. ``add`` has a unique element as its argument, and ``read`` returns a list
     of all elements, in any order. A read may not return an element twice, nor one whose ``add`` failed or had not
-    started. Other actions are ignored. Only a later read can show a loss, so end the run with one: the verdict is
-    undecided if no read of a key started after anything was acknowledged or read there.
-    Raises ``ValueError`` if an element is added twice.
+    started. Other actions are ignored. Only a later read can show a loss, so end the run with one.
+
+    Args:
+        history: A ``History``, or any of its operations.
+
+    Returns:
+        The verdict; undecided if no read of a key started after anything was acknowledged or read there.
+
+    Raises:
+        ValueError: An element is added twice.
     """
     verdict = Verdict(property=NAME, status="holds")
     for key, operations in by_key(history, "add", "read").items():

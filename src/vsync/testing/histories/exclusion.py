@@ -22,11 +22,20 @@ class _Hold(NamedTuple):
 
 
 def check_mutual_exclusion(history: Iterable[Operation], *, permits: int = 1) -> Verdict:
-    """Check that at most ``permits`` processes hold each lock at a time, and that its fencing tokens only grow.
+    """Check that at most ``permits`` processes hold each lock at a time, and that its fencing tokens increase.
 
     The key of an operation names the lock. ``acquire`` returns the token, or None for a lock without tokens. ``use``
     says that the process still holds the lock, and ``release`` that it held it until then. Other actions are ignored.
-    Raises ``ValueError`` if ``permits`` is less than 1.
+
+    Args:
+        history: A ``History``, or any of its operations.
+        permits: How many processes may hold a lock at once.
+
+    Returns:
+        The verdict.
+
+    Raises:
+        ValueError: ``permits`` is less than 1.
     """
     if permits < 1:
         raise ValueError(f"permits is {permits}, but a lock has at least 1")

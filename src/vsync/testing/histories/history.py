@@ -32,11 +32,18 @@ Outcome = Literal["ok", "failed", "unknown"]
 class Operation:
     """One call of a client. ``History.invoke`` makes it; end it with ``ok`` or ``fail``, or use it in a ``with`` block.
 
-    Its outcome is ``ok`` if it took effect, ``failed`` if it certainly did not, and ``unknown`` otherwise. An operation
-    with an unknown outcome may take effect at any time after its start, or never.
-
-    ``invoked`` and ``completed`` are positions in the history; ``start`` and ``end`` are times of the event loop.
-    ``completed`` and ``end`` are infinite as long as the outcome is unknown.
+    Attributes:
+        process: The client.
+        action: What it asked for, such as ``"write"``.
+        key: The object that it acts on, if any.
+        argument: The argument, as a JSON value.
+        result: The result, as a JSON value.
+        outcome: ``"ok"`` if it took effect, ``"failed"`` if it certainly did not, and otherwise ``"unknown"``: then it
+            may take effect at any time after its start, or never.
+        invoked: The position of its start in the history.
+        completed: The position of its end; infinite while the outcome is unknown.
+        start: The event loop's time at its start.
+        end: The time at its end; infinite while the outcome is unknown.
     """
 
     process: str
@@ -52,15 +59,26 @@ class Operation:
     _history: History = field(repr=False)
 
     def ok(self, result: Any = None) -> None:
-        """Record that the operation took effect and returned ``result``."""
+        """Record that the operation took effect.
+
+        Args:
+            result: What it returned.
+
+        Raises:
+            RuntimeError: The operation has already ended.
+        """
         self._history._complete(self, "ok", result)
 
     def fail(self) -> None:
-        """Record that the operation had no effect and never will."""
+        """Record that the operation had no effect and never will.
+
+        Raises:
+            RuntimeError: The operation has already ended.
+        """
         self._history._complete(self, "failed", None)
 
     def precedes(self, other: Operation) -> bool:
-        """Whether this operation had ended before the other one started."""
+        """Return whether this operation had ended before the ``other`` one started."""
         return self.completed < other.invoked
 
     def __enter__(self) -> Self:
@@ -107,11 +125,13 @@ _DECODER: Final = msgspec.json.Decoder(_Header | _Invoke | _Complete)
 
 
 class History:
-    """The operations of all clients, in the order of their starts.
+    """The operations of all clients. Iterating yields them in the order of their starts.
 
-    With a ``path``, each record is also appended to that JSON Lines file at once, so it survives a kill. Several
-    processes of one host may append to the same file; ``History.load`` reads what all of them recorded.
     Arguments and results are stored as JSON values: a tuple comes back as a list.
+
+    Args:
+        path: A JSON Lines file to which each record is also appended at once, so that it survives a kill. Several
+            processes of one host may append to the same file; ``History.load`` reads what all of them recorded.
     """
 
     def __init__(self, path: str | Path | None = None) -> None:
@@ -125,10 +145,19 @@ class History:
             self._writer = self._file.tell()  # no other process has its header at this place
 
     def invoke(self, process: object, action: str, argument: Any = None, *, key: str | None = None) -> Operation:
-        """Record the start of an operation, and return it. Call this before the system learns of the operation.
+        """Record the start of an operation. Call this before the system learns of the operation.
 
-        ``process`` names the client, and ``key`` the object that it acts on: a register, a lock, a group.
-        Raises ``TypeError`` if the argument cannot be written as JSON.
+        Args:
+            process: The name of the client.
+            action: What it asks for, such as ``"write"``.
+            argument: The argument of the action.
+            key: The object that it acts on: a register, a lock, a group.
+
+        Returns:
+            The operation, with an unknown outcome.
+
+        Raises:
+            TypeError: The argument cannot be written as JSON.
         """
         record = _Invoke((self._writer, self._position), _now(), str(process), action, key, _as_json(argument))
         self._write(record)
@@ -137,13 +166,27 @@ class History:
     def record(
         self, process: object, action: str, argument: Any = None, *, key: str | None = None, result: Any = None
     ) -> Operation:
-        """Record an operation that takes no time and succeeds, such as a delivery, and return it."""
+        """Record an operation that takes no time and succeeds, such as a delivery.
+
+        Args:
+            process: The name of the client.
+            action: What happened, such as ``"deliver"``.
+            argument: The argument of the action.
+            key: The object that it acts on.
+            result: Its result.
+
+        Returns:
+            The operation.
+
+        Raises:
+            TypeError: The argument or the result cannot be written as JSON.
+        """
         operation = self.invoke(process, action, argument, key=key)
         operation.ok(result)
         return operation
 
     def unique(self) -> str:
-        """A short name that no other call returns, in any process that shares the file: for values and messages."""
+        """Return a short name that no other call returns in any process that shares the file: for values."""
         self._names += 1
         return f"{self._writer}.{self._names}" if self._writer else str(self._names)
 
@@ -156,7 +199,14 @@ class History:
     def load(cls, path: str | Path) -> History:
         """Read a history from a file. A record that a kill cut short is skipped, as if the kill had come before it.
 
-        Raises ``InputError`` if the file is damaged, or has another format or version.
+        Args:
+            path: The file.
+
+        Returns:
+            The history of all processes that wrote to the file.
+
+        Raises:
+            InputError: The file is damaged, or has another format or version.
         """
         history, pending, has_header = cls(), {}, False
         for number, line in enumerate(Path(path).read_bytes().splitlines(), 1):

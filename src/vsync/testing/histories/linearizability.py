@@ -27,8 +27,17 @@ def check_linearizable(history: Iterable[Operation], model: Model, *, budget: in
     """Check that the operations of each key have an order that respects real time and that the model accepts.
 
     Failed operations are left out. One with an unknown outcome may take effect at any time after its start, or never.
-    ``budget`` limits the steps of the search for each key; beyond it, the verdict is undecided.
-    Raises whatever the model raises, such as ``ValueError`` for an action that it does not have.
+
+    Args:
+        history: A ``History``, or any of its operations.
+        model: The sequential specification: ``REGISTER``, ``COUNTER``, ``KEY_VALUE``, or your own.
+        budget: The most steps of the search for each key.
+
+    Returns:
+        The verdict; undecided if the budget ran out.
+
+    Raises:
+        ValueError: A built-in model does not have an action of the history. Errors of your own model pass through.
     """
     verdict = Verdict(property=NAME, status="holds")
     for key, operations in by_key(history).items():

@@ -10,10 +10,12 @@ from attrs import frozen
 
 @frozen
 class Model:
-    """A deterministic object: its ``initial`` state, and ``step(state, action, argument) -> (new state, result)``.
+    """The sequential specification of a deterministic object. Each key of a history is an object of its own.
 
-    ``step`` must not change the state that it is given. States are hashable values, or lists and dicts of them.
-    A result is compared with the recorded one, which is a JSON value. Each key of a history is an object of its own.
+    Args:
+        initial: The initial state: a hashable value, or lists and dicts of such values.
+        step: ``step(state, action, argument)`` returns the new state and the result, without changing ``state``. The
+            result is compared with the recorded one, which is a JSON value.
     """
 
     initial: Any

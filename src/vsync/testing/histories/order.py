@@ -18,8 +18,17 @@ def check_order(history: Iterable[Operation], *, total: bool = False) -> Verdict
 
     ``send`` and ``deliver`` have a unique name of the message as their argument; the key may name the group. A message
     causally precedes another if the sender of the second had sent or delivered it before, directly or through others.
-    With ``total``, there must also be one order of all messages that every process follows. Other actions are ignored.
-    A process that restarts needs a new name. Raises ``ValueError`` if a name is sent twice.
+    Other actions are ignored. A process that restarts needs a new name.
+
+    Args:
+        history: A ``History``, or any of its operations.
+        total: Also require one order of all messages that every process follows.
+
+    Returns:
+        The verdict.
+
+    Raises:
+        ValueError: A name is sent twice.
     """
     operations = sorted(history, key=lambda each: each.invoked)
     sends: dict[Hashable, Operation] = {}

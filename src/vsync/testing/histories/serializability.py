@@ -41,9 +41,17 @@ def check_serializable(history: Iterable[Operation], *, strict: bool = False, bu
     A transaction is an operation ``commit`` whose argument lists its steps, each ``["read", key, value]`` or
     ``["write", key, value]``. Every key begins as None, and no value is written to a key twice. A transaction with an
     unknown outcome counts as committed if a committed one read from it. Other actions are ignored.
-    With ``strict``, the order must also respect the real-time order of the commits. ``budget`` limits the steps of the
-    search for an order of blind writes; beyond it, the verdict is undecided.
-    Raises ``ValueError`` for a malformed step, or a value that is not unique.
+
+    Args:
+        history: A ``History``, or any of its operations.
+        strict: Check strict serializability: the order must also respect the real-time order of the commits.
+        budget: The most steps of the search for an order of blind writes.
+
+    Returns:
+        The verdict; undecided if the budget ran out.
+
+    Raises:
+        ValueError: A step is malformed, or a value is not unique.
     """
     transactions = sorted((each for each in history if each.action == "commit"), key=lambda each: each.invoked)
     try:

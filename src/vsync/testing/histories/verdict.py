@@ -12,10 +12,14 @@ from vsync.testing.histories.history import Operation
 
 @frozen(kw_only=True)
 class Verdict:
-    """The result of a check. It is true only if the property holds.
+    """The result of a check. It is true only if the property holds, so ``assert check_...(history)`` works.
 
-    ``status`` is ``undecided`` if the checker ran out of its budget, or the history has no evidence either way.
-    For a violation, ``operations`` are the few that contradict each other, in the order of their starts.
+    Attributes:
+        property: What was checked, such as ``"linearizability"``.
+        status: ``"holds"``, ``"violated"``, or ``"undecided"`` if the checker ran out of its budget or the history has
+            no evidence either way.
+        reason: Why it does not hold.
+        operations: For a violation, the few operations that contradict each other, in the order of their starts.
     """
 
     property: str
@@ -24,7 +28,12 @@ class Verdict:
     operations: tuple[Operation, ...] = ()
 
     def require(self) -> None:
-        """Raise ``HistoryViolation`` if the property is violated, or ``Undecided`` if that is not known."""
+        """Raise an error unless the property holds.
+
+        Raises:
+            HistoryViolation: The property is violated.
+            Undecided: The checker could not tell.
+        """
         if self.status != "holds":
             raise (HistoryViolation if self.status == "violated" else Undecided)(str(self))
 

@@ -15,7 +15,7 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.messages import ProcessMessage
 from vsync.sim.application import Applications, Blocks, State
-from vsync.testing.application import Application, Call, plain
+from vsync.testing.callbacks.application import Application, Call, plain
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.types import Address, View
 
@@ -24,7 +24,7 @@ PARAMETERS: Final = {"delivered": ("sender", "message"), "installed": ("view",),
 
 
 class Raised(Exception):
-    """Carries an error of an application past the world, which would take some kinds for its own."""
+    """Carries an error of an application past the world, which would mistake some kinds for its own."""
 
 
 class Replicas(Applications):
@@ -32,8 +32,8 @@ class Replicas(Applications):
 
     def __init__(self, application: Callable[[Address], Application]) -> None:
         if not callable(application):
-            raise InputError(f"expected the class of an application; {brief(application)} came: leave out the ()")
-        _must_take(application, "__init__", ("process",))
+            raise InputError(f"{brief(application)} is not the class of an application: leave out the ()")
+        _require_parameters(application, "__init__", ("process",))
         self.application = application
         self.calls: deque[tuple[Address, Call]] = deque()
         self.states = States()
@@ -49,7 +49,9 @@ class Replicas(Applications):
         replica.call("restore", given)
         replica.note("has, after restore()")
         compare(
-            Trail("an older member", [("gives", given)]), replica.trail, "at a join, restore() does not restore all:"
+            Trail("an older member", [("gives", given)]),
+            replica.trail,
+            "at a join, restore() does not restore everything:",
         )
         return replica
 
@@ -69,7 +71,7 @@ class Replica:
             replicas.checked[type(self.application)] = _shared(type(self.application))
 
     def installed(self, view: View) -> None:
-        self.look()
+        self.check_unchanged()
         self.replicas.states.at_view((self.group, self.origin), view.id, self.trail)
         self.trail = Trail(str(self.process), [])
         self._react("installed", view)
@@ -90,39 +92,37 @@ class Replica:
         """The state of the application now."""
         if not isinstance(state := self.call("state"), bytes | bytearray):
             remedy = "add .encode()" if isinstance(state, str) else "return json.dumps(..., sort_keys=True).encode()"
-            raise _mistake(
-                self.application.state, f"expected bytes from state(); {type(state).__name__} came: {remedy}"
-            )
+            raise _usage_error(self.application.state, f"state() returns {type(state).__name__}, not bytes: {remedy}")
         return bytes(state)
 
     def note(self, what: str) -> None:
         """Add a step to the trail."""
         self.trail.add(what, self.state())
 
-    def look(self) -> None:
-        """Note it if the state has changed between two steps."""
+    def check_unchanged(self) -> None:
+        """Add a step to the trail if the state has changed since the last event."""
         if self.state() != self.trail.state:
             kind = type(self.application)
             for name, _ in sorted(_shared(kind).items() - self.replicas.checked[kind].items()):
-                said = f"expected each member to have its own state, but all share {kind.__name__}.{name}"
-                raise _mistake(kind, f"{said}: set self.{name} in __init__")
+                problem = f"all members share the class attribute {kind.__name__}.{name}"
+                raise _usage_error(kind, f"{problem}: set self.{name} in __init__")
             self.note("changes without an event")
 
     def call(self, method: str, *arguments: object) -> Any:
-        """Call a method of the application. What that raises comes out of the group as it is, with a note."""
+        """Call a method of the application. Its errors reach the test unchanged, with a note."""
         try:
             result = getattr(self.application, method)(*arguments)
             return [*result] if inspect.isgenerator(result) else result
         except Exception as error:
-            error.add_note(f"{type(self.application).__name__}.{method} has raised this, at {self.process}.")
+            error.add_note(f"{type(self.application).__name__}.{method} raised this at {self.process}.")
             raise Raised(error) from None
 
     def _react(self, method: str, *arguments: object) -> None:
         result = self.call(method, *arguments)
         for call in result if isinstance(result, Iterable) else [] if result is None else [result]:
             if not isinstance(call, Call):
-                said = f"expected a list of Calls, or nothing, from {method}(); {brief(result)} came: return that"
-                raise _mistake(getattr(self.application, method), said)
+                problem = f"{method}() returns {brief(result)}: return a list of Calls, or nothing"
+                raise _usage_error(getattr(self.application, method), problem)
             self.replicas.calls.append((self.process, call))
 
 
@@ -136,28 +136,26 @@ def _check(application: object) -> None:
     kind = type(application)
     if not hasattr(application, "process"):
         remedy = "call super().__init__(process)" if isinstance(application, Application) else "derive from Application"
-        raise _mistake(kind.__init__, f"expected {kind.__name__} to know its process, but it does not: {remedy}")
+        raise _usage_error(kind.__init__, f"{kind.__name__} has no attribute 'process': {remedy}")
     for name, parameters in PARAMETERS.items():
         method, written = getattr(application, name, None), f"def {name}({', '.join(('self', *parameters))})"
         if not callable(method):
-            raise _mistake(
-                kind, f"expected a method {kind.__name__}.{name}; {brief(method)} came: rename that attribute"
-            )
+            raise _usage_error(kind, f"{kind.__name__}.{name} is {brief(method)}, not a method: rename that attribute")
         if inspect.iscoroutinefunction(method):
-            raise _mistake(method, f"expected {written}; it is async: leave that out, or use vsync.testing.search")
-        _must_take(method, name, parameters)
+            raise _usage_error(method, f"{name}() is async: write {written}, or use vsync.testing.search")
+        _require_parameters(method, name, parameters)
 
 
-def _must_take(function: Callable[..., object], name: str, parameters: tuple[str, ...]) -> None:
+def _require_parameters(function: Callable[..., object], name: str, parameters: tuple[str, ...]) -> None:
     try:
         inspect.signature(function).bind(*parameters)
     except TypeError:
-        raise _mistake(
-            function, f"expected def {name}({', '.join(('self', *parameters))}): give it these parameters"
+        raise _usage_error(
+            function, f"{name}() has the wrong parameters: write def {name}({', '.join(('self', *parameters))})"
         ) from None
 
 
-def _mistake(code: Any, sentence: str) -> InputError:
+def _usage_error(code: Any, sentence: str) -> InputError:
     """The error for a mistake in this function or class, with its place if that is known."""
     try:
         return InputError(f"{Path(inspect.getfile(code)).name}, line {inspect.getsourcelines(code)[1]}: {sentence}")

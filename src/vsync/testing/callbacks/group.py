@@ -3,7 +3,7 @@
 The group starts with one member at each site. Nothing happens by itself: the test decides which member multicasts,
 which packets arrive, and which site crashes. ``settle`` lets everything arrive until nothing changes any more.
 
-Every event is judged at once, and a violated guarantee raises ``GuaranteeViolated``. When members install a view, their
+Every event is checked at once, and a violation raises ``GuaranteeViolated``. When members install a view, their
 states are compared before anything is delivered in it. If they differ, ``ReplicasDiffer`` is raised. They are equal if
 the application is deterministic and uses ordered multicasts for messages that do not commute.
 
@@ -21,14 +21,15 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
 from vsync.check.checker import GuaranteeViolated
 from vsync.check.live import LiveChecker
+from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
 from vsync.sim.moves import Move
 from vsync.sim.world import Line, World
-from vsync.testing.application import Application, Call
+from vsync.testing.callbacks.application import Application, Call
+from vsync.testing.callbacks.replicas import BLOCK_BYTES, Raised, Replica, Replicas
 from vsync.testing.failures import with_failure
-from vsync.testing.replicas import BLOCK_BYTES, Raised, Replica, Replicas
 from vsync.testing.states import ReplicasDiffer as ReplicasDiffer
 from vsync.testing.states import Trail, compare
 from vsync.traces.format import PROMISED, Header
@@ -40,9 +41,10 @@ NAME = "group"
 LIMITS = Limits(window=2, bulk_bytes_min=3 * BLOCK_BYTES)
 ROUNDS_MAX = 500
 ANSWERS_MAX = 5000
-"""So many multicasts may applications make while the group settles."""
+"""How many multicasts the applications may make while the group settles."""
 CALLS_MAX = 2000
-"""So many multicasts in a row may applications make in answer to one move."""
+"""How many multicasts in a row the applications may make in response to one move."""
+ENDLESS = "do members answer each other without end?"
 
 if TYPE_CHECKING:
     import typing_extensions
@@ -53,11 +55,15 @@ else:
 
 
 class SimulatedGroup(Generic[A]):
-    """A group of processes that run an application on simulated sites.
+    """A group of processes that run a callback application on simulated sites.
 
-    Arguments: ``application``, its class, or a function that makes the application of a process; ``sites``, the number
-    of sites at the beginning, with one member each; ``on_made``, called with the group before it is founded, so that
-    the caller can ``write`` the run even if the founding fails.
+    Every method that makes a move can raise ``ReplicasDiffer``, ``GuaranteeViolated``, or an error of the application.
+
+    Args:
+        application: Its class, or a function that makes the application of a process.
+        sites: The number of sites at the start, with one member each.
+        on_made: Called with the group before it is bootstrapped, so that the caller can ``write`` the run even if
+            that fails.
     """
 
     def __init__(
@@ -71,22 +77,22 @@ class SimulatedGroup(Generic[A]):
         self.lines: list[Line] = []
         self.header = header
         self.failure: BaseException | None = None  # what has ended the run
-        self.story: list[str] = []  # the steps that ``faults.take`` has made, in words
-        self._judge = LiveChecker(header, name="the simulated group")
+        self.steps: list[str] = []  # the steps that ``faults.take`` has made, in words
+        self._checker = LiveChecker(header, name="the simulated group")
         self._replicas = Replicas(application)
         self.world = World(recording=False, on_line=self._observe, limits=LIMITS, applications=self._replicas)
         self._answers = 0
         self._incarnations: Counter[int] = Counter()
         self._numbers: Counter[Address] = Counter()
         self._contacts: dict[Address, tuple[Address, ...]] = {}
-        founders = tuple(self._next_site(number) for number in range(1, sites + 1))
+        initial = tuple(self._next_site(number) for number in range(1, sites + 1))
         on_made(self)
-        self._make(moves.Found(sites=founders))
-        for site in founders:
+        self._make(moves.Found(sites=initial))
+        for site in initial:
             self.join(site)
         self.settle()
 
-    # -- Looking --------------------------------------------------------------------------------
+    # -- Queries --------------------------------------------------------------------------------
 
     @property
     def address(self) -> Address | None:
@@ -111,7 +117,7 @@ class SimulatedGroup(Generic[A]):
         return self.world.operational()
 
     def channels(self) -> list[tuple[Address, Address]]:
-        """The channels with packets under way, as pairs of source and destination."""
+        """The channels with packets in flight, as pairs of source and destination."""
         return self.world.network.arriving()
 
     def majority_left(self) -> bool:
@@ -122,22 +128,37 @@ class SimulatedGroup(Generic[A]):
 
     def may_crash(self, site: Address) -> bool:
         """Whether this site can crash without the loss of the majority."""
-        lasting = self.world.sites.keys() - self.world.crash_after.keys() - {site}
+        surviving = self.world.sites.keys() - self.world.crash_after.keys() - {site}
         views = [state.views.view for state in self.world.sites.values() if state.views.view is not None]
-        return all(2 * len(lasting & set(view.sites)) > len(view.sites) for view in views)
+        return all(2 * len(surviving & set(view.sites)) > len(view.sites) for view in views)
 
     # -- Requests of processes --------------------------------------------------------------------
 
     def call(self, process: Address | str, call: Call) -> None:
-        """Let a member multicast to the group. The message arrives later."""
+        """Let a member multicast to the group. The message arrives later.
+
+        Args:
+            process: The member, or its address as text.
+            call: The multicast.
+
+        Raises:
+            InputError: The process is not a member.
+        """
         if not isinstance(call, Call):
-            raise InputError(f"expected a Call, came {call!r:.40}: write Call(payload=..., kind=...)")
+            raise InputError(f"{call!r:.40} is not a Call: write Call(payload=..., kind=...)")
         if not (multicast := self._multicast(Address.parse(process) if isinstance(process, str) else process, call)):
-            raise InputError(f"expected a member of the group, came {process}: choose from {self.members()}")
+            raise InputError(f"{process} is not a member of the group: choose from {self.members()}")
         self._make(multicast)
 
     def join(self, site: Address) -> Address:
-        """Start a new process at a site, and let it join the group with its state. Returns its address."""
+        """Start a new process at a site, and let it join the group with a state transfer.
+
+        Returns:
+            The address of the process.
+
+        Raises:
+            InputError: The site is not running.
+        """
         self._must_run(site)
         self._numbers[site] += 1
         process = site.process(self._numbers[site])
@@ -172,9 +193,9 @@ class SimulatedGroup(Generic[A]):
         return bool(arriving or blocks)
 
     def fire(self) -> bool:
-        """Let all timers go off. Returns whether anything was sent or a timer was set."""
-        going = [self._make(moves.Fire(owner=owner, timer=timer)) for owner, timer in sorted(self.world.timers)]
-        return any(going)
+        """Fire all timers. Returns whether anything was sent or a timer was set."""
+        active = [self._make(moves.Fire(owner=owner, timer=timer)) for owner, timer in sorted(self.world.timers)]
+        return any(active)
 
     def crash(self, process: Address) -> None:
         """Crash a process; its site notices."""
@@ -183,15 +204,20 @@ class SimulatedGroup(Generic[A]):
     def crash_site(self, site: Address, after: int | None = None, lost: int = 0) -> None:
         """Crash a site with all its processes.
 
-        With ``after``, it crashes in the middle of its next step, after this number of effects. Otherwise it crashes at
-        once, and the last ``lost`` packets to each other site are lost.
+        Args:
+            site: A running site.
+            after: If given, the site crashes in the middle of its next step, after this number of effects.
+            lost: If it crashes at once, how many of its last packets to each other site are lost.
+
+        Raises:
+            InputError: The site is not running.
         """
         self._must_run(site)
         if after is not None:
             self._make(moves.CrashDuring(site=site, effects=after))
             return
-        under_way = {q: self.world.network.waiting(site, q) for q in sorted(self.world.sites)}
-        shortened = tuple((q, min(lost, packets)) for q, packets in under_way.items() if packets and lost)
+        in_flight = {q: self.world.network.waiting(site, q) for q in sorted(self.world.sites)}
+        shortened = tuple((q, min(lost, packets)) for q, packets in in_flight.items() if packets and lost)
         self._make(moves.CrashSite(site=site, lost=shortened))
 
     def break_bulk(self, *, kept: bool) -> None:
@@ -221,29 +247,26 @@ class SimulatedGroup(Generic[A]):
     # -- Settling ---------------------------------------------------------------------------------
 
     def settle(self) -> None:
-        """Let everything arrive, crashed sites be suspected and running ones trusted, until nothing changes any more.
+        """Let everything arrive, suspect crashed sites and trust running ones, until nothing changes any more.
 
         Then check that all members are in one view and have the same state, if a majority of the sites is left.
-        Errors: ``ReplicasDiffer`` if the states differ; ``AssertionError`` if the group does not settle.
+
+        Raises:
+            ReplicasDiffer: The states differ.
+            AssertionError: The group does not settle.
         """
         before = self._answers
         for _ in range(ROUNDS_MAX):
-            if not self._calm_round():
+            if not self._settle_round():
                 break
             if self._answers - before > ANSWERS_MAX:
-                raise AssertionError(
-                    f"expected all to come to rest, but after {ANSWERS_MAX:,} multicasts it has not: "
-                    "do members answer each other without end?"
-                )
+                raise AssertionError(f"the group has not settled after {ANSWERS_MAX:,} multicasts: {ENDLESS}")
         else:
-            raise AssertionError(
-                f"expected all to come to rest, but after {ROUNDS_MAX} rounds it has not: "
-                "do members answer each other without end?"
-            )
+            raise AssertionError(f"the group has not settled after {ROUNDS_MAX} rounds: {ENDLESS}")
         if self.majority_left():
             self._at_rest()
 
-    def _calm_round(self) -> bool:
+    def _settle_round(self) -> bool:
         if any([self.arrive_everywhere(), self._detect(), self._give_up_joining()]):
             return True
         joining = [site for site, state in self.world.sites.items() if not state.views.known]
@@ -267,10 +290,10 @@ class SimulatedGroup(Generic[A]):
         """Stop the joining sites whose contacts have all crashed."""
         running = set(self.sites())
         waiting = [site for site, state in sorted(self.world.sites.items()) if state.views.view is None]
-        hopeless = [site for site in waiting if running.isdisjoint(self._contacts.get(site, ()))]
-        for site in hopeless:
+        stranded = [site for site in waiting if running.isdisjoint(self._contacts.get(site, ()))]
+        for site in stranded:
             self.crash_site(site)
-        return bool(hopeless)
+        return bool(stranded)
 
     def _at_rest(self) -> None:
         views = {str(view) for view in self.world.within.values()}
@@ -279,14 +302,14 @@ class SimulatedGroup(Generic[A]):
         with self._failing():
             for _, replica in self._states():
                 assert isinstance(replica, Replica)
-                replica.look()
+                replica.check_unchanged()
                 compare(first.setdefault(replica.origin, replica.trail), replica.trail)
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def write(self, path: Path | str) -> None:
         """Write the run as a trace, for ``vsync check``, ``vsync explain`` and ``vsync show``."""
-        with TraceWriter(path, with_failure(self.header, self.failure, self.story)) as writer:
+        with TraceWriter(path, with_failure(self.header, self.failure, self.steps)) as writer:
             for line in self.lines:
                 writer.write(line)
 
@@ -295,12 +318,12 @@ class SimulatedGroup(Generic[A]):
         return Address.of_site(number, self._incarnations[number])
 
     def _states(self) -> list[tuple[Address, object]]:
-        """Those of the members. A newcomer may also have got the state of a group that ended before its welcome."""
+        """The states of the members only: a joiner may also hold that of a group that ended before it was admitted."""
         return [(key[0], state) for key, state in sorted(self.world.states.items()) if key in self.world.within]
 
     def _must_run(self, site: Address) -> None:
         if site not in self.world.sites:
-            raise InputError(f"expected a site that runs, came {site!r}: choose from sites(), or write process.at")
+            raise InputError(f"{site!r} is not a running site: choose from sites(), or write process.at")
 
     def _multicast(self, process: Address, call: Call) -> Move | None:
         to = tuple(group for member, group in self.world.within if member == process)
@@ -309,18 +332,18 @@ class SimulatedGroup(Generic[A]):
     def _make(self, move: Move) -> bool:
         """Make a move, and the multicasts that applications return. Returns whether anything was sent or set."""
         with self._failing():
-            going, calls = bool(self.world.make(move)), self._replicas.calls
+            active, calls = bool(self.world.make(move)), self._replicas.calls
             for _ in range(CALLS_MAX + len(calls)):
                 if not calls:
-                    return going
+                    return active
                 if multicast := self._multicast(*calls.popleft()):
                     self._answers += 1
-                    going |= bool(self.world.make(multicast))
-            raise InputError("expected the calls of delivered() to end, but it answers its own messages for ever")
+                    active |= bool(self.world.make(multicast))
+            raise InputError("delivered() answers its own messages forever: let it ignore them, or stop at some point")
 
     @contextlib.contextmanager
     def _failing(self) -> Iterator[None]:
-        """Note what ends the run. An error of the application comes out as it is."""
+        """Record the error that ends the run. An error of the application is raised unchanged."""
         try:
             yield
             return
@@ -332,7 +355,10 @@ class SimulatedGroup(Generic[A]):
         raise error
 
     def _observe(self, line: Line) -> None:
-        """Judge a line. States are the application's, and ``ReplicasDiffer`` tells more about them."""
+        """Check a trace line, except for StateAtJoin: ``ReplicasDiffer`` explains that better."""
         self.lines.append(line)
-        if violations := [each for each in self._judge.observe(line) if each.guarantee != "StateAtJoin"]:
+        if violations := [each for each in self._checker.observe(line) if each.guarantee != "StateAtJoin"]:
             raise GuaranteeViolated(violations)
+
+
+keep_old_names(__name__)

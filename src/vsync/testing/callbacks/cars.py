@@ -9,7 +9,7 @@ same order. Therefore they are ABCASTs.
 
 `HastyCars` and `AloofCars` contain typical mistakes. `HastyCars` multicasts updates by CBCAST, which is cheaper, but
 two concurrent updates can lead to different prices. `AloofCars` computes the rows of a member from its first view only.
-Both work as long as nothing happens at the same time. `tests/models/testing/test_application.py` finds both mistakes.
+Both work as long as nothing happens at the same time.
 
 Paper: Birman and Joseph 1987, section 5, steps 2 and 5.
 """
@@ -20,7 +20,7 @@ import json
 from typing import ClassVar
 
 from vsync.symbol_table import SymbolTable
-from vsync.testing.application import Application, Call
+from vsync.testing.callbacks.application import Application, Call
 from vsync.types import Address, View
 
 PRICES = (5, 6, 4995, 6199, 10659, 5799, 15243, 18499, 26775, 35000)

@@ -2,7 +2,7 @@
 
 To use it, write this into the `conftest.py` at the top of your project::
 
-    pytest_plugins = ["vsync.testing.fixtures"]
+    pytest_plugins = ["vsync.testing.callbacks.fixtures"]
 
 The plugin is not a pytest entry point, because pytest would then load it in every project that has this package
 installed.
@@ -16,8 +16,8 @@ from typing import Any, Protocol
 
 import pytest
 
-from vsync.testing.application import Application
-from vsync.testing.group import A, SimulatedGroup
+from vsync.testing.callbacks.application import Application
+from vsync.testing.callbacks.group import A, SimulatedGroup
 from vsync.types import Address
 
 FAILED = pytest.StashKey[bool]()
@@ -45,16 +45,16 @@ def simulated_group(request: pytest.FixtureRequest, tmp_path: Path) -> Generator
     If the test fails, their traces are written into its temporary directory, and the report says where.
     """
     groups: list[SimulatedGroup] = []
-    founded: list[SimulatedGroup] = []  # a test may expect that the founding of a group fails
+    started: list[SimulatedGroup] = []  # a test may expect that a group fails to start
 
     def make(application: Callable[[Address], Application], *, sites: int = 3) -> SimulatedGroup:
         group = SimulatedGroup(application, sites=sites, on_made=groups.append)
-        founded.append(group)
+        started.append(group)
         return group
 
     yield make
     if not request.node.stash.get(FAILED, False):
-        for group in founded:
+        for group in started:
             group.settle()
         return
     for number, group in enumerate(groups, start=1):

@@ -15,8 +15,9 @@ from typing import TypeVar
 from attrs import evolve, frozen
 from hypothesis import strategies as st
 
-from vsync.testing.application import Call, plain
-from vsync.testing.group import SimulatedGroup
+from vsync.compat import keep_old_names
+from vsync.testing.callbacks.application import Call, plain
+from vsync.testing.callbacks.group import SimulatedGroup
 from vsync.testing.states import brief
 from vsync.types import Address
 
@@ -53,12 +54,12 @@ class ArriveEverywhere:
 
 @frozen(kw_only=True)
 class Settle:
-    """Everything under way arrives, and the states are compared."""
+    """Everything in flight arrives, and the states are compared."""
 
 
 @frozen(kw_only=True)
 class Fire:
-    """All timers go off."""
+    """All timers fire."""
 
 
 @frozen(kw_only=True)
@@ -127,52 +128,52 @@ Step = Ask | Arrive | ArriveEverywhere | Settle | Fire | Join | Leave | Fault
 
 
 def take(group: SimulatedGroup, step: Step) -> None:
-    """Make a step happen in a group, and add it to the group's story."""
-    members, sites, tell = group.members(), group.sites(), group.story.append
+    """Make a step happen in a group, and add it to the group's ``steps``."""
+    members, sites, describe = group.members(), group.sites(), group.steps.append
     match step:
         case Ask(member=number, call=call) if members:
             if isinstance(call, Call):
-                tell(f"{_which(members, number)} multicasts {brief(plain(call.payload))} by {call.kind}")
+                describe(f"{_which(members, number)} multicasts {brief(plain(call.payload))} by {call.kind}")
             group.call(_which(members, number), call)
         case Arrive(channel=number, packets=packets) if channels := group.channels():
             source, destination = _which(channels, number)
-            tell(f"site {destination} gets the next {_packets(packets)} from site {source}")
+            describe(f"site {destination} gets the next {_packets(packets)} from site {source}")
             group.arrive(source, destination, packets)
         case ArriveEverywhere():
             _arrive_everywhere(group, step)
         case Settle():
-            tell("everything under way arrives")
+            describe("everything in flight arrives")
             group.settle()
         case Fire():
-            tell("all timers go off")
+            describe("all timers fire")
             group.fire()
         case Join(site=number) if sites:
             _join(group, _which(sites, number))
         case Leave(member=number) if members:
-            tell(f"{_which(members, number)} leaves")
+            describe(f"{_which(members, number)} leaves")
             group.leave(_which(members, number))
         case CrashProcess(member=number) if members:
-            tell(f"{_which(members, number)} crashes")
+            describe(f"{_which(members, number)} crashes")
             group.crash(_which(members, number))
         case CrashSite(site=number) if sites and group.may_crash(site := _which(sites, number)):
             lost = f", and each other site misses its last {_packets(step.lost)}" if step.lost else ""
-            tell(f"site {site} crashes{lost if step.after is None else ' in the middle of its next step'}")
+            describe(f"site {site} crashes{lost if step.after is None else ' in the middle of its next step'}")
             group.crash_site(site, step.after, step.lost)
         case BreakBulk(kept=kept) if group.world.bulk:
-            tell("the connections for states break")
+            describe("the connections for states break")
             group.break_bulk(kept=kept)
         case Recover():
             _recover(group)
         case Suspect(site=number, suspected=other) if len(sites) > 1:
             site = _which(sites, number)
             suspected = _which([each for each in sites if each != site], other)
-            tell(f"site {site} wrongly suspects site {suspected}")
+            describe(f"site {site} falsely suspects site {suspected}")
             group.suspect(site, suspected)
         case Trust(site=number) if sites:
             site = _which(sites, number)
             for suspected in group.world.sites[site].views.suspects:
                 if site in group.world.sites:
-                    tell(f"site {site} trusts site {suspected} again")
+                    describe(f"site {site} trusts site {suspected} again")
                     group.trust(site, suspected)
         case _:
             pass  # there is no such member, site or channel
@@ -196,22 +197,22 @@ def _packets(count: int) -> str:
 
 
 def _join(group: SimulatedGroup, site: Address) -> None:
-    group.story.append(f"a new process at site {site} asks to join")
-    group.story[-1] = f"{group.join(site)} starts, and asks to join"
+    group.steps.append(f"a new process at site {site} asks to join")
+    group.steps[-1] = f"{group.join(site)} starts, and asks to join"
 
 
 def _arrive_everywhere(group: SimulatedGroup, step: ArriveEverywhere) -> None:
     """Let packets arrive, except in the excepted channels, which are the same in all rounds."""
-    held, said = set(), f"each site gets the next {_packets(step.rounds)} from each other"
+    held, text = set(), f"each site gets the next {_packets(step.rounds)} from each other"
     if step.held_up is not None and (channels := group.channels()):
         held.add(channel := _which(channels, step.held_up))
-        said += f"; none goes from {channel[0]} to {channel[1]}"
+        text += f"; none goes from {channel[0]} to {channel[1]}"
     sites = group.sites()
     if step.cut_off is not None and sites:
         apart = _which(sites, step.cut_off)
         held |= {(one, two) for one in sites for two in sites if one != two and apart in (one, two)}
-        said += f"; {apart} is cut off"
-    group.story.append(said)
+        text += f"; {apart} is partitioned"
+    group.steps.append(text)
     for _ in range(step.rounds):
         group.arrive_everywhere(frozenset(held))
 
@@ -221,7 +222,7 @@ def _recover(group: SimulatedGroup) -> None:
     running = {site.site for site in group.world.sites}
     down = [number for number in range(1, max(running, default=0) + 2) if number not in running]
     if down and (started := group.recover(down[0])):
-        group.story.append(f"site {started} starts")
+        group.steps.append(f"site {started} starts")
         return
     at = {member.at for member in group.members()}
     if empty := [site for site in group.sites() if site not in at]:
@@ -243,7 +244,7 @@ def asks(calls: st.SearchStrategy[Call]) -> st.SearchStrategy[Step]:
 
 
 def arrivals() -> st.SearchStrategy[Step]:
-    """Draw arrivals of packets, and timers that go off."""
+    """Draw arrivals of packets, and timers that fire."""
     some = st.integers(1, 6)
     everywhere = st.builds(
         ArriveEverywhere, rounds=st.integers(1, 12), held_up=st.none() | NUMBERS, cut_off=st.none() | NUMBERS
@@ -274,7 +275,10 @@ def faults() -> st.SearchStrategy[Fault]:
     return crashes() | suspicions()
 
 
-def stories(calls: st.SearchStrategy[Call], most: int = 30) -> st.SearchStrategy[list[Step]]:
+def scenarios(calls: st.SearchStrategy[Call], most: int = 30) -> st.SearchStrategy[list[Step]]:
     """Draw whole runs: lists of at most ``most`` steps of all kinds."""
     step = st.one_of(asks(calls), arrivals(), asks(calls), arrivals(), changes(), faults())
     return st.lists(step, max_size=most)
+
+
+keep_old_names(__name__)

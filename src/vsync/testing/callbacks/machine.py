@@ -12,8 +12,8 @@ multicasts. You can also add conditions for the replicas::
 
     TestCars = CarsMachine.TestCase
 
-Guarantees and states are checked as in `vsync.testing.group`. At the end of each run, the group must settle with the
-same state at all members. A failing run is made small by leaving out steps. The error tells them, and names a trace.
+Guarantees and states are checked as in a ``SimulatedGroup``. At the end of each run, the group must settle with the
+same state at all members. A failing run is reduced by leaving out steps. The error lists them, and names a trace.
 
 Paper: Birman and Joseph 1987, section 2.1.
 """
@@ -31,10 +31,11 @@ from hypothesis.errors import HypothesisException
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
 
 from vsync.errors import InputError
-from vsync.testing import failures, faults
-from vsync.testing.application import Application, Call
+from vsync.testing import failures
+from vsync.testing.callbacks import faults
+from vsync.testing.callbacks.application import Application, Call
+from vsync.testing.callbacks.group import SimulatedGroup
 from vsync.testing.failures import TRACES as TRACES
-from vsync.testing.group import SimulatedGroup
 from vsync.testing.states import ReplicasDiffer
 
 ASKING = ("ask", "ask_more", "ask_again")
@@ -42,10 +43,12 @@ ASKING = ("ask", "ask_more", "ask_again")
 
 
 class ApplicationMachine(RuleBasedStateMachine):
-    """Searches for a run in which an application fails.
+    """Searches for a run in which a callback application fails.
 
-    Class attributes: `application`, the application's class; `calls`, a strategy for the multicasts that members make;
-    `sites`, the number of sites at the beginning.
+    Attributes:
+        application: The class of the application.
+        calls: A strategy for the multicasts that members make.
+        sites: The number of sites at the start.
     """
 
     application: ClassVar[Callable[..., Application]]
@@ -55,7 +58,7 @@ class ApplicationMachine(RuleBasedStateMachine):
     group: SimulatedGroup
     ask: ClassVar[Callable[..., None]]
     TestCase: Any
-    _is_a_try = False
+    _is_reducing = False
 
     def consistent(self, group: SimulatedGroup) -> bool | None:
         """Override this to assert a condition after every step; `group.replicas()` has the applications."""
@@ -69,24 +72,28 @@ class ApplicationMachine(RuleBasedStateMachine):
         cls.TestCase = _test_case(cls)
         if "calls" in vars(cls):
             if not isinstance(cls.calls, st.SearchStrategy):
-                raise InputError(
-                    f"expected a strategy as {cls.__name__}.calls: write st.sampled_from([Call(...), ...])"
-                )
+                raise InputError(f"{cls.__name__}.calls is not a strategy: write st.sampled_from([Call(...), ...])")
             for name in ASKING:
                 setattr(cls, name, rule(step=faults.asks(cls.calls))(_asking(name)))
 
     @classmethod
     def search(cls, settings: Settings | None = None) -> None:
-        """Make runs with these settings of Hypothesis, and raise the error of the first that fails, made small.
+        """Make random runs, and raise the error of the first that fails, after reducing that run.
 
-        If a subclass has rules or invariants of its own, Hypothesis makes the run small, which takes longer.
+        If a subclass has rules or invariants of its own, Hypothesis shrinks the run instead, which takes longer.
+
+        Args:
+            settings: The settings of Hypothesis, such as the number of runs.
+
+        Raises:
+            InputError: The class lacks ``application`` or ``calls``.
         """
         __tracebackhide__ = True
         if not hasattr(cls, "application"):
-            raise InputError(f"expected {cls.__name__}.application, but there is none: set it to your class")
+            raise InputError(f"{cls.__name__} has no attribute 'application': set it to your class")
         if not hasattr(cls, "calls") and not cls._has_own_rules():
             for name in (name for name in dir(cls) if isinstance(getattr(cls, name, None), st.SearchStrategy)):
-                raise InputError(f"expected {cls.__name__}.calls; {name} came, so nobody would multicast: rename it")
+                raise InputError(f"{cls.__name__} has no calls, so nobody would multicast: rename {name} to calls")
         slow = [Phase.explain] if cls._has_own_rules() else [Phase.explain, Phase.shrink]
         phases = [phase for phase in (settings or Settings()).phases if phase not in slow]
         quick = Settings(
@@ -99,17 +106,19 @@ class ApplicationMachine(RuleBasedStateMachine):
             steps, cause = getattr(error, "_vsync_steps", []), failures.cause_of(error)
 
             def fails(some: Sequence[faults.Step]) -> bool:
-                return (other := cls._error_of(some, is_a_try=True)) is not None and failures.cause_of(other) == cause
+                return (other := cls._error_of(some, is_reducing=True)) is not None and failures.cause_of(
+                    other
+                ) == cause
 
             if cls._has_own_rules() or not fails(steps):
                 raise
             first = error
-        raise _own_frames(cls._error_of(failures.smallest(steps, fails, faults.simpler), is_a_try=False) or first)
+        raise _own_frames(cls._error_of(failures.smallest(steps, fails, faults.simpler), is_reducing=False) or first)
 
     # -- Rules ----------------------------------------------------------------------------------
 
     @initialize()
-    def found(self) -> None:
+    def bootstrap(self) -> None:
         """Start a group with one member at each site."""
         self.over = True
         self._steps_taken: list[faults.Step] = []
@@ -120,8 +129,8 @@ class ApplicationMachine(RuleBasedStateMachine):
             raise
         except failures.kinds() as error:
             for group in made:
-                group.story.append(f"the group is founded, with a member at each of {self.sites} sites")
-                self._tell(error, group)
+                group.steps.append(f"the group is created, with a member at each of {self.sites} sites")
+                self._report(error, group)
             raise
         self.over = False
 
@@ -153,7 +162,7 @@ class ApplicationMachine(RuleBasedStateMachine):
     def teardown(self) -> None:
         """Let the group settle, and check the conditions for the end."""
         if hasattr(self, "group") and not self.over:
-            self._attempt(self._come_to_rest)
+            self._attempt(self._settle)
 
     # -- Helpers --------------------------------------------------------------------------------
 
@@ -161,12 +170,12 @@ class ApplicationMachine(RuleBasedStateMachine):
         self._steps_taken.append(step)
         self._attempt(lambda: faults.take(self.group, step))
 
-    def _come_to_rest(self) -> None:
+    def _settle(self) -> None:
         faults.take(self.group, faults.Settle())
         failures.asserted("at_rest", self.at_rest(self.group))
 
     def _attempt(self, what: Callable[[], None]) -> None:
-        """Make a step and check the condition; if that fails, tell the run with the error."""
+        """Make a step and check the condition; if that fails, add the run to the error."""
         self.over = True
         try:
             what()
@@ -174,22 +183,22 @@ class ApplicationMachine(RuleBasedStateMachine):
         except HypothesisException:
             raise  # assume() discards the run
         except failures.kinds() as error:
-            self._tell(error, self.group)
+            self._report(error, self.group)
             raise
         self.over = False
 
-    def _tell(self, error: BaseException, group: SimulatedGroup) -> None:
+    def _report(self, error: BaseException, group: SimulatedGroup) -> None:
         group.failure, vars(error)["_vsync_steps"] = error, self._steps_taken
-        if not self._is_a_try:
-            failures.report(error, group.story, type(self), group.write)
+        if not self._is_reducing:
+            failures.report(error, group.steps, type(self), group.write)
 
     @classmethod
-    def _error_of(cls, steps: Sequence[faults.Step], *, is_a_try: bool) -> BaseException | None:
+    def _error_of(cls, steps: Sequence[faults.Step], *, is_reducing: bool) -> BaseException | None:
         """Make these steps without Hypothesis."""
         machine = cls()
-        machine._is_a_try = is_a_try
+        machine._is_reducing = is_reducing
         try:
-            machine.found()
+            machine.bootstrap()
             try:
                 for step in steps:
                     machine._take(step)

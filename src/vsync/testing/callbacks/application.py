@@ -25,7 +25,7 @@ def _payload(given: str | bytes | Mapping[str, Any] | SymbolTable) -> str | Symb
     if isinstance(given, bytes):
         return SymbolTable.of_bytes(given)
     if not isinstance(given, Mapping):
-        raise InputError(f'expected a text, bytes or a dict as payload; {given!r:.40} came: write {{"value": ...}}')
+        raise InputError(f'a payload must be a str, bytes or a dict, not {given!r:.40}: write {{"value": ...}}')
     table = SymbolTable()
     for name, value in given.items():
         table = table.with_field(name, _field(value), str if value in ([], ()) else None)
@@ -49,9 +49,14 @@ def plain(payload: object) -> object:
 class Call:
     """A multicast to the group.
 
-    ``payload`` is a text, bytes, a dict, or a ``SymbolTable`` of named fields.
-    ``kind`` is ``"cbcast"``, ``"abcast"``, ``"uniform"``
-    (an ABCAST whose order also holds for processes that crash) or ``"gbcast"``.
+    Args:
+        payload: A str, bytes, a dict, or a ``SymbolTable`` of named fields.
+        kind: ``"cbcast"``, ``"abcast"``, ``"uniform"`` (an ABCAST whose order also holds for processes that crash), or
+            ``"gbcast"``.
+
+    Raises:
+        InputError: The payload has another type.
+        LocalProtocolError: The kind is unknown.
     """
 
     payload: str | SymbolTable = field(converter=_payload)
@@ -59,41 +64,54 @@ class Call:
 
     def __attrs_post_init__(self) -> None:
         if self.kind not in PRIMITIVES:
-            raise LocalProtocolError(f"expected one of {', '.join(PRIMITIVES)} as kind; {self.kind!r} came: correct it")
+            raise LocalProtocolError(f"unknown kind {self.kind!r}: use one of {', '.join(PRIMITIVES)}")
 
 
 class Application:
-    """One process of the replicated application: derive from this class.
+    """The base class of a callback application. Each process of the group has its own instance.
 
-    Each process has its own object. When a process joins, a new object is made, and ``restore`` gives it the group's
-    state. ``self.process`` is the address of the process.
+    When a process joins, a new instance is made, and ``restore`` gives it the group's state.
+
+    Args:
+        process: The address of the process, kept as ``self.process``.
     """
 
     def __init__(self, process: Address) -> None:
         self.process = process
 
     def installed(self, view: View) -> Iterable[Call] | Call | None:
-        """React to a new view, and return the multicasts to make. By default, do nothing.
+        """React to a new view. The states of all members that install it are compared before this call.
 
-        ``view.members`` lists the members, oldest first, so the index of a member is its rank. Before this call, the
-        states of all members that install the view are compared.
+        Args:
+            view: The view. Its members are listed oldest first, so the index of a member is its rank.
+
+        Returns:
+            The multicasts to make; by default, none.
         """
         return []
 
     def delivered(self, sender: Address, message: SymbolTable) -> Iterable[Call] | Call | None:
-        """React to a message, and return the multicasts to make, if any.
+        """React to a message, the process's own included.
 
-        A process also gets its own messages. ``message.text`` is the text of a message that was sent as text. Each
-        message also has the fields in ``vsync.symbol_table.SYSTEM_FIELDS``.
+        Args:
+            sender: The process that multicast it.
+            message: The payload, with the fields in ``vsync.symbol_table.SYSTEM_FIELDS``. A str is in ``message.text``.
+
+        Returns:
+            The multicasts to make, if any.
         """
-        raise NotImplementedError(f"expected def delivered(self, sender, message) in {type(self).__name__}: write it")
+        raise NotImplementedError(f"{type(self).__name__} does not define delivered(self, sender, message)")
 
     def state(self) -> bytes:
         """Return the replicated state as bytes. Equal states must give equal bytes."""
         raise NotImplementedError(
-            f"expected def state(self) in {type(self).__name__}: let it return the state as bytes"
+            f"{type(self).__name__} does not define state(self), which must return the state as bytes"
         )
 
     def restore(self, state: bytes) -> None:
-        """Take over the group's state, which ``state`` of another member has returned. Called when a process joins."""
-        raise NotImplementedError(f"expected def restore(self, state) in {type(self).__name__}: a joiner needs it")
+        """Load the group's state when the process joins.
+
+        Args:
+            state: What ``state`` returned at another member.
+        """
+        raise NotImplementedError(f"{type(self).__name__} does not define restore(self, state), which joiners need")

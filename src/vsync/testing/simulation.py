@@ -1,0 +1,128 @@
+"""One simulated run of an application, checked against the guarantees; and a ready-made fault schedule."""
+
+from __future__ import annotations
+
+import asyncio
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from attrs import frozen
+
+from vsync.check.checker import GuaranteeViolated, check_file
+from vsync.check.results import CheckResult
+from vsync.compat import keep_old_names
+from vsync.node.running import Main
+from vsync.testing.cluster import Cluster, Faults, joined_by_run
+from vsync.testing.virtual_loop import VirtualLoop
+from vsync.testing.virtual_network import Wires
+
+
+@frozen(kw_only=True)
+class Simulated:
+    """The outcome of ``simulate``.
+
+    Attributes:
+        results: What ``main`` returned, by node; only for the nodes at which it returned.
+        check_results: The checker's result for each trace.
+        traces: The traces as JSON Lines: one for each time that the cluster was bootstrapped.
+    """
+
+    results: dict[int, Any]
+    check_results: tuple[CheckResult, ...]
+    traces: tuple[bytes, ...]
+
+
+def simulate(
+    main: Main[Any],
+    *,
+    nodes: int = 3,
+    seed: int = 0,
+    faults: Faults | None = None,
+    seconds: float = 60,
+    delay_seconds: tuple[float, float] = (0.0002, 0.005),
+    directories: bool = False,
+    daemons: bool = False,
+    on_trace: Callable[[bytes], object] | None = None,
+    **settings: Any,
+) -> Simulated:
+    """Run an application on simulated nodes, as ``vsync.run`` does on a real one. The same seed gives the same run.
+
+    The run ends when ``faults`` has returned and ``main`` has returned at every running node, or after ``seconds``.
+    An exception of ``main`` or ``faults`` is raised here, with notes that give the node, the time and the seed.
+
+    Args:
+        main: The application, an ``async`` function that takes a ``Node``.
+        nodes: The number of nodes.
+        seed: The seed for message delays, and for ``Cluster.chance``.
+        faults: An ``async`` function that is called with the ``Cluster``, such as ``crashes(3)``.
+        seconds: The limit in virtual time.
+        delay_seconds: The least and the greatest one-way delay of the network.
+        directories: Give each node a data directory, which survives its crashes.
+        daemons: Run each node as a daemon, with the application attached from a process of its own.
+        on_trace: Called with each trace, also if the run fails.
+        **settings: Settings of the nodes, as for ``Node``.
+
+    Returns:
+        The results of ``main``, and the traces.
+
+    Raises:
+        GuaranteeViolated: The run violates a guarantee of virtual synchrony. That is a bug in vsync.
+        TimeoutError: ``faults`` has not returned after ``seconds``.
+        InputError: A setting is wrong.
+    """
+    with tempfile.TemporaryDirectory(prefix="vsync-cluster-") as scratch:
+        cluster = Cluster(main, Wires(Random(seed), delay_seconds), nodes, Path(scratch), settings, daemons=daemons)
+        cluster.has_directories = directories
+        try:
+            try:
+                with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+                    runner.run(cluster.run(faults, seconds))
+            finally:
+                traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
+                for trace in traces:
+                    if on_trace:
+                        on_trace(trace.read_bytes())
+            check_results = tuple(map(check_file, traces))
+            if violations := [violation for check_result in check_results for violation in check_result.violations]:
+                raise GuaranteeViolated(violations)
+        except Exception as error:
+            error.add_note(f"in the simulation with seed={seed}")
+            raise
+        return Simulated(
+            results=cluster.results, check_results=check_results, traces=tuple(map(Path.read_bytes, traces))
+        )
+
+
+def crashes(times: int, *, cuts: bool = False) -> Faults:
+    """Make a ``faults`` function in which a random minority of the nodes repeatedly crashes and restarts.
+
+    Args:
+        times: How often. Each time, it first waits until all nodes are in one view again.
+        cuts: Partition the minority instead of crashing it, half of the time.
+
+    Returns:
+        The function, for ``simulate(faults=...)``.
+    """
+
+    async def inject(cluster: Cluster) -> None:
+        chance, most = cluster.chance, max(1, (len(cluster.numbers) - 1) // 2)
+        for _ in range(times):
+            await cluster.ready()
+            await asyncio.sleep(chance.choice((0.02, 0.2, 1)) * chance.random())
+            victims = chance.sample(cluster.numbers, chance.randint(1, most))
+            if cuts and chance.random() < 0.5:
+                cluster.cut(*victims)
+            else:
+                cluster.crash(*victims, power=chance.random() < 0.5)
+            await asyncio.sleep(chance.choice((0.1, 2, 6)) * chance.random())
+            cluster.heal()
+            cluster.start(*victims)
+        await cluster.ready()
+
+    return inject
+
+
+keep_old_names(__name__)

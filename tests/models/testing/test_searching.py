@@ -1,0 +1,98 @@
+"""`search` passes a correct application, and reduces the failing run of a wrong one."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+
+import pytest
+
+import vsync
+from vsync.cli import main
+from vsync.errors import InputError
+from vsync.examples.cars import Sold
+from vsync.testing import ReplicasDiffer, callbacks, search
+
+RUNS = int(os.environ.get("VSYNC_RUNS_OF_RIGHT_APPLICATIONS", "30"))
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def seller(kind: str, state=Sold):
+    async def sell(node):
+        async with node.join("cars", state=(sold := state()), messages=int) as group:
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    await asyncio.sleep(0.001)
+                    sold.append(event.body)
+                elif len(event.members) == 3:
+                    await getattr(group, kind)(node.number)
+
+    return sell
+
+
+@pytest.mark.slow
+def test_a_failing_run_is_reduced_to_the_faults_that_it_needs(tmp_path) -> None:
+    """The correct one holds. CBCASTs need no fault to fail, and a state that is not loaded needs one."""
+
+    class Forgetful(Sold):
+        def load(self, data):
+            self[:] = json.loads(data)[1:]
+
+    search(seller("abcast"), runs=max(3, RUNS // 20))
+    for wrong, steps in ((seller("cbcast"), 1), (seller("abcast", Forgetful), 2)):
+        with pytest.raises(ReplicasDiffer, match=r"reads view \d+ -> .*\|") as caught:
+            search(wrong)
+        *_, story, where = caught.value.__notes__
+        assert len(story.splitlines()[1:]) == steps
+        assert main(["show", where.split()[-3], "-o", "page.html"]) == 1
+
+
+@pytest.mark.slow
+def test_members_that_return_are_compared() -> None:
+    """Each leaves when it has all three numbers."""
+
+    async def sell(node, kind):
+        async with node.join("cars", state=(sold := Sold()), messages=int) as group:
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    sold.append(event.body)
+                elif len(event.members) == 3:
+                    await getattr(group, kind)(node.number)
+                if len(sold) >= 3:
+                    return
+
+    search(lambda node: sell(node, "abcast"), runs=3)
+    with pytest.raises(ReplicasDiffer):
+        search(lambda node: sell(node, "cbcast"), faults=0)
+
+
+def test_a_search_that_can_find_nothing_says_so() -> None:
+    with pytest.warns(UserWarning, match="no states"):
+        search(lambda node: asyncio.sleep(0), runs=1, faults=0)
+    with pytest.raises(InputError, match="async def"):
+        search(lambda node: None, faults=0)
+    with pytest.raises(InputError, match="Did you mean 'runs'"):
+        search(seller("abcast"), run=1)
+
+
+def test_at_end_gets_the_results_and_can_fail_the_run() -> None:
+    """A condition that returns False fails, too."""
+
+    async def number(node):
+        return node.number
+
+    with pytest.raises(AssertionError, match=r"at_end\(\) returned False") as caught:
+        search(number, faults=0, at_end=lambda run: run.results != {1: 1, 2: 2, 3: 3})
+    assert "1. 3 nodes start (seed=0)" in "".join(caught.value.__notes__)
+
+
+def test_the_callback_names_still_import_but_are_not_listed() -> None:
+    """So ``vsync.View`` is the only view that a reader of `vsync.testing` meets."""
+    for name in callbacks.__all__:
+        assert getattr(vsync.testing, name) is getattr(callbacks, name)
+        assert name not in dir(vsync.testing)
