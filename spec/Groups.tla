@@ -273,7 +273,7 @@ Brought(kinds, changes, g, S) ==
 
 (* Group g is not created, as there is one of its name, or one is created   *)
 (* before it.                                                               *)
-InVain(known, changes, g, S) ==
+NameAlreadyTaken(known, changes, g, S) ==
     LET creates(i, h) == changes[i].change = "create" /\ changes[i].group = h
         first(h) == CHOOSE i \in DOMAIN changes :
                         creates(i, h) /\ \A j \in 1..(i - 1) : ~ creates(j, h)
@@ -302,13 +302,13 @@ Changed(known, unseen, changes, S) ==
     [g \in Group |->
         IF known[g] = NoView
         THEN \* A group is created once; its address is never used again.
-             IF Brought({"create"}, changes, g, S) = <<>> \/ InVain(known, changes, g, S) THEN NoView
+             IF Brought({"create"}, changes, g, S) = <<>> \/ NameAlreadyTaken(known, changes, g, S) THEN NoView
              ELSE View(1, SubSeq(Brought({"create"}, changes, g, S), 1, 1))
         ELSE NextView(known[g], NewIn(unseen, g), Gone(changes, g),
                       Brought({"add", "enrol"}, changes, g, S))]
 
 (* The directory when only the sites S are left.                            *)
-Bereft(known, unseen, S) ==
+WithoutFailedSites(known, unseen, S) ==
     [g \in Group |->
         NextView(known[g], NewIn(unseen, g), {p \in Process : SiteOf[p] \notin S}, <<>>)]
 
@@ -603,7 +603,7 @@ ProcessFails(s, p) ==
 
 (* s goes on to the i-th element of what is agreed, whose changes lead to   *)
 (* this directory, among the sites S.                                       *)
-GoOn(s, i, next, changes, S) ==
+ReplaceDirectory(s, i, next, changes, S) ==
     /\ applied' = [applied EXCEPT ![s] = i]
     /\ directory' = [directory EXCEPT ![s] = next]
     /\ asked' = [asked EXCEPT ![s] = {r \in @ : Unanswered(r, next, changes, S)}]
@@ -626,11 +626,11 @@ ApplyChanges(s, changes) ==
         /\ agreed[i].changes = changes /\ changes # <<>>
         /\ Complete(s)
         /\ \E next \in {AfterChanges(s, changes)} :
-            GoOn(s, i, next, changes, Members(sites[s]))
+            ReplaceDirectory(s, i, next, changes, Members(sites[s]))
         /\ UNCHANGED <<sites, informed>>
 
 (* The directory after the install of a site view.                          *)
-AfterSites(s, view) == Bereft(directory[s], unwelcomed[s], Members(view))
+AfterSites(s, view) == WithoutFailedSites(directory[s], unwelcomed[s], Members(view))
 
 (* s installs a site view.                                                  *)
 ApplySites(s, view) ==
@@ -640,7 +640,7 @@ ApplySites(s, view) ==
         /\ Complete(s)
         /\ sites' = [sites EXCEPT ![s] = view]
         /\ informed' = [informed EXCEPT ![s] = @ \cap Members(view)]
-        /\ \E next \in {AfterSites(s, view)} : GoOn(s, i, next, <<>>, Members(view))
+        /\ \E next \in {AfterSites(s, view)} : ReplaceDirectory(s, i, next, <<>>, Members(view))
 
 (* The oldest site of the view tells the directory to all of it, before all *)
 (* else; if it does not know it itself, it tells that there is none.        *)

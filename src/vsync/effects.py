@@ -2,8 +2,6 @@
 
 A machine returns its effects as values, in the order in which they must happen: a delivery before the view that follows
 it, a trace line (``ActionTaken``) before the effects of the action.
-
-Effects connect the actions with the world outside.
 """
 
 from __future__ import annotations
@@ -11,9 +9,10 @@ from __future__ import annotations
 from msgspec import Struct
 
 from vsync.actions import ActionTaken
+from vsync.compat import keep_old_names
 from vsync.messages import (
-    Gathered,
     Message,
+    MessageBatch,
     Packet,
     Payload,
     Primitive,
@@ -26,7 +25,7 @@ from vsync.types import Address, MessageId, SiteView, View
 
 
 class Effect(Struct, frozen=True, gc=False):
-    """What effects have in common: they never change, and are cheap to make, for there is one for each delivery."""
+    """The base class of effects. They are immutable, and cheap to create because each delivery needs one."""
 
 
 class Send(Effect, frozen=True, kw_only=True):
@@ -49,15 +48,15 @@ class Deliver(Effect, frozen=True, kw_only=True):
 
 
 class RecordTogether(Effect, frozen=True, kw_only=True):
-    """In place of one ``RecordMulticast`` for each of these multicasts, at a site that is made with ``together``."""
+    """One ``RecordMulticast`` for each multicast of a batch. Only a site created with ``together`` returns this."""
 
-    gathered: Gathered
+    gathered: MessageBatch
 
 
 class DeliverTogether(Effect, frozen=True, kw_only=True):
-    """In place of one ``Deliver`` for each of these multicasts, at a site that is made with ``together``."""
+    """One ``Deliver`` for each multicast of a batch. Only a site created with ``together`` returns this."""
 
-    gathered: Gathered
+    gathered: MessageBatch
 
 
 class InstallView(Effect, frozen=True, kw_only=True):
@@ -78,7 +77,7 @@ class CompleteFlush(Effect, frozen=True, kw_only=True):
 
 
 class SetTimer(Effect, frozen=True, kw_only=True):
-    """Call back once, after a delay between these two."""
+    """Call ``timer_fired`` once with this timer, after a delay between ``min_ms`` and ``max_ms``."""
 
     timer: str
     min_ms: int
@@ -97,7 +96,7 @@ ProcessEffect = (
 
 
 class SendToSite(Effect, frozen=True, kw_only=True):
-    """Send something to another site."""
+    """Send a packet to another site."""
 
     to: Address
     payload: Payload
@@ -111,7 +110,7 @@ class InstallSiteView(Effect, frozen=True, kw_only=True):
 
 
 class Cease(Effect, frozen=True, kw_only=True):
-    """Stop this site: it is excluded, and can come back only as a new incarnation."""
+    """Shut this site down: it has been excluded, and can rejoin only as a new incarnation."""
 
 
 SiteViewsEffect = ActionTaken | SendToSite | InstallSiteView | Cease | SetTimer
@@ -138,14 +137,14 @@ class CorrectCache(Effect, frozen=True, kw_only=True):
 
 
 class LackDestinations(Effect, frozen=True, kw_only=True):
-    """The process's multicast goes to nobody: all these groups and processes are gone."""
+    """The process's multicast was not sent, because none of its destinations exists any more."""
 
     to: tuple[Address, ...]
     payload: SymbolTable
 
 
 class Reconfigure(Effect, frozen=True, kw_only=True):
-    """A part of the configuration of the process's group has a new value."""
+    """A key in the configuration of the process's group has a new value."""
 
     group: Address
     key: str
@@ -208,7 +207,7 @@ ProcessEvent = ProcessJoined | ProcessLeft | ProcessFailed
 
 
 class Notify(Effect, frozen=True, kw_only=True):
-    """Call the routine of this monitor with this event."""
+    """Call the callback of the monitor that has this ticket with this event."""
 
     ticket: int
     event: SiteEvent | ProcessEvent
@@ -228,7 +227,7 @@ class ForProcess(Effect, frozen=True, kw_only=True):
 
 
 class MulticastToSites(Effect, frozen=True, kw_only=True):
-    """Multicast to these sites, in this kind of order."""
+    """Multicast to these sites, with this ordering guarantee."""
 
     kind: Primitive
     to: frozenset[Address]
@@ -257,21 +256,21 @@ class GroupViewInstalled(Effect, frozen=True, kw_only=True):
 
 
 class AwaitWelcome(Effect, frozen=True, kw_only=True):
-    """A process of this site has joined a group. It is told nothing more until it is welcomed there."""
+    """A process of this site has joined a group. Buffer its events until it is welcomed there."""
 
     process: Address
     group: Address
 
 
 class Welcomed(Effect, frozen=True, kw_only=True):
-    """A process is welcomed in a group: it is told what has waited for that."""
+    """A process has been welcomed to a group: release the events that were buffered until now."""
 
     process: Address
     group: Address
 
 
 class NeverJoined(Effect, frozen=True, kw_only=True):
-    """A process has left a group before it was welcomed. It is told nothing of the group, nor these messages."""
+    """A process has left a group before it was welcomed. Drop the group's events and the ``lost`` messages."""
 
     process: Address
     group: Address
@@ -290,7 +289,7 @@ class RecordSiteView(Effect, frozen=True, kw_only=True):
 
 
 class SetTimerFor(Effect, frozen=True, kw_only=True):
-    """Set a timer; its owner is called back."""
+    """Set a timer, and pass ``owner`` to ``timer_fired`` when it fires."""
 
     owner: Address
     timer: SetTimer
@@ -304,7 +303,7 @@ class SendDatagram(Effect, frozen=True, kw_only=True):
 
 
 class DeliverPayload(Effect, frozen=True, kw_only=True):
-    """Hand a message that came over a link to the layer above."""
+    """Hand a message that arrived over a link to the layer above."""
 
     source: Address
     payload: bytes
@@ -343,9 +342,9 @@ FailureDetectorEffect = ActionTaken | SendToSite | Suspect | Trust | SetTimer
 class TakeState(Effect, frozen=True, kw_only=True):
     """Ask a process for its state, at this point of its events, and pass the blocks to ``state_taken``.
 
-    They may be passed on later, even when the process has left the group: until then, joiners wait, or ask others. The
-    process cuts its state into blocks as it likes. Members need not cut equal states into equal blocks, and may have
-    delivered concurrent messages in different orders: a joiner gets all blocks from one of them.
+    The blocks may be passed later, even after the process has left the group; until then, joiners wait or ask others.
+    The process splits its state as it likes. Members need not split equal states into equal blocks, and may have
+    delivered concurrent messages in different orders, because a joiner gets all blocks from one of them.
     """
 
     process: Address
@@ -356,8 +355,8 @@ class TakeState(Effect, frozen=True, kw_only=True):
 class GiveState(Effect, frozen=True, kw_only=True):
     """Give a process the state that one member had at the view that adds the process, before anything else.
 
-    ``blocks`` are those into which that member has cut its state; a state without blocks comes as one empty block.
-    ``origin`` is the view in which this state was started anew, or 0 if it never was.
+    ``blocks`` are those into which that member has split its state; a state without blocks arrives as one empty block.
+    ``origin`` is the view in which this state was reset, or 0 if it never was.
     """
 
     process: Address
@@ -370,8 +369,8 @@ class GiveState(Effect, frozen=True, kw_only=True):
 class StateLost(Effect, frozen=True, kw_only=True):
     """Tell a joiner that the state is lost; it starts a new one, in the view ``origin``.
 
-    This happens only when the sites of all have failed who had the state at the join, or when their processes have
-    crashed before they handed it over.
+    This happens only if every member that had the state at the join has lost its site, or has crashed before handing
+    the state over.
     """
 
     process: Address
@@ -384,7 +383,7 @@ class OpenBulk(Effect, frozen=True, kw_only=True):
     """Send these blocks to a joiner through a separate channel, which replaces an earlier one from here to the joiner.
 
     At the other end, each block goes to ``bulk_received``. If the channel breaks, ``bulk_broken`` is called. A joiner
-    may have channels from several donors at once, for one that was slow may answer late: none replaces another.
+    may have channels from several donors at once, because a slow one may answer late. All are kept.
     """
 
     to: Address
@@ -399,3 +398,5 @@ TransferEffect = ActionTaken | SendToSite | TakeState | GiveState | StateLost | 
 
 
 SiteEffect = TransferEffect | SetTimerFor | RecordSiteView | Notify | Cease
+
+keep_old_names(__name__)

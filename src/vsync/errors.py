@@ -1,8 +1,8 @@
-"""Errors. Each message tells the reader what was expected, what came, and what to do.
+"""The exceptions of vsync. Each message begins with the problem, and then says what to do.
 
 *Protocol errors* come from the state machines: a caller or a peer broke the rules of a protocol. The machine's state is
 then the same as before the offending input. *Input errors* and *engine errors* come from the commands: whoever runs the
-command can correct the input, or repair the installation or the computer.
+command can correct the input, or fix the installation.
 
 Suspicions, exclusions and the loss of a majority are not errors but ordinary outcomes. The machines report them as
 effects.
@@ -33,7 +33,7 @@ class InputError(VsyncError):
 
 
 class EngineError(VsyncError):
-    """A checking engine failed, so there is no result: no Java, for instance, or no memory, or unreadable output."""
+    """A checking engine failed, so there is no result: Java is missing, for instance, or memory ran out."""
 
     exit_code: ClassVar[int] = 2
 

@@ -30,6 +30,7 @@ from typing import Any, TypeVar
 
 from attrs import field, frozen
 
+from vsync.compat.values import FormerAttrsClass
 from vsync.errors import LocalProtocolError
 from vsync.types import Address
 
@@ -124,7 +125,7 @@ class Field:
         return f"{self.name}: {self.type} = {shown(self.value)}"
 
 
-class SymbolTable:
+class SymbolTable(FormerAttrsClass):
     """The contents of a message: fields with different names, sorted by name.
 
     Applications make tables with ``SymbolTable.of`` and ``with_field``. The constructor is for the protocols: it also

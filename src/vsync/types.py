@@ -1,8 +1,8 @@
 """Addresses and views: the values that all state machines share.
 
-An address is 8 bytes and names a site, a process or a group. A process lives at a site. A site that comes back after a
+An address is 8 bytes and names a site, a process or a group. A process runs at a site. A site that restarts after a
 crash has a new incarnation number, so none of its addresses occurs twice. A view lists the members of a group, oldest
-first. All members agree on this list, so the place in it serves as the member's rank.
+first. All members agree on this list, so a member's position in it serves as its rank.
 
 Spec: VSTypes.
 Paper: Birman and Joseph 1987, sections 2.1, 3.2 (ranks) and 4 (addresses).
@@ -18,6 +18,8 @@ from typing import Annotated, Any, Literal, Self
 
 from msgspec import Meta, Struct
 
+from vsync.compat import keep_old_names
+from vsync.compat.values import FormerAttrsClass
 from vsync.errors import InputError
 
 _LAYOUT = struct.Struct(">HHHBB")  # site, incarnation, the lower part of the number, kind, the upper part
@@ -35,7 +37,7 @@ class Kind(enum.IntEnum):
 
 
 class Unknown(enum.Enum):
-    """The answer of a site that has still to be told. It counts as false, but does not mean that there is none."""
+    """The result of a lookup at a site that has no directory yet. It is false, but does not mean "not found"."""
 
     NOT_KNOWN_YET = "not known yet"
 
@@ -49,25 +51,37 @@ class Unknown(enum.Enum):
 
 
 Natural = Annotated[int, Meta(ge=0, le=2**62 - 1)]
-"""A count, or a number from 0. A site accepts no larger one from another site, so that it can always count on."""
+"""A count, or a number from 0. The upper bound leaves room to increment any number that a peer sends."""
 Ordinal = Annotated[int, Meta(ge=1, le=2**62 - 1)]
 """A number from 1."""
 
 
-class Travels(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, order=True, gc=False):
-    """What sites send each other: a value that never changes, with fields in a fixed order.
+class WireStruct(Struct, frozen=True, array_like=True, forbid_unknown_fields=True, order=True, gc=False):
+    """The base class of what sites send each other: an immutable value with fields in a fixed order.
 
-    ``vsync.wire.codec`` encodes it by the types of its fields. Where several classes may stand, each has a ``tag``.
+    ``vsync.wire.codec`` encodes it by the types of its fields. Each class that is part of a union has a ``tag``.
     """
 
 
-class Address(int):
-    """The 8-byte name of a site, a process or a group.
+Travels = WireStruct  # TEMPORARY
 
-    Fields: ``site`` and ``incarnation`` (1 to 65,535), ``number`` within the incarnation (at most 16,777,215; 0 for the
-    site itself), ``kind``. No number is used twice. An address is also the integer that its bytes make up: comparisons
-    are frequent, and this makes them fast. The order is that of the fields, for numbers up to 65,535.
+
+class Address(int, FormerAttrsClass):
+    """The 8-byte name of a site, a process or a group. No address is ever reused.
+
+    An address is also the integer that its bytes make up, which makes the frequent comparisons fast. Addresses are
+    ordered by their fields, for numbers up to 65,535.
     Source: Birman and Joseph 1987, section 4; there the eighth byte names an entry point of the process.
+
+    Args:
+        site: The number of the site, from 1 to 65,535.
+        incarnation: The incarnation of the site, from 1 to 65,535.
+        number: The number of the process or group within the incarnation, up to 16,777,215, or 0 for the site itself.
+        kind: What the address names.
+
+    Raises:
+        ValueError: If a number is out of range.
+        TypeError: If ``kind`` is not a ``Kind``.
     """
 
     site: int
@@ -78,18 +92,18 @@ class Address(int):
     def __new__(cls, site: int, incarnation: int, number: int = 0, kind: Kind = Kind.SITE) -> Self:
         if not 0 <= site <= SITE_MAX or not 0 <= incarnation <= SITE_MAX or not 0 <= number <= NUMBER_MAX:
             raise ValueError(
-                f"the site and the incarnation of an address go from 0 to {SITE_MAX}, its number to {NUMBER_MAX}; "
-                f"{site}.{incarnation}.{number} came"
+                f"address {site}.{incarnation}.{number} is out of range: site and incarnation go from 0 to {SITE_MAX}, "
+                f"the number from 0 to {NUMBER_MAX}"
             )
         if not isinstance(kind, Kind):
-            raise TypeError(f"the kind of an address is a Kind; {kind!r} came")
+            raise TypeError(f"the kind of an address must be a Kind, not {kind!r}")
         upper, lower = number >> 16, number & 0xFFFF
         address = super().__new__(cls, site << 48 | incarnation << 32 | lower << 16 | kind << 8 | upper)
         vars(address).update(site=site, incarnation=incarnation, number=number, kind=kind)
         return address
 
     def __setattr__(self, name: str, value: object) -> None:
-        raise AttributeError("an address does not change; make another one")
+        raise AttributeError("an address is immutable; create a new one")
 
     __delattr__ = __setattr__  # type: ignore[assignment]
 
@@ -98,28 +112,28 @@ class Address(int):
 
     @classmethod
     def of_site(cls, site: int, incarnation: int = 1) -> Self:
-        """The address of one incarnation of a site."""
+        """Return the address of an incarnation of the site with this number."""
         return cls(site, incarnation)
 
     def process(self, number: int) -> Address:
-        """The address of the process with this number (1 to 16,777,215) at this site."""
+        """Return the address of the process with this number (1 to 16,777,215) at this site."""
         return Address(self.site, self.incarnation, number, Kind.PROCESS)
 
     @functools.cached_property
     def at(self) -> Address:
-        """The site where this process lives; for a site, itself."""
+        """The site where this process runs, or the address itself if it is that of a site."""
         return Address(self.site, self.incarnation)
 
     @functools.cached_property
     def names_something(self) -> bool:
-        """Whether a site, a process or a group can have this address: most numbers begin at 1."""
+        """Whether a site, a process or a group can have this address. Only a site has the number 0."""
         return bool(self.site and self.incarnation) and (self.kind is Kind.SITE) == (self.number == 0)
 
     @functools.cached_property
     def encodable(self) -> int:
-        """The plain number that stands for the address in an encoding.  Errors: ``ValueError`` if it names nothing."""
+        """The plain integer that encodes the address. Raises ``ValueError`` if the address names nothing."""
         if not self.names_something:
-            raise ValueError(f"expected the address of a site, a process or a group; {self} came")
+            raise ValueError(f"{self} is not the address of a site, a process or a group")
         return int(self)
 
     def __bytes__(self) -> bytes:
@@ -128,21 +142,26 @@ class Address(int):
     @classmethod
     @functools.lru_cache(maxsize=1 << 8)  # a run uses few addresses, again and again
     def of_bytes(cls, data: bytes) -> Self:
-        """Read the 8 bytes that ``bytes(address)`` gives.
+        """Return the address that ``bytes(address)`` turned into ``data``.
 
-        Raises ``InputError`` unless there are 8 bytes that name something of a known kind.
+        Raises:
+            InputError: If ``data`` is not 8 bytes that name something of a known kind.
         """
         if len(data) != _LAYOUT.size:
-            raise InputError(f"an address has {_LAYOUT.size} bytes; {len(data)} came")
+            raise InputError(f"an address has {_LAYOUT.size} bytes, not {len(data)}")
         site, incarnation, lower, kind, upper = _LAYOUT.unpack(data)
         number = upper << 16 | lower
         if kind not in tuple(Kind) or (kind == Kind.SITE) != (number == 0):
-            raise InputError(f"these bytes are no address: {data.hex()}")
+            raise InputError(f"these bytes are not an address: {data.hex()}")
         return cls(site, incarnation, number, Kind(kind))
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Read ``2.1`` (a site), ``2.1.3`` (a process) or ``g2.1.3`` (a group)."""
+        """Return the address that is written as ``2.1`` (a site), ``2.1.3`` (a process) or ``g2.1.3`` (a group).
+
+        Raises:
+            InputError: If the text has none of these forms, or a number is out of range.
+        """
         if not isinstance(text, str):
             raise _no_address(text)
         return cls._parsed(text)
@@ -157,7 +176,7 @@ class Address(int):
         try:
             return cls(int(match[2]), int(match[3]), int(match[4] or 0), kind)
         except ValueError as error:
-            raise InputError(f"{error}; write the address of something that exists") from error
+            raise InputError(str(error)) from error
 
     @functools.cached_property
     def _text(self) -> str:
@@ -173,13 +192,17 @@ class Address(int):
 
 
 def _no_address(text: object) -> InputError:
-    return InputError(f"an address looks like 2.1 (a site) or 2.1.3 (a process); {text!r} came")
+    return InputError(f"{text!r} is not an address; an address looks like 2.1 (a site) or 2.1.3 (a process)")
 
 
-class View(Travels, frozen=True, kw_only=True):
-    """The members of a group at one point of its history, oldest first, and the number of the view.
+class View(WireStruct, frozen=True, kw_only=True):
+    """The members of a group at one point of its history.
 
     Spec: VSTypes!View.
+
+    Attributes:
+        id: The number of the view, from 1.
+        members: The members, oldest first.
     """
 
     id: Ordinal
@@ -190,18 +213,23 @@ class View(Travels, frozen=True, kw_only=True):
         return {"id": self.id, "members": [str(member) for member in self.members]}
 
     def rank(self, member: Address) -> int:
-        """The place of a member by age, from 0.  Spec: VSTypes!Rank (there from 1)."""
+        """Return the position of a member, from 0 for the oldest.  Spec: VSTypes!Rank (which counts from 1)."""
         return self.members.index(member)
 
 
-class Group(Travels, frozen=True, kw_only=True):
+class Group(WireStruct, frozen=True, kw_only=True):
     """A process group as the sites know it.
 
-    ``name`` is its symbolic name; ``credentials`` is the digest of what a process needs to join, which only sites see;
-    ``view`` lists the members; ``sharing`` are the members that share the group's state; ``configuration`` has pairs of
-    key and value, sorted by key.
     Spec: Groups.
     Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
+
+    Attributes:
+        address: The address of the group.
+        name: Its symbolic name.
+        credentials: The digest of the credentials that a process needs to join. Only sites see it.
+        view: Its current members.
+        sharing: The members that share the group's state.
+        configuration: Pairs of key and value, sorted by key.
     """
 
     address: Address
@@ -216,14 +244,18 @@ class Group(Travels, frozen=True, kw_only=True):
         return {"group": str(self.address), "name": self.name, "view": self.view.as_json()}
 
 
-class SiteView(Travels, frozen=True, kw_only=True):
+class SiteView(WireStruct, frozen=True, kw_only=True):
     """One view in the agreed sequence of views of the whole system.
 
-    ``id`` is its number in the sequence; ``sites`` are the operational sites, oldest first. The view contains a view of
-    the process group: ``group`` is the number of that view and ``members`` its members, oldest first. If only the sites
-    change, the group's view stays the same.
+    It contains a view of one process group, which stays the same if only the sites change.
 
     Spec: SiteViews.
+
+    Attributes:
+        id: The number of the view in the sequence.
+        sites: The operational sites, oldest first.
+        group: The number of the view of the process group.
+        members: The members of the process group, oldest first.
     """
 
     id: Ordinal
@@ -251,8 +283,8 @@ class MessageId(
 ):
     """The identifier of a message: its sender, and its number among the sender's multicasts.
 
-    Identifiers are in the order of their fields, and so are the integers that they stand for. An identifier is no
-    ``int`` itself, for that takes much longer to make: write ``int(id)`` to compute with one, or to store it.
+    Identifiers are ordered by their fields, and so are their integer values. An identifier is not an ``int`` itself,
+    because that would take much longer to create: write ``int(id)`` to compute with one, or to store it.
     """
 
     sender: Address
@@ -265,3 +297,6 @@ class MessageId(
         return f"{self.sender._text}:{self.number}"
 
     __repr__ = __str__
+
+
+keep_old_names(__name__)

@@ -42,6 +42,8 @@ from typing import Any
 from attrs import define, frozen
 
 from vsync.actions import action
+from vsync.compat import keep_old_names
+from vsync.compat.values import keep_old_signatures
 from vsync.effects import FailureDetectorEffect, SendToSite, SetTimer, Suspect, Trust
 from vsync.errors import LocalProtocolError
 from vsync.messages import Heartbeat, Unheard
@@ -297,7 +299,7 @@ class FailureDetectorMachine:
         longer, pace = broken + broken // 4 + 1, self.pace
         return pace.floor_ms if longer < pace.floor_ms else min(longer, pace.cap_ms)
 
-    def time_out(self, record: Record) -> int:
+    def timeout_for(self, record: Record) -> int:
         """The time-out that follows from a site's record.  Spec: one of FailureDetector!TimeOuts."""
         least, estimate_ms = self.least(record.longest), record.estimator.estimate_ms
         return least if estimate_ms <= least else min(estimate_ms, self.pace.cap_ms)
@@ -415,7 +417,7 @@ class FailureDetectorMachine:
             if interval_ms > record.longest:
                 record.longest = interval_ms
             record.estimator.learn(interval_ms)
-            record.timeout = self.time_out(record)
+            record.timeout = self.timeout_for(record)
         for other in excused:
             self.records[other].since_ms = now_ms
         if silence_ms >= self.pace.floor_ms:
@@ -464,3 +466,7 @@ class FailureDetectorMachine:
             "timeout": {str(site): self.records[site].timeout for site in watched},
             "withdrawn": {str(site): self.records[site].withdrawn for site in watched},
         }
+
+
+keep_old_names(__name__)
+keep_old_signatures(Record)

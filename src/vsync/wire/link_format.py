@@ -37,6 +37,7 @@ from typing import Any
 
 from msgspec import Struct
 
+from vsync.compat import keep_old_names
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.types import Address, Kind
 
@@ -142,9 +143,11 @@ def decode(data: bytes) -> LinkPacket:
 
 @cache
 def _wide_crc32() -> Callable[..., int]:
-    """The same CRC-32, by a faster library. It is imported late: a browser lacks it, and has no wide links."""
-    from zlib_ng import zlib_ng
-
+    """The same CRC-32 from a faster library, if that is installed. It is not available in a browser."""
+    try:
+        from zlib_ng import zlib_ng
+    except ImportError:
+        return zlib.crc32
     return zlib_ng.crc32
 
 
@@ -164,3 +167,6 @@ def _site(data: bytes) -> Address:
     if address.kind is not Kind.SITE or address.incarnation == 0:
         raise RemoteProtocolError(f"the ends of a link are sites, of incarnation 1 or more; {address} came")
     return address
+
+
+keep_old_names(__name__)

@@ -16,18 +16,18 @@ from vsync.messages import (
     Data,
     DirectoryShown,
     Flush,
-    Gathered,
     Handover,
     Message,
+    MessageBatch,
     NumberGiven,
     NumberNoted,
     NumberProposed,
     ProcessMessage,
-    Propounded,
     Released,
     Report,
     Response,
     Stability,
+    ViewProposal,
     ViewsMessage,
     messages_in,
     senders_in,
@@ -61,7 +61,7 @@ def _of_views(packet: ViewsMessage) -> str | None:
     match packet:
         case Response(proposal=proposal) if proposal:
             views = (*views, proposal.view)
-        case Propounded(proposal=proposal):
+        case ViewProposal(proposal=proposal):
             views = (*views, proposal.view)
         case Report(wanted=wanted) if not all(map(_may_change, wanted)):
             return WHO
@@ -104,7 +104,7 @@ def _of_message(message: Message) -> str | None:
     match content:
         case str():
             return CONTENT
-        case Gathered(ids=ids, payloads=payloads) if not 1 < len(ids) == len(payloads):
+        case MessageBatch(ids=ids, payloads=payloads) if not 1 < len(ids) == len(payloads):
             return GATHERED
         case DirectoryShown(groups=groups) if not all(map(_is_group, groups)):
             return GROUP

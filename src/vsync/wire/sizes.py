@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from vsync.errors import LocalProtocolError
-from vsync.messages import Content, Gathered, ProcessMessage
+from vsync.messages import Content, MessageBatch, ProcessMessage
 from vsync.requests import Changing, Creating, Flushing, Joining, Killing, Multicasting, Request
 from vsync.symbol_table import SymbolTable, weight_of_all
 from vsync.wire.codec import BYTES_MAX, PACKET_BYTES_MAX, encode
@@ -47,7 +47,7 @@ def weight(content: Content | SymbolTable) -> int:
     """About how many bytes a content has: for a multicast of a process, those of its texts and other values."""
     if type(content) is ProcessMessage:
         return content.payload.weight
-    if type(content) is Gathered:
+    if type(content) is MessageBatch:
         return weight_of_all(content.payloads)
     if isinstance(content, SymbolTable):
         return content.weight

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, ru
 import vsync
 from support.node_clusters import Live, Log, Member, story, until
 from vsync import tools
-from vsync.messages import Commitment, Interrogation, Proposal, Propounded
+from vsync.messages import Commitment, Interrogation, Proposal, ViewProposal
 from vsync.protocols import lease
 from vsync.protocols.lease import DRIFT, LeaseMachine
 from vsync.protocols.site_views import SiteViewsMachine
@@ -109,7 +109,7 @@ def test_a_postponed_proposal_holds_back_later_messages_only_while_it_can_be_acc
     site = SiteViewsMachine(two, view)
     site.restrict(())
     site.message_received(
-        one, Propounded(views=(view,), proposal=Proposal(ballot=1, view=SiteView(id=2, sites=(one, two)), free=True))
+        one, ViewProposal(views=(view,), proposal=Proposal(ballot=1, view=SiteView(id=2, sites=(one, two)), free=True))
     )
     site.message_received(one, Commitment(views=(view, following)))
     assert (site.accepted, site.view, site.unwanted(), site.may_resume()) == (None, view, {three}, False)

@@ -392,7 +392,7 @@ def test_views_that_do_not_follow_are_refused() -> None:
     """A site refuses views that do not continue those that it has, and keeps its own."""
     one, two = Address(1, 1), Address(2, 1)
     site = SiteViewsMachine(one, SiteView(id=1, sites=(one, two)), recording=False)
-    with pytest.raises(RemoteProtocolError, match="came view 3"):
+    with pytest.raises(RemoteProtocolError, match="sent view 3"):
         site.message_received(two, Commitment(views=(SiteView(id=3, sites=(one, two)),)))
     assert site.current.id == 1
 

@@ -15,8 +15,8 @@ from vsync.effects import GiveState, OpenBulk, SendToSite, TakeState, TransferEf
 from vsync.errors import LocalProtocolError
 from vsync.messages import StateBlock
 from vsync.protocols.link import check_size
-from vsync.protocols.state_blocks import BULK_BYTES_MIN, PIECE_BYTES_MAX, Blocks, Limits, Snapshot, assembled
 from vsync.protocols.state_transfer import StateTransferMachine
+from vsync.protocols.state_transfer.blocks import BULK_BYTES_MIN, PIECE_BYTES_MAX, Blocks, Limits, Snapshot, assembled
 from vsync.types import Address, Kind, View
 from vsync.wire.codec import decode, encode
 
@@ -104,7 +104,7 @@ def test_a_state_that_is_too_large_is_told() -> None:
     machine.group_view_installed(GROUP, FIRST, View(id=0, members=()), frozenset({OLD}), {OLD})
     machine.group_view_installed(GROUP, SECOND, FIRST, frozenset({OLD, NEW}), {OLD})
     before = machine.snapshot()
-    with pytest.raises(LocalProtocolError, match="at most 100 bytes; 101 came"):
+    with pytest.raises(LocalProtocolError, match="101 bytes, but the limit is 100"):
         machine.state_taken(OLD, GROUP, 2, (bytes(50), bytes(51)))
     assert machine.snapshot() == before
     machine.state_taken(OLD, GROUP, 2, (bytes(50), bytes(50)))

@@ -536,7 +536,7 @@ def test_a_block_comes_from_one_that_was_asked() -> None:
     """A joiner ignores blocks from sites that it has not asked."""
     joiner = joined_twice(THERE)
     block = StateBlock(group=GROUP, view=4, joiner=NEW, number=1, total=1, origin=0, data=b"forged")
-    with pytest.raises(RemoteProtocolError, match=r"from 3\.1 came"):
+    with pytest.raises(RemoteProtocolError, match=r"packet from 3\.1"):
         joiner.packet_received(ELSEWHERE, block, {GROUP})
     assert joiner.waiting() == {NEW}
 

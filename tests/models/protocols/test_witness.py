@@ -12,9 +12,8 @@ from hypothesis.stateful import precondition, rule, run_state_machine_as_test
 from models.protocols import test_site_views
 from support.strategies import one_of, some_of
 from vsync.errors import RemoteProtocolError
-from vsync.messages import Commitment, Interrogation, Proposal, Propounded, Refusal
-from vsync.protocols.site_views import SiteViewsMachine
-from vsync.protocols.witness import Votes, WitnessMachine, votes_of
+from vsync.messages import Commitment, Interrogation, Proposal, Refusal, ViewProposal
+from vsync.protocols.site_views import SiteViewsMachine, Votes, WitnessMachine, votes_of
 from vsync.types import Address, SiteView
 
 ONE, TWO, THREE, FOUR = map(Address.of_site, range(1, 5))
@@ -46,7 +45,7 @@ class WitnessSearch(test_site_views.SiteViewsSearch):
 
     def ask_witnesses(self, site, witnesses) -> list:
         machine = self.sites[site]
-        self.step(site, lambda: machine.judge(suspected=witnesses) + machine.count_on(witnesses))
+        self.step(site, lambda: machine.update_suspicions(suspected=witnesses) + machine.count_on(witnesses))
         return [(site, each.to, each.payload) for each in machine.summon()] if site in self.sites else []
 
     def answer(self, site, witness, message) -> None:
@@ -83,7 +82,7 @@ def test_witnesses() -> None:
 def test_a_witness_keeps_its_word() -> None:
     """It tells what it has accepted, refuses earlier ballots, and shows later views."""
     second = SiteView(id=2, sites=(ONE, THREE))
-    proposed = Propounded(views=(FIRST,), proposal=Proposal(ballot=1, view=second, free=True))
+    proposed = ViewProposal(views=(FIRST,), proposal=Proposal(ballot=1, view=second, free=True))
     witness = WitnessMachine(THREE, Votes(), recording=False)
     witness.summoned(ONE, proposed)
     assert witness.summoned(TWO, Interrogation(views=(FIRST,), ballot=2))[0].payload.proposal == proposed.proposal
@@ -98,7 +97,7 @@ def test_sites_are_overruled_only_when_all_others_have_replied() -> None:
     """Spec: SiteViews!Overrule."""
     view = SiteView(id=1, sites=(ONE, TWO, THREE, FOUR))
     one, two = (SiteViewsMachine(site, view, recording=False) for site in (ONE, TWO))
-    assert not one.count_on((), written_off=(THREE, FOUR))
+    assert not one.count_on((), evicted=(THREE, FOUR))
     proposed = one.suspect(THREE, FOUR)[0].payload
     assert one.current == view
     one.message_received(TWO, two.message_received(ONE, proposed)[0].payload)

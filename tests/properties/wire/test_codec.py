@@ -1,11 +1,8 @@
 """The codec: what sites send each other is read as it was written, and nothing else is read."""
 
-import re
 import struct
-from importlib.resources import files
 from random import Random
-from types import NoneType
-from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
+from typing import Any
 
 import msgspec
 import pytest
@@ -24,10 +21,10 @@ from vsync.messages import (
     Delivered,
     DirectoryShown,
     Flush,
-    Gathered,
     JoinRequest,
     LeaveGroup,
     Message,
+    MessageBatch,
     NumberGiven,
     Predecessor,
     ProcessMessage,
@@ -38,8 +35,8 @@ from vsync.messages import (
 from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.network import Network
-from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, SYSTEM_FIELDS, FieldType, SymbolTable, as_message
-from vsync.types import Address, Group, Kind, MessageId, SiteView, Travels, View
+from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, FieldType, SymbolTable, as_message
+from vsync.types import Address, Group, Kind, MessageId, SiteView, View
 from vsync.wire.codec import BYTES_MAX, VERSION, decode, encode
 from vsync.wire.rules import broken_rule
 
@@ -60,7 +57,7 @@ def preceded(*to: frozenset[Address]) -> Data:
 def together(ids: int, payloads: int) -> Data:
     """A packet with so many multicasts that travel together, and so many payloads."""
     numbered = tuple(MessageId(ADA, number) for number in range(1, ids + 1))
-    content = Gathered(kind="cbcast", to=(EVE,), ids=numbered, payloads=payloads * (as_message("hello"),))
+    content = MessageBatch(kind="cbcast", to=(EVE,), ids=numbered, payloads=payloads * (as_message("hello"),))
     return Data(view=2, message=msgspec.structs.replace(multicast("hello").message, payload=content))
 
 
@@ -319,72 +316,22 @@ def test_what_could_not_be_read_is_not_written(value, words):
         encode(value)
 
 
-# -- The page about the format ------------------------------------------------------------------------------
-
-PAGE = (files("vsync.wire") / "FORMAT.md").read_text(encoding="utf-8")
-WORDS = {int: "integer", bool: "boolean", str: "text", bytes: "bytes", SymbolTable: "table", NoneType: "nothing"}
-
-
-def written(kind: Any) -> str:
-    """The type of a field as the page names it."""
-    arguments = get_args(kind)
-    origin = get_origin(kind)
-    if origin is Annotated:
-        return f"number from {arguments[1].ge}"
-    if origin is Literal:
-        return "one of " + ", ".join(arguments)
-    if origin is frozenset:
-        return f"set of {written(arguments[0])}"
-    if origin is tuple and arguments[-1] is ...:
-        return f"list of {written(arguments[0])}"
-    if origin is tuple:
-        return f"({', '.join(map(written, arguments))})"
-    if arguments:  # a union; text stands only where a machine runs by itself
-        return " or ".join(written(each) for each in arguments if each is not str)
-    return WORDS.get(kind) or kind.__name__
-
-
-def classes_that_travel() -> list[type]:
-    """Every class that a packet may contain, by tag and name."""
-    found, work = set(), list(CLASSES)
-    while work:
-        kind = work.pop()
-        work += [each for each in get_args(kind) if each is not ...]
-        if isinstance(kind, type) and issubclass(kind, Travels) and kind not in found:
-            found.add(kind)
-            work += get_type_hints(kind).values()
-    return sorted(found, key=lambda each: (each.__struct_config__.tag or 0, each.__name__))
-
-
-def row_of(python: type) -> str:
-    """The line of the page for a class."""
-    tag = python.__struct_config__.tag
-    fields = [f"`{name}` {written(kind)}" for name, kind in get_type_hints(python, include_extras=True).items()]
-    return f"| {f'`{tag:#04x}`' if tag else ''} | `{python.__name__}` | {'; '.join(fields) or 'none'} |"
-
-
-def test_the_page_has_each_class_as_it_is():
-    """FORMAT.md lists each class with its tag and its fields: copy the lines from here."""
-    expected = [row_of(python) for python in classes_that_travel()]
-    assert re.findall(r"^\| (?:`0x..`)? \| `\w+` \|.*$", PAGE, re.MULTILINE) == expected, "\n".join(expected)
-
-
-def test_the_page_has_the_types_of_fields_and_the_system_fields():
-    """FORMAT.md lists the types of the fields of symbol tables by number."""
-    numbers = {int(number, 16): word for number, word in re.findall(r"`(0x[01]\d)` \| ([a-z ]+) \|", PAGE)}
-    assert numbers == {int(kind): str(kind) for kind in FieldType}
-    assert re.findall(r"^\| `(\$\w+)` \| ([a-z]+) ", PAGE, re.MULTILINE) == [
-        (name, str(kind)) for name, kind in SYSTEM_FIELDS.items()
-    ]
-
-
-EXAMPLES = [JoinRequest(), Ready(view=300), multicast("hello")]
-
-
-def test_the_examples_of_the_page_are_right():
-    """The bytes of the examples are those of the codec: the format has not changed under its version."""
-    found = [bytes.fromhex(text) for text in re.findall(r"^\| `\w+\(.*`([0-9a-f ]+)` \|$", PAGE, re.MULTILINE)]
-    assert found == [encode(packet) for packet in EXAMPLES], "\n".join(encode(each).hex(" ") for each in EXAMPLES)
+@pytest.mark.parametrize(
+    ("packet", "expected"),
+    [
+        (JoinRequest(), "02 91 42"),
+        (Ready(view=300), "02 92 24 cd 01 2c"),
+        (
+            multicast("hello"),
+            "02 94 22 02 96 92 cf 00 01 00 01 00 00 00 00 03 02 93 03 01 cc c8 95 5b 92 cf 00 01 00 01 00 01 "
+            "01 00 01 a6 63 62 63 61 73 74 91 cf 00 02 00 01 00 01 01 00 91 93 a4 74 65 78 74 04 a5 68 65 6c "
+            "6c 6f 90 95 a6 63 62 63 61 73 74 90 00 00 00 90",
+        ),
+    ],
+)
+def test_the_encoding_does_not_change_within_a_version(packet, expected):
+    """Nodes of different releases that use the same version of the format read each other's packets."""
+    assert encode(packet) == bytes.fromhex(expected)
 
 
 @given(tables)

@@ -13,7 +13,7 @@ from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
 
 from vsync.symbol_table import Field, FieldType, SymbolTable
-from vsync.types import Address, Group, Kind, MessageId, Ordinal, SiteView, Travels, View
+from vsync.types import Address, Group, Kind, MessageId, Ordinal, SiteView, View, WireStruct
 from vsync.wire import codec, link_format
 from vsync.wire.link_format import Fragment, LinkPacket
 from vsync.wire.rules import broken_rule
@@ -60,7 +60,7 @@ class Sampler:
                 return tuple(self.value(arguments[0]) for _ in range(self._length()))
             case origin if origin is tuple:
                 return tuple(map(self.value, arguments))
-        if issubclass(kind, Travels):
+        if issubclass(kind, WireStruct):
             return self.record(kind)
         return self._plain(kind)
 
@@ -81,7 +81,7 @@ class Sampler:
         assert kind is SymbolTable, f"no samples of {kind}"
         return self.table()
 
-    def record(self, python: type[Travels]) -> Any:
+    def record(self, python: type[WireStruct]) -> Any:
         """A random value of a class."""
         if python is SiteView:
             return self.site_view()

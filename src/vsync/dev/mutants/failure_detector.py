@@ -17,7 +17,7 @@ from vsync.types import Address
 @mutant("FailureDetector", "failure detector", "MistakesInv")
 def never_adapts(plant: Planting) -> None:
     """The time-out stays what it was.  (MCFailureDetector_NeverAdapts.)"""
-    plant.setattr(FailureDetectorMachine, "time_out", lambda self, record: record.timeout)
+    plant.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
 
 
 @mutant("FailureDetector", "failure detector", "OverloadProp")
@@ -36,10 +36,10 @@ def forgets(plant: Planting) -> None:
 def jacobson_alone(plant: Planting) -> None:
     """The time-out follows only the estimator, which forgets long silences."""
 
-    def time_out(self: FailureDetectorMachine, record: Record) -> int:
+    def timeout_for(self: FailureDetectorMachine, record: Record) -> int:
         return min(max(self.pace.floor_ms, record.estimator.estimate_ms), self.pace.cap_ms)
 
-    plant.setattr(FailureDetectorMachine, "time_out", time_out)
+    plant.setattr(FailureDetectorMachine, "timeout_for", timeout_for)
 
 
 @mutant("FailureDetector", "failure detector", "MistakesInv")
@@ -94,7 +94,9 @@ def trusts_for_good(plant: Planting) -> None:
 @mutant("FailureDetector", "failure detector", "StrongCompletenessProp")
 def no_cap(plant: Planting) -> None:
     """The time-out has no upper limit."""
-    plant.setattr(FailureDetectorMachine, "time_out", lambda self, record: max(self.pace.floor_ms, 5 * record.longest))
+    plant.setattr(
+        FailureDetectorMachine, "timeout_for", lambda self, record: max(self.pace.floor_ms, 5 * record.longest)
+    )
 
 
 @mutant("FailureDetector", "failure detector", "PatientInv")

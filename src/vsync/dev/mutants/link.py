@@ -13,11 +13,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
-import vsync.protocols.link
 import vsync.wire.link_format
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import LinkEffect, ResumeSending, SendDatagram
-from vsync.protocols.link import LinkMachine, Links
+from vsync.protocols.link import LinkMachine, Links, links
 from vsync.site.linked_site import LinkedSite
 from vsync.types import Address
 from vsync.wire.link_format import LinkPacket
@@ -26,13 +25,13 @@ from vsync.wire.link_format import LinkPacket
 @mutant("Link", "link", "DeliveryIntegrity")
 def takes_what_was_for_another(plant: Planting) -> None:
     """Datagrams for an earlier incarnation are accepted (JGroups, pull request 515)."""
-    plant.setattr(vsync.protocols.link, "meant", lambda who, packet: packet.to.site == who.site)
+    plant.setattr(links, "meant", lambda who, packet: packet.to.site == who.site)
 
 
 @mutant("Link", "link", "OldIncarnationInv")
 def listens_to_the_old(plant: Planting) -> None:
     """Datagrams from an earlier incarnation are accepted although a newer one is known."""
-    plant.setattr(vsync.protocols.link, "fresh", lambda oldest, packet: True)
+    plant.setattr(links, "fresh", lambda oldest, packet: True)
 
 
 @mutant("Link", "link", "NoDuplication")
@@ -79,14 +78,14 @@ def acknowledges_news_only(plant: Planting) -> None:
 @mutant("Link", "link", "DeliveryProp")
 def loses_the_timer(plant: Planting) -> None:
     """After a partial acknowledgement, the timer is not set again (quicly, pull request 112)."""
-    advanced = LinkMachine._advanced
+    advanced = LinkMachine._on_new_acknowledgement
 
     def forgetful(self: LinkMachine) -> list[LinkEffect]:
         effects = advanced(self)
         self.deadlines.pop("retransmit", None)
         return effects
 
-    plant.setattr(LinkMachine, "_advanced", forgetful)
+    plant.setattr(LinkMachine, "_on_new_acknowledgement", forgetful)
 
 
 @mutant("Link", "link", "DeliveryProp")

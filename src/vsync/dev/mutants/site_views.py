@@ -10,11 +10,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
-import vsync.protocols.site_views
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import SiteViewsEffect
 from vsync.messages import Change, Proposal
-from vsync.protocols.site_views import SiteViewsMachine
+from vsync.protocols.site_views import SiteViewsMachine, agreement, majority, successor, whom
 from vsync.types import Address, SiteView
 
 
@@ -27,18 +26,16 @@ def commits_without_a_majority(plant: Planting) -> None:
 @mutant("SiteViews", "site views", "MajorityInv")
 def a_minority_goes_on(plant: Planting) -> None:
     """A view is proposed although it lacks a majority of the previous one."""
-    majority = vsync.protocols.site_views.majority
 
     def generous(part: Any, whole: tuple[Address, ...]) -> bool:
         return isinstance(part, tuple) or majority(part, whole)
 
-    plant.setattr(vsync.protocols.site_views, "majority", generous)
+    plant.setattr(agreement, "majority", generous)
 
 
 @mutant("SiteViews", "site views", "AgeInv")
 def joiners_come_first(plant: Planting) -> None:
     """New members are ranked first, as if they were the oldest."""
-    successor = vsync.protocols.site_views.successor
 
     def reversed_age(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
         after = successor(view, changes)
@@ -46,21 +43,20 @@ def joiners_come_first(plant: Planting) -> None:
         stay = [x for x in after.members if x in view.members]
         return replace(after, members=(*new, *stay))
 
-    plant.setattr(vsync.protocols.site_views, "successor", reversed_age)
+    plant.setattr(agreement, "successor", reversed_age)
 
 
 @mutant("SiteViews", "site views", "GroupInv")
 def replaces_the_group_at_once(plant: Planting) -> None:
     """When all members are gone, new ones are admitted in the same view, so nobody knows the group's state."""
-    successor = vsync.protocols.site_views.successor
 
     def hasty(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
         after = successor(view, changes)
-        failed = vsync.protocols.site_views.whom(changes, "fail")
-        started = tuple(x for x in vsync.protocols.site_views.whom(changes, "start") if x.at not in failed)
+        failed = whom(changes, "fail")
+        started = tuple(x for x in whom(changes, "start") if x.at not in failed)
         return replace(after, members=started) if view.members and not after.members else after
 
-    plant.setattr(vsync.protocols.site_views, "successor", hasty)
+    plant.setattr(agreement, "successor", hasty)
 
 
 @mutant("SiteViews", "site views", "InstalledInv")

@@ -10,9 +10,9 @@ from collections.abc import Callable
 
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import TakeState, TransferEffect
-from vsync.protocols.state_blocks import Blocks
-from vsync.protocols.state_inbox import Inbox, ToPass
 from vsync.protocols.state_transfer import MemberMachine, StateTransferMachine
+from vsync.protocols.state_transfer.blocks import Blocks
+from vsync.protocols.state_transfer.inbox import Inbox, ProcessInput
 from vsync.types import Address
 
 
@@ -48,7 +48,7 @@ def goes_on_without_the_last_block(plant: Planting) -> None:
 def hands_over_updates_before_the_state(plant: Planting) -> None:
     """Messages for a joiner are delivered before its state has arrived."""
 
-    def through(self: Inbox, effect: ToPass) -> list[ToPass]:
+    def through(self: Inbox, effect: ProcessInput) -> list[ProcessInput]:
         return [effect]
 
     plant.setattr(Inbox, "put", through)
@@ -59,7 +59,7 @@ def drops_what_waits_for_the_state(plant: Planting) -> None:
     """Messages that arrive for a joiner before its state are lost."""
     begin = Inbox.begin
 
-    def forgetful(self: Inbox, group: Address, take: Callable[[int], list[TakeState]]) -> list[ToPass]:
+    def forgetful(self: Inbox, group: Address, take: Callable[[int], list[TakeState]]) -> list[ProcessInput]:
         return [each for each in begin(self, group, take) if isinstance(each, TakeState)]
 
     plant.setattr(Inbox, "begin", forgetful)
@@ -110,7 +110,7 @@ def the_oldest_joiner_is_not_the_first(plant: Planting) -> None:
 @mutant("StateTransfer", "state transfer", "NothingLeftBehindInv")
 def remembers_groups_that_are_over(plant: Planting) -> None:
     """A packet that arrives after the last view of its group is kept for ever."""
-    plant.setattr(StateTransferMachine, "_is_over", lambda self, group, groups: False)
+    plant.setattr(StateTransferMachine, "_has_ended", lambda self, group, groups: False)
 
 
 @mutant("StateTransfer", "state transfer", "LostOnlyWithAllProp")

@@ -29,10 +29,10 @@ from vsync.messages import (
     Commitment,
     Interrogation,
     Proposal,
-    Propounded,
     Refusal,
     Report,
     Response,
+    ViewProposal,
     ViewsMessage,
 )
 from vsync.protocols.site_views import SiteViewsMachine
@@ -270,7 +270,7 @@ class SiteViewsStage(Stage):
                 return self.packet_record("interrogation", message, ballot)
             case Response(ballot=ballot, proposal=proposal):
                 return self.packet_record("response", message, ballot, proposal)
-            case Propounded(proposal=proposal):
+            case ViewProposal(proposal=proposal):
                 return self.packet_record("proposal", message, proposal.ballot, proposal)
             case Accepted(ballot=ballot):
                 return self.packet_record("acknowledgement", message, ballot)

@@ -1,26 +1,7 @@
-"""State transfer: a process that joins a group gets the state that one member had at the view that adds it.
+"""The state transfers of one site: its inputs, and the choice of the next action of its members.
 
-The state is sent in blocks, of any size, while the other members go on. When a view has joiners, each older member
-takes a snapshot of its state. Whatever is delivered to a joiner waits until the joiner has its state. Then
-
-1. the joiner asks its elders, who were in the group before it, one after the other, the oldest first;
-2. this donor sends the blocks, at most a window ahead of the acknowledgements; if the state is large, it hands the
-   blocks to a bulk channel instead;
-3. when the joiner has all blocks, it gets its state, then everything that has waited, in order; it tells its elders,
-   which forget a snapshot when no joiner needs it any more.
-
-Members cut their states as they like, and may have delivered concurrent messages in different orders. So a joiner takes
-all blocks from one donor. If the site of the donor fails, the joiner forgets what it has, and asks the next elder.
-
-A snapshot stays at its site when the member leaves or crashes, as long as a joiner needs it. If the process crashes
-before it has handed over its state, the site tells the joiners that ask for it.
-
-The joiners of a group are served one after the other, the oldest first. If a joiner has no elder left to ask, the state
-is lost (``StateLost``). The joiner then starts with a new state, like the creator of a group: it gets what has waited,
-and gives the younger members their state.
-
-Each site has one ``StateTransferMachine``. It has a ``MemberMachine`` for each local process in a group with a state. A
-site passes it each view of the sites and of a group, and everything else that is for a process::
+Each site has one ``StateTransferMachine``, which has a ``MemberMachine`` for each local process in a group with a
+state. The site passes it each view of the sites and of a group, and every event for a process::
 
     effects = transfer.site_view_installed(sites)
     effects += transfer.group_view_installed(group, view, previous, with_state, running)  # TakeState at old members
@@ -30,16 +11,14 @@ site passes it each view of the sites and of a group, and everything else that i
     effects += transfer.pass_on(ForProcess(process=process, effect=Deliver(message=m)))
     effects += transfer.packet_received(site, packet)  # a TransferPacket from another site
 
-A process makes no requests while it waits for a state (``waiting``). Everything for it waits, from all its groups, in
-its inbox (``vsync.protocols.state_inbox``), which also says why no two processes wait for each other.
+A process makes no requests while it waits for a state (``waiting``). Its events from all its groups are buffered in its
+``Inbox``, whose module also explains why processes never wait for each other in a cycle.
 
 The driver must carry out the effects in order. For ``TakeState``, it asks the process for its state at that point of
-its events, and passes the blocks to ``state_taken``, even if the process has left the group meanwhile. For
-``GiveState``, it gives the process its state. ``ForProcess`` is what was passed on. ``with_state`` names all members of
-the view that share the group's state: the founder, and those that asked for the state when they joined.
+its events, and passes the blocks to ``state_taken``, even if the process has left the group in the meantime. For
+``GiveState``, it gives the process its state. ``ForProcess`` is an event that was passed on.
 
 Spec: StateTransfer.
-Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
 """
 
 from __future__ import annotations
@@ -47,7 +26,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Collection
 from itertools import chain
-from typing import Any
+from typing import Any, assert_never
 
 from attrs import define, field
 
@@ -62,41 +41,35 @@ from vsync.messages import (
     TransferDone,
     TransferPacket,
 )
-from vsync.protocols.state_blocks import BULK_BYTES_MIN, WINDOW, Blocks, Limits, Snapshot
-from vsync.protocols.state_inbox import Inbox, ToPass
-from vsync.protocols.state_member import MemberMachine, Request
+from vsync.protocols.state_transfer.blocks import Blocks, Limits
+from vsync.protocols.state_transfer.inbox import Inbox, ProcessInput
+from vsync.protocols.state_transfer.member import MemberMachine
 from vsync.types import Address, MessageId, View
-
-__all__ = [
-    "BULK_BYTES_MIN", "WINDOW", "Blocks", "Limits", "MemberMachine", "Request", "Snapshot", "StateTransferMachine",
-]  # fmt: skip
-
 
 _NOBODY = frozenset[Address]()
 
 
 @define
 class _Group:
-    """What a site knows of a group.
+    """What a site knows of a group."""
 
-    ``view`` is the number of its view, ``with_state`` the members that share the state, ``early`` packets about later
-    views; ``here`` are the machines of its local members, by address.
-    """
-
-    view: int = 0
-    with_state: frozenset[Address] = frozenset()
-    early: list[tuple[Address, TransferPacket]] = field(factory=list)
-    here: list[MemberMachine] = field(factory=list)
+    view: int = 0  # the number of its current view
+    with_state: frozenset[Address] = frozenset()  # the members that share the state
+    early: list[tuple[Address, TransferPacket]] = field(factory=list)  # packets about later views, with their senders
+    here: list[MemberMachine] = field(factory=list)  # its local members, sorted by address
 
 
 class StateTransferMachine:
-    """The state transfers of one site; the head of the module shows how to use it.
+    """The state transfers of one site. The docstring of this module shows how to drive it.
 
-    Arguments: ``who`` is the site; ``limits`` bounds the blocks in flight; with ``recording``, actions record their
-    trace lines.
+    The main inputs are ``site_view_installed``, ``group_view_installed``, ``pass_on``, ``packet_received``,
+    ``state_taken``, ``process_crashed``, ``bulk_received`` and ``bulk_broken``. Each returns the effects that the
+    caller must carry out, in order.
 
-    Inputs: ``site_view_installed``, ``group_view_installed``, ``pass_on``, ``packet_received``, ``state_taken``,
-    ``process_crashed``, ``bulk_received``, ``bulk_broken``. Each returns its effects, to be carried out in that order.
+    Args:
+        who: The address of the site.
+        limits: The window and the sizes of transfers.
+        recording: Whether each action also returns an ``ActionTaken`` for the trace.
     """
 
     def __init__(self, who: Address, limits: Limits | None = None, *, recording: bool = True) -> None:
@@ -105,17 +78,17 @@ class StateTransferMachine:
         self.recording = recording
         self.members: dict[tuple[Address, Address], MemberMachine] = {}  # by group and process
         self.inboxes: dict[Address, Inbox] = {}  # of the running processes that are members
-        self.sites: frozenset[Address] | None = None  # those that work, once that is known
+        self.sites: frozenset[Address] | None = None  # the sites of the current view, once it is known
         self._groups: dict[Address, _Group] = {}
-        self._left: dict[Address, list[MemberMachine]] = {}  # by group: local members that have left, and owe something
-        self._latest: dict[int, Address] = {}  # for each machine, its latest group that had a view here
+        self._left: dict[Address, list[MemberMachine]] = {}  # by group: former members that joiners still need
+        self._latest: dict[int, Address] = {}  # for each host, its latest group that had a view here
 
     # -- Inputs ---------------------------------------------------------------------------------
 
     def site_view_installed(self, sites: Collection[Address]) -> list[TransferEffect]:
-        """Take the next view of the sites: a joiner gives up elders whose sites have failed."""
+        """Handle the next view of the sites: joiners stop waiting for elders whose sites have failed."""
         self.sites = frozenset(sites)
-        return self._settle([], *dict.fromkeys(group for (group, _), member in self.members.items() if member.waits))
+        return self._run([], *dict.fromkeys(group for (group, _), member in self.members.items() if member.waits))
 
     def group_view_installed(
         self,
@@ -125,21 +98,28 @@ class StateTransferMachine:
         with_state: frozenset[Address],
         running: Collection[Address],
     ) -> list[TransferEffect]:
-        """Take the next view of a group, before any local process is told of it.
+        """Handle the next view of a group. Call this before any local process is told of the view.
 
-        Arguments: ``with_state`` are the members of the view that share the group's state: those that have it, and
-        those that join now and have asked for it; ``running`` are the processes of this site that have not crashed.
-        Errors: ``LocalProtocolError`` if a view was skipped, if ``with_state`` names a process that is not a member, or
-        if it omits a member that shared the state before.
+        Args:
+            group: The group.
+            view: Its new view.
+            previous: The view before it.
+            with_state: The members of the view that share the group's state: those that have it, and those that join
+                now and have asked for it.
+            running: The local processes that have not crashed.
+
+        Raises:
+            LocalProtocolError: If a view was skipped, if ``with_state`` names a process that is not a member, or if it
+                omits a member that shared the state before.
         """
         known = self._groups.get(group) or _Group()
         before = known.with_state
         if view.id != previous.id + 1 or known.view not in (0, previous.id):
-            raise LocalProtocolError(f"views of {group} come one after the other; after {previous.id} came {view.id}")
+            raise LocalProtocolError(f"view {view.id} of {group} is out of order; pass each view once, in order")
         if not with_state.issubset(view.members) or not before.intersection(view.members) <= with_state:
             raise LocalProtocolError(
-                f"with_state has to name all members of {group} who share its state, {sorted(before)} among them "
-                f"as far as they are still members; {sorted(with_state)} came, for the members {view.members}"
+                f"with_state is {sorted(with_state)}, but it must name only members of {group} {view.members}, "
+                f"including those that shared the state before {sorted(before)}"
             )
         self._latest[group.site] = max(group, self._latest.get(group.site, group))
         self._groups[group] = known
@@ -148,7 +128,7 @@ class StateTransferMachine:
         if known.here or known.early or group in self._left or self.who in [p.at for p in with_state]:
             sharing = View(id=view.id, members=tuple([p for p in view.members if p in with_state]))
             newcomers = with_state.difference(previous.members) if view.id > 1 else _NOBODY
-            effects = self._settle(self._take_view(group, sharing, newcomers, running), group)
+            effects = self._run(self._handle_view(group, sharing, newcomers, running), group)
         if not view.members:
             del self._groups[group]
             self._left.pop(group, None)
@@ -167,122 +147,37 @@ class StateTransferMachine:
         return member.first_asked_by(view) if member else ()
 
     def anyone_waits(self) -> bool:
-        """Whether some local process does."""
+        """Whether any local process waits for a state or a welcome."""
         for inbox in self.inboxes.values():
             if inbox.waiting:
                 return True
         return False
 
     def await_welcome(self, process: Address, group: Address) -> None:
-        """Let everything for a local process wait until it is welcomed in a group that it joins now."""
+        """Buffer all events for a local process until it is welcomed to the group that it joins now."""
         self.inboxes.setdefault(process, Inbox()).await_welcome(group)
 
     def welcomed(self, process: Address, group: Address) -> list[TransferEffect]:
-        """Tell a local process what has waited for its welcome in this group."""
+        """Release the events that were buffered until the process was welcomed to this group."""
         inbox = self.inboxes.get(process)
-        return self._go_on(process, inbox.welcomed(group)) if inbox else []
+        return self._release(process, inbox.welcomed(group)) if inbox else []
 
     def never_joined(self, process: Address, group: Address, lost: frozenset[MessageId]) -> list[TransferEffect]:
-        """Tell a local process what has waited, but nothing of this group, which it has left without a welcome."""
+        """Release the buffered events of a process that left a group unwelcomed, except those of that group."""
         inbox = self.inboxes.get(process)
-        return self._go_on(process, inbox.never_joined(group, lost)) if inbox else []
+        return self._release(process, inbox.never_joined(group, lost)) if inbox else []
 
     def pass_on(self, effect: ForProcess | TakeState) -> list[TransferEffect]:
-        """Pass something on to a local process: at once, or after its state if it waits for one.
+        """Pass an event to a local process: at once, or after its state if it waits for one.
 
         A message counts as an update in each group that it goes to and that the process is in.
         """
         inbox = self.inboxes.get(effect.process)
         passed = inbox.put(effect) if inbox else [effect]
-        return [*self._heard(effect), *passed]
+        return [*self.record_update(effect), *passed]
 
-    def packet_received(
-        self, site: Address, packet: TransferPacket, groups: Collection[Address]
-    ) -> list[TransferEffect]:
-        """Take a packet from another site.
-
-        Arguments: ``site`` is that site; ``groups`` are all groups that have members, as far as this site knows.
-        Errors: ``RemoteProtocolError`` for a packet that no correct site sends.
-        """
-        self.check(site, packet)
-        over = self._is_over(packet.group, groups)
-        return self._settle([] if over else self._take_packet(site, packet), packet.group)
-
-    def check(self, site: Address | None, packet: TransferPacket) -> None:
-        """Raise ``RemoteProtocolError`` for a packet that no correct site sends.  Spec: StateTransfer!Genuine.
-
-        ``site`` is None for packets from a bulk channel: a donor has opened that, and its packets name no sender.
-        """
-        match packet:
-            case StateAsked(joiner=joiner, donor=donor) | BlockReceived(joiner=joiner, donor=donor):
-                right = joiner.at == site and donor.at == self.who
-            case StateDeclined(joiner=joiner, donor=donor):
-                right = joiner.at == self.who and donor.at == site
-            case TransferDone(joiner=joiner):
-                right = joiner.at == site
-            case StateBlock(joiner=joiner, number=number, total=total, transfer=transfer):
-                member = self.members.get((packet.group, joiner))
-                awaits = member if member and member.join_view == packet.view else None  # else: an earlier join
-                known = awaits.total if awaits and awaits.blocks and awaits.transfer == transfer else total
-                elder = awaits is None or site is None or awaits.has_elder(site)
-                right = elder and joiner.at == self.who and 1 <= number <= total == known
-        if not right or packet.view < 1:
-            raise RemoteProtocolError(
-                f"expected a packet from the site of its sender, for a process of {self.who}, about a view from 1 on; "
-                "and blocks, of one state always as many, from those who were in the group before: "
-                f"from {site} came {packet}: drop it"
-            )
-
-    def state_taken(self, process: Address, group: Address, view: int, blocks: Blocks) -> list[TransferEffect]:
-        """Take the blocks of a process's state, for which ``TakeState`` asked; the process may have left meanwhile.
-
-        Errors: ``LocalProtocolError`` for a state that is larger than the limit. The site then waits for a shorter one.
-        """
-        member = self._member_in(group, process, view)
-        if member is None:
-            return []
-        member.state_taken(view, blocks)
-        return self._settle([], group)
-
-    def process_crashed(self, process: Address) -> list[TransferEffect]:
-        """Note that a local process has crashed. The site still gives the states that the process has handed over."""
-        self.inboxes.pop(process, None)
-        stopped = [member for member in self._machines() if member.who == process]
-        for member in stopped:
-            member.stopped = True
-        return self._settle([], *dict.fromkeys(member.group for member in stopped))
-
-    def state_withheld(self, process: Address, group: Address) -> list[TransferEffect]:
-        """Note that a process which has left a group will hand over no more states of it."""
-        for member in self._left.get(group, ()):
-            member.stopped |= member.who == process
-        return self._settle([], group)
-
-    def bulk_received(self, block: StateBlock) -> list[TransferEffect]:
-        """Take a block from a bulk channel.
-
-        Errors: ``RemoteProtocolError`` for a block that no correct site sends.
-        """
-        self.check(None, block)
-        return self._settle(self._take_packet(self.who, block), block.group)
-
-    def bulk_broken(self, process: Address, group: Address, *, kept: bool = True) -> list[TransferEffect]:
-        """React to a broken bulk channel: the joiner asks for the rest, or for all blocks if none are kept."""
-        member = self.members.get((group, process))
-        if member is None or not member.waits or member.donor is None or member.all_received:
-            return []
-        return self._settle(member.break_off(kept), group)
-
-    def snapshot(self) -> dict[str, Any]:
-        """The variables of all members here."""
-        members = {f"{process} {group}": member for (group, process), member in sorted(self.members.items())}
-        left = {f"{m.who} {m.group} until {m.left_at}": m for each in self._left.values() for m in each}
-        return {name: member.snapshot() for name, member in (members | left).items()}
-
-    # -- Helpers --------------------------------------------------------------------------------
-
-    def _heard(self, effect: ForProcess | TakeState) -> list[TransferEffect]:
-        """Note an update in each group of the process that the message goes to.  Spec: StateTransfer!HearUpdate."""
+    def record_update(self, effect: ForProcess | TakeState) -> list[TransferEffect]:
+        """Record a delivery as an update in each of its groups, for the trace.  Spec: StateTransfer!HearUpdate."""
         match effect:
             case ForProcess(process=process, effect=Deliver(message=ProcessMessage(id=id, to=to))):
                 hearing = [
@@ -292,8 +187,109 @@ class StateTransferMachine:
             case _:
                 return []
 
+    _heard = record_update  # TEMPORARY
+
+    def packet_received(
+        self, site: Address, packet: TransferPacket, groups: Collection[Address]
+    ) -> list[TransferEffect]:
+        """Handle a packet from another site.
+
+        Args:
+            site: The sender.
+            packet: The packet.
+            groups: All groups that have members, as far as this site knows.
+
+        Raises:
+            RemoteProtocolError: If no correct site would send this packet.
+        """
+        self.check(site, packet)
+        ended = self._has_ended(packet.group, groups)
+        return self._run([] if ended else self._handle_packet(site, packet), packet.group)
+
+    def check(self, site: Address | None, packet: TransferPacket) -> None:
+        """Raise ``RemoteProtocolError`` for a packet that no correct site sends.  Spec: StateTransfer!Genuine.
+
+        ``site`` is None for packets from a bulk channel, which name no sender.
+        """
+        match packet:
+            case StateAsked(joiner=joiner, donor=donor) | BlockReceived(joiner=joiner, donor=donor):
+                genuine = joiner.at == site and donor.at == self.who
+            case StateDeclined(joiner=joiner, donor=donor):
+                genuine = joiner.at == self.who and donor.at == site
+            case TransferDone(joiner=joiner):
+                genuine = joiner.at == site
+            case StateBlock(joiner=joiner, number=number, total=total, transfer=transfer):
+                member = self.members.get((packet.group, joiner))
+                awaits = member if member and member.join_view == packet.view else None  # None for an earlier join
+                known = awaits.total if awaits and awaits.blocks and awaits.transfer == transfer else total
+                elder = awaits is None or site is None or awaits.has_elder(site)
+                genuine = elder and joiner.at == self.who and 1 <= number <= total == known
+            case _:
+                assert_never(packet)
+        if not genuine or packet.view < 1:
+            raise RemoteProtocolError(
+                f"invalid state transfer packet from {site}: its sender, receiver, view or block number does not "
+                f"match the transfers at {self.who}: {packet}"
+            )
+
+    def state_taken(self, process: Address, group: Address, view: int, blocks: Blocks) -> list[TransferEffect]:
+        """Store the state that ``TakeState`` asked for. The process may have left the group in the meantime.
+
+        Args:
+            process: The process of the ``TakeState``.
+            group: Its group.
+            view: The number of its view.
+            blocks: The state, split into blocks of any size.
+
+        Raises:
+            LocalProtocolError: If the state exceeds ``Limits.state_bytes_max``. The site then waits for a smaller one.
+        """
+        member = self._member_in(group, process, view)
+        if member is None:
+            return []
+        member.state_taken(view, blocks)
+        return self._run([], group)
+
+    def process_crashed(self, process: Address) -> list[TransferEffect]:
+        """Note that a local process has crashed. The site still serves the snapshots that it has handed over."""
+        self.inboxes.pop(process, None)
+        stopped = [member for member in self._machines() if member.who == process]
+        for member in stopped:
+            member.stopped = True
+        return self._run([], *dict.fromkeys(member.group for member in stopped))
+
+    def state_withheld(self, process: Address, group: Address) -> list[TransferEffect]:
+        """Note that a process which has left a group will hand over no more states of it."""
+        for member in self._left.get(group, ()):
+            member.stopped |= member.who == process
+        return self._run([], group)
+
+    def bulk_received(self, block: StateBlock) -> list[TransferEffect]:
+        """Handle a block from a bulk channel.
+
+        Raises:
+            RemoteProtocolError: If no correct site would send this block.
+        """
+        self.check(None, block)
+        return self._run(self._handle_packet(self.who, block), block.group)
+
+    def bulk_broken(self, process: Address, group: Address, *, kept: bool = True) -> list[TransferEffect]:
+        """React to a broken bulk channel: the joiner asks for the rest, or for all blocks if none are kept."""
+        member = self.members.get((group, process))
+        if member is None or not member.waits or member.donor is None or member.all_received:
+            return []
+        return self._run(member.break_off(kept), group)
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables of all local members under their TLA+ names."""
+        members = {f"{process} {group}": member for (group, process), member in sorted(self.members.items())}
+        left = {f"{m.who} {m.group} until {m.left_at}": m for each in self._left.values() for m in each}
+        return {name: member.snapshot() for name, member in (members | left).items()}
+
+    # -- Helpers --------------------------------------------------------------------------------
+
     def _machines(self) -> list[MemberMachine]:
-        """Those of all local members, also of those that have left and still owe something."""
+        """The machines of all local members, including former members that joiners still need."""
         return [*self.members.values(), *(member for _, left in sorted(self._left.items()) for member in left)]
 
     def _in_group(self, group: Address) -> list[MemberMachine]:
@@ -304,7 +300,7 @@ class StateTransferMachine:
         """The machine of a process as a member of this view; it may have left since, and joined again."""
         return next((m for m in self._in_group(group) if m.who == process and m.was_in(view)), None)
 
-    def _take_view(
+    def _handle_view(
         self, group: Address, sharing: View, newcomers: frozenset[Address], running: Collection[Address]
     ) -> list[TransferEffect]:
         """Tell the local members, and those that have left, who shares the state in the next view of a group."""
@@ -316,17 +312,17 @@ class StateTransferMachine:
         for member in left:
             effects += member.hear_end(sharing)
         for member in leaving:
-            effects += self._let_go(member)
+            effects += self._stop_waiting(member)
         here = [process for process in sharing.members if process.at == self.who]
         for process in here:
-            effects += self._hear(group, process, sharing, newcomers, running)
+            effects += self._hear_view(group, process, sharing, newcomers, running)
         known.here = [self.members[group, process] for process in sorted(here)]
         early, known.early = known.early, []
         for site, packet in early:
-            effects += self._take_packet(site, packet)
+            effects += self._handle_packet(site, packet)
         return effects
 
-    def _hear(
+    def _hear_view(
         self,
         group: Address,
         process: Address,
@@ -350,13 +346,13 @@ class StateTransferMachine:
             self.members[group, process] = member
         return self.members[group, process].hear_view(view, newcomers - {process})
 
-    def _let_go(self, member: MemberMachine) -> list[TransferEffect]:
-        """Hand over what has waited for a state that will not come any more, because the process has left."""
+    def _stop_waiting(self, member: MemberMachine) -> list[TransferEffect]:
+        """Release the events that were buffered for a state that will not arrive, because the process has left."""
         waits = member.waits and not member.stopped
         return [*member.inbox.begin(member.group, lambda view: [])] if waits else []
 
-    def _take_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
-        """Take the action that a packet asks for; a packet about a later view waits for that view."""
+    def _handle_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
+        """Take the action for a packet. A packet about a later view waits for that view."""
         known = self._groups.get(packet.group) or self._groups.setdefault(packet.group, _Group())
         if (packet.left if isinstance(packet, StateDeclined) else packet.view) > known.view:
             if not isinstance(packet, StateBlock):  # blocks come only after this site has asked for them in that view
@@ -379,9 +375,11 @@ class StateTransferMachine:
                 if isinstance(packet, StateBlock):
                     return member.receive_block(packet)
                 return member.receive_declined(packet.donor)
+            case _:
+                assert_never(packet)
 
-    def _settle(self, effects: list[TransferEffect], *groups: Address) -> list[TransferEffect]:
-        """Carry out the effects that stay inside the site, and take every action that is due in these groups."""
+    def _run(self, effects: list[TransferEffect], *groups: Address) -> list[TransferEffect]:
+        """Carry out the effects that stay inside the site, and take every enabled action in these groups."""
         out: list[TransferEffect] = []
         work, due = deque(effects), dict.fromkeys(groups)
         while True:
@@ -389,10 +387,10 @@ class StateTransferMachine:
                 match effect := work.popleft():
                     case SendToSite(to=to, payload=payload) if to == self.who:
                         assert isinstance(payload, TransferPacket)
-                        work.extend(self._take_packet(self.who, payload))
+                        work.extend(self._handle_packet(self.who, payload))
                     case GiveState(process=process) | StateLost(process=process):
                         out.append(effect)
-                        if (following := self._begun(process)) is not None:
+                        if (following := self._next_state_of(process)) is not None:
                             due[following] = None
                     case _:
                         out.append(effect)
@@ -404,25 +402,25 @@ class StateTransferMachine:
                 return out
 
     def _next_action(self, group: Address) -> list[TransferEffect] | None:
-        """Take one action that is due in a group, and forget those who have left and owe nothing any more."""
+        """Take one enabled action in a group. If there is none, forget the former members that nobody needs."""
         for member in self._in_group(group):
             if (taken := member.next_action(self.sites)) is not None:
                 return taken
-        if group in self._left and (owing := [member for member in self._left.pop(group) if member.pending]):
-            self._left[group] = owing
+        if group in self._left and (still_needed := [member for member in self._left.pop(group) if member.pending]):
+            self._left[group] = still_needed
         return None
 
-    def _go_on(self, process: Address, due: list[ToPass]) -> list[TransferEffect]:
-        """Hand over what is due to a process; then it may get its next state."""
-        following = self._begun(process)
-        return self._settle([*due], *([following] if following else []))
+    def _release(self, process: Address, due: list[ProcessInput]) -> list[TransferEffect]:
+        """Hand released events to a process, which may then be able to get its next state."""
+        following = self._next_state_of(process)
+        return self._run([*due], *([following] if following else []))
 
-    def _begun(self, process: Address) -> Address | None:
+    def _next_state_of(self, process: Address) -> Address | None:
         """The group whose state a process gets next, if it waits for nothing else before."""
         inbox = self.inboxes.get(process)
         return inbox.next_state if inbox else None
 
-    def _is_over(self, group: Address, groups: Collection[Address]) -> bool:
-        """Whether the group has no members any more. It cannot be a new one: a site numbers its groups in order."""
+    def _has_ended(self, group: Address, groups: Collection[Address]) -> bool:
+        """Whether the group has no members any more. Sites number their groups in order, so it is not a new one."""
         known = chain(self._latest.values(), groups)
         return group not in groups and any(group <= other for other in known if other.site == group.site)

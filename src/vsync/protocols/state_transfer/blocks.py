@@ -1,8 +1,8 @@
-"""The state of a group as it travels: in pieces that fit into packets, whatever blocks the application cuts it into.
+"""Snapshots of a group's state, and how they are split into pieces that fit into packets.
 
-An application gives its state in blocks of any size, and a joiner gets the same blocks. On the way, a larger block is
-several pieces, so that no packet is too large, and the packets of others pass between them. A piece says whether its
-block goes on in the next one.
+An application provides its state in blocks of any size, and a joiner gets the same blocks. A large block is sent as
+several pieces, so that no packet is too large and other packets can be sent in between. Each piece says whether its
+block continues in the next one.
 
 Spec: StateTransfer!Cut, StateTransfer!Assembled.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer: blocks of variable size).
@@ -23,7 +23,7 @@ WINDOW = 8
 BULK_BYTES_MIN = 1 << 20
 """The size in bytes from which a state is sent through a bulk channel."""
 PIECE_BYTES_MAX = 15 << 10
-"""The size in bytes of a piece that goes with the packets of others."""
+"""The size in bytes of a piece that is sent over a link."""
 BULK_PIECE_BYTES_MAX = 1 << 20
 """The size in bytes of a piece in a bulk channel."""
 STATE_BYTES_MAX = 1 << 32
@@ -34,12 +34,14 @@ Blocks = tuple[bytes, ...]
 
 @frozen(kw_only=True)
 class Limits:
-    """The limits of state transfers; give all sites the same.
+    """The limits of state transfers. All sites must use the same limits.
 
-    - ``window``: how many pieces of a state may be in flight to a joiner;
-    - ``bulk_bytes_min``: from how many bytes a state is sent through a bulk channel;
-    - ``piece_bytes_max``, ``bulk_piece_bytes_max``: the size of a piece among other packets, and in a bulk channel;
-    - ``state_bytes_max``: the size of the largest state.
+    Attributes:
+        window: How many pieces of a state may be in flight to a joiner.
+        bulk_bytes_min: The size from which a state is sent through a bulk channel.
+        piece_bytes_max: The size of a piece that is sent over a link.
+        bulk_piece_bytes_max: The size of a piece in a bulk channel.
+        state_bytes_max: The size of the largest state.
     """
 
     window: int = WINDOW
@@ -51,7 +53,7 @@ class Limits:
 
 @frozen
 class Piece:
-    """A part of a block; ``more`` says whether the block goes on in the next piece."""
+    """A part of a block; ``more`` says whether the block continues in the next piece."""
 
     data: bytes
     more: bool = False
@@ -63,10 +65,12 @@ def _at_least_one(blocks: Blocks) -> Blocks:
 
 @frozen
 class Snapshot:
-    """The state of a process at a view, in blocks; an empty state is one empty block, so that there is one to send.
+    """The state of a process at a view. Pieces are created when they are sent, so the state is in memory only once.
 
-    It is cut into ``total`` pieces, within these limits. Pieces are made when they are sent, so that a state is in
-    memory once.
+    Attributes:
+        blocks: The state. An empty state is one empty block, so that there is something to send.
+        limits: The limits that determine the size of the pieces.
+        bytes_in_all: The total size of the blocks.
     """
 
     blocks: Blocks = field(converter=_at_least_one)
@@ -80,7 +84,7 @@ class Snapshot:
 
     @firsts.default
     def _number(self) -> tuple[int, ...]:
-        """For each block, how many pieces come before it; and for all, how many there are."""
+        """The number of pieces before each block, followed by the total."""
         sizes = (max(1, -(-len(block) // self.piece_bytes_max)) for block in self.blocks)
         return tuple(accumulate(sizes, initial=0))
 
@@ -109,7 +113,7 @@ class Snapshot:
 
 
 def assembled(pieces: Iterable[Piece]) -> Blocks:
-    """The blocks that these pieces make.  Spec: StateTransfer!Assembled."""
+    """Reassemble the blocks from their pieces.  Spec: StateTransfer!Assembled."""
     blocks: list[bytes] = []
     parts: list[bytes] = []
     for piece in pieces:
@@ -120,12 +124,12 @@ def assembled(pieces: Iterable[Piece]) -> Blocks:
     return tuple(blocks)
 
 
-def of_size(blocks: Blocks, limits: Limits) -> Snapshot:
-    """The state in these blocks.  Raises ``LocalProtocolError`` if it is larger than the limit."""
+def checked_snapshot(blocks: Blocks, limits: Limits) -> Snapshot:
+    """Return a snapshot of these blocks. Raises ``LocalProtocolError`` if it is larger than the limit."""
     snapshot = Snapshot(blocks, limits)
     if snapshot.bytes_in_all > limits.state_bytes_max:
         raise LocalProtocolError(
-            f"expected a state of at most {limits.state_bytes_max} bytes; {snapshot.bytes_in_all} came: "
-            "give a shorter one, or set Limits.state_bytes_max higher at all sites"
+            f"the state has {snapshot.bytes_in_all} bytes, but the limit is {limits.state_bytes_max}; "
+            "make it smaller, or raise Limits.state_bytes_max at all sites"
         )
     return snapshot

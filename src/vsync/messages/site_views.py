@@ -1,0 +1,103 @@
+"""The messages with which sites agree on views. Each includes the views that its receiver may lack.
+
+Spec: SiteViews!SitePacket.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from vsync.types import Address, Ordinal, SiteView, WireStruct
+
+
+class Change(WireStruct, frozen=True, kw_only=True):
+    """A change that a site asks for: a site fails or joins, a process starts or stops.
+
+    ``change`` is ``"fail"``, ``"join"``, ``"start"`` or ``"stop"``.  Spec: SiteViews!Change.
+    """
+
+    change: Literal["fail", "join", "start", "stop"]
+    who: Address
+
+    def as_json(self) -> list[str]:
+        return [self.change, str(self.who)]
+
+
+class Proposal(WireStruct, frozen=True, kw_only=True):
+    """A proposed view, with the ballot of the proposal, and whether the coordinator was free to propose any view.
+
+    Spec: SiteViews!Proposal.
+    """
+
+    ballot: Ordinal
+    view: SiteView
+    free: bool = False
+
+    def as_json(self) -> dict[str, object]:
+        return {"ballot": self.ballot, "view": self.view.as_json(), "free": self.free}
+
+
+class JoinRequest(WireStruct, frozen=True, kw_only=True, tag=0x42):
+    """From a new site: ask to be added to the view."""
+
+
+class Report(WireStruct, frozen=True, kw_only=True, tag=0x43):
+    """To the coordinator: the changes that the sender asks for."""
+
+    views: tuple[SiteView, ...]
+    wanted: tuple[Change, ...]
+
+
+class Interrogation(WireStruct, frozen=True, kw_only=True, tag=0x44):
+    """From a new coordinator: ask what the receiver has accepted."""
+
+    views: tuple[SiteView, ...]
+    ballot: Ordinal
+
+
+class Response(WireStruct, frozen=True, kw_only=True, tag=0x45):
+    """To a new coordinator: the proposal accepted last, and the promise to accept none with an earlier ballot."""
+
+    views: tuple[SiteView, ...]
+    ballot: Ordinal
+    proposal: Proposal | None
+
+
+class ViewProposal(WireStruct, frozen=True, kw_only=True, tag=0x46):
+    """From the coordinator: a proposal to accept."""
+
+    views: tuple[SiteView, ...]
+    proposal: Proposal
+
+
+class Accepted(WireStruct, frozen=True, kw_only=True, tag=0x47):
+    """To the coordinator: the proposal with this ballot is accepted.  Spec: SiteViews!Acknowledgement."""
+
+    views: tuple[SiteView, ...]
+    ballot: Ordinal
+
+
+class Refusal(WireStruct, frozen=True, kw_only=True, tag=0x48):
+    """To a coordinator: the sender has promised this higher ballot."""
+
+    views: tuple[SiteView, ...]
+    ballot: Ordinal
+
+
+class Commitment(WireStruct, frozen=True, kw_only=True, tag=0x49):
+    """These views are decided; the last one is new."""
+
+    views: tuple[SiteView, ...]
+
+
+class Dismissal(Commitment, frozen=True, kw_only=True, tag=0x4C):
+    """To a site that is not in the last of these views; ``past`` says that it was in one that is forgotten.
+
+    Spec: SiteViews!Dismiss.
+    """
+
+    past: bool
+
+
+ViewsMessage = Report | Interrogation | Response | ViewProposal | Accepted | Refusal | Commitment | Dismissal
+SiteMessage = ViewsMessage | JoinRequest

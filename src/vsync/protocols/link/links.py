@@ -1,0 +1,179 @@
+"""All links of a site, and the incarnations of its peers.
+
+Both ends of a link count from 1, without a handshake. This is safe because a restarted site has a new incarnation
+number, and every datagram names the incarnations of both ends: a datagram from or for another incarnation is dropped.
+When a site hears from a newer incarnation of a peer, it ignores the older ones from then on. It also ignores an
+incarnation that it is told to forget.
+
+Spec: Link (``linked``, ``oldest``).
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vsync.actions import action, as_json
+from vsync.effects import EndLink, LinkEffect
+from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.protocols.link.machine import QUEUE_MAX, WINDOW, LinkMachine, check_size, meant
+from vsync.types import Address, Kind
+from vsync.wire.link_format import LinkPacket, decode
+
+
+def fresh(oldest: int, packet: LinkPacket) -> bool:
+    """Whether the sender's incarnation is neither outdated nor forgotten.  Spec: Link!Fresh."""
+    return packet.source.incarnation >= oldest
+
+
+class Links:
+    """All links of one incarnation of a site, one for each peer.
+
+    The inputs are ``send``, ``datagram_received``, ``timer_fired``, ``remind``, ``greet`` and ``forget``. Each returns
+    the effects that the caller must carry out, in order.
+
+    Args:
+        who: This site, with an incarnation number that was never used before.
+        window: How many fragments may be in flight on each link.
+        queue_max: How many unacknowledged fragments make a link full.
+        recording: Whether each action also returns an ``ActionTaken`` for the trace.
+        wide: Whether to send larger fragments, and acknowledge less often.
+    """
+
+    def __init__(
+        self,
+        who: Address,
+        *,
+        window: int = WINDOW,
+        queue_max: int = QUEUE_MAX,
+        recording: bool = True,
+        wide: bool = False,
+    ) -> None:
+        self.who = who
+        self.window = window
+        self.queue_max = queue_max
+        self.recording = recording
+        self.wide = wide
+        self.linked: dict[Address, LinkMachine] = {}
+        self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
+        self.damaged = 0  # how many datagrams were dropped because they could not be decoded
+        self.heard: Address | None = None  # the sender of the last datagram, unless that was dropped
+        self.overheard: Address | None = None  # the same, also if it was meant for an earlier incarnation
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def send(self, to: Address, payload: bytes, now_ms: int) -> list[LinkEffect]:
+        """Send a message to an incarnation of another site. If that incarnation has ended, the message is lost.
+
+        Raises:
+            LocalProtocolError: If ``to`` is not another site, the link is full, or the message is too long.
+        """
+        if link := self.linked.get(to):
+            return link.send(payload, now_ms)
+        check_size(payload)
+        if to.site == self.who.site or to.kind is not Kind.SITE:
+            raise LocalProtocolError(f"{self.who} cannot have a link to {to}; the destination must be another site")
+        if to.incarnation < self._oldest(to):
+            return []
+        return self.meet(to) + self.linked[to].send(payload, now_ms)
+
+    def latest(self, peer: Address) -> Address:
+        """Return this incarnation of a site or, if it has ended, the one after it."""
+        oldest = self._oldest(peer)
+        return peer if peer.incarnation >= oldest else Address.of_site(peer.site, oldest)
+
+    def may_send(self, to: Address) -> bool:
+        """Whether the link to this peer accepts a message now."""
+        return to not in self.linked or self.linked[to].may_send()
+
+    def datagram_received(self, data: bytes, now_ms: int) -> list[LinkEffect]:
+        """Handle a datagram from the network, or drop it if it is damaged or belongs to an old incarnation.
+
+        Raises:
+            RemoteProtocolError: If no correct site would send this datagram.
+        """
+        self.heard = self.overheard = None
+        try:
+            packet = decode(data)
+        except RemoteProtocolError:
+            self.damaged += 1
+            return []
+        q = packet.source
+        if (link := self.linked.get(q)) and meant(self.who, packet):  # a linked peer is always fresh
+            self.heard = self.overheard = q
+            return link.packet_received(packet, now_ms)
+        is_fresh = fresh(self._oldest(q), packet)
+        if is_fresh and packet.to.site == self.who.site:
+            self.overheard = q
+        if not is_fresh or not meant(self.who, packet):
+            return self.discard(q.site, packet)
+        self.heard = q
+        self._new(q).check(packet)
+        return self.meet(q) + self.linked[q].packet_received(packet, now_ms)
+
+    def timer_fired(self, timer: str, now_ms: int) -> list[LinkEffect]:
+        """Pass a timer that has fired to its link. A stale timer is ignored."""
+        match timer.split(" "):
+            case [_, peer, _]:
+                machine = self.linked.get(Address.parse(peer))
+                return machine.timer_fired(timer, now_ms) if machine is not None else []
+        return []
+
+    def remind(self, to: Address, now_ms: int) -> list[LinkEffect]:
+        """Retransmit the oldest fragment that this peer has not acknowledged, if there is one."""
+        return self.linked[to].remind(now_ms) if to in self.linked else []
+
+    def greet(self, to: Address) -> list[LinkEffect]:
+        """Send a peer an acknowledgement as a heartbeat, unless that incarnation has ended."""
+        if link := self.linked.get(to):
+            return link.acknowledge(to) if link.owing else link.greet(to)
+        return [] if to.incarnation < self._oldest(to) else self.meet(to) + self.linked[to].greet(to)
+
+    def forget(self, peer: Address) -> list[LinkEffect]:
+        """Drop the link to a peer that has failed or was excluded, and ignore that incarnation from now on."""
+        return self.forget_end(peer) if peer.incarnation >= self._oldest(peer) else []
+
+    # -- Actions --------------------------------------------------------------------------------
+
+    @action("Link!Meet")
+    def meet(self, q: Address) -> list[LinkEffect]:
+        """Open a link to a new incarnation of a site, and close the links to older ones."""
+        older = self._drop(q.site)
+        self.oldest[q.site] = q.incarnation
+        self.linked[q] = self._new(q)
+        return [EndLink(peer=r) for r in older]
+
+    @action("Link!Forget")
+    def forget_end(self, q: Address) -> list[LinkEffect]:
+        """Close the link, and remember only which incarnations to ignore."""
+        assert q.site != self.who.site
+        self._drop(q.site)
+        self.oldest[q.site] = q.incarnation + 1
+        return []
+
+    @action("Link!Discard")
+    def discard(self, s: int, packet: LinkPacket) -> list[LinkEffect]:
+        """Drop a packet that is for another incarnation, or from one that is ignored."""
+        return []
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _oldest(self, q: Address) -> int:
+        return self.oldest.get(q.site, 1)
+
+    def _new(self, q: Address) -> LinkMachine:
+        return LinkMachine(
+            self.who, q, window=self.window, queue_max=self.queue_max, recording=self.recording, wide=self.wide
+        )
+
+    def _drop(self, site: int) -> list[Address]:
+        dropped = [q for q in self.linked if q.site == site]
+        for q in dropped:
+            del self.linked[q]
+        return dropped
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables of this site under their TLA+ names."""
+        return {
+            "linked": as_json(sorted(self.linked)),
+            "oldest": {str(site): number for site, number in sorted(self.oldest.items())},
+        }

@@ -1,0 +1,65 @@
+"""The retransmission timeout of a link.
+
+The timeout follows the round-trip time by Jacobson's estimator: the mean plus four mean deviations. By Karn's rule, no
+round trip is measured for a fragment that was retransmitted. Each expired timeout doubles the next one. Unlike Karn and
+Partridge, section 4, which keeps the doubled timeout until a round trip is measured, each acknowledgement of new
+fragments halves it again, because a measurement can take long on a network that loses every fifth datagram.
+
+The specification leaves timeouts open: there, a fragment can be retransmitted at any time.
+Paper: Jacobson, Congestion Avoidance and Control, 1988; Karn and Partridge, Improving Round-Trip Time Estimates, 1987.
+"""
+
+from __future__ import annotations
+
+from attrs import define
+
+from vsync.compat import keep_old_names
+
+TIMEOUT_MS_FIRST = 1000
+TIMEOUT_MS_MIN = 100
+TIMEOUT_MS_MAX = 8000
+
+
+@define
+class RoundTrip:
+    """The retransmission timeout, estimated from measured round trips in integer arithmetic (Jacobson 1988, appendix).
+
+    Attributes:
+        mean_8: Eight times the mean round-trip time, in milliseconds.
+        deviation_4: Four times its mean deviation, in milliseconds.
+        estimate_ms: The timeout before any backoff.
+        doubled: How many times the timeout has been doubled after losses.
+    """
+
+    mean_8: int = 0
+    deviation_4: int = 0
+    estimate_ms: int = TIMEOUT_MS_FIRST
+    doubled: int = 0
+
+    @property
+    def timeout_ms(self) -> int:
+        """How long to wait for an acknowledgement before retransmitting."""
+        return min(self.estimate_ms << self.doubled, TIMEOUT_MS_MAX)
+
+    def measure(self, round_trip_ms: int) -> None:
+        """Update the estimate with the round-trip time of a fragment that was sent only once."""
+        if self.mean_8 == 0 and self.deviation_4 == 0:
+            self.mean_8, self.deviation_4 = 8 * round_trip_ms, 2 * round_trip_ms
+        else:
+            error = round_trip_ms - self.mean_8 // 8
+            self.mean_8 += error
+            self.deviation_4 += abs(error) - self.deviation_4 // 4
+        self.estimate_ms = max(self.mean_8 // 8 + self.deviation_4, TIMEOUT_MS_MIN)
+        self.doubled = 0
+
+    def back_off(self) -> None:
+        """Double the timeout, because it was too short or a datagram was lost."""
+        if self.timeout_ms < TIMEOUT_MS_MAX:
+            self.doubled += 1
+
+    def undo_back_off(self) -> None:
+        """Undo one doubling, because an acknowledgement has arrived."""
+        self.doubled = max(self.doubled - 1, 0)
+
+
+keep_old_names(__name__)

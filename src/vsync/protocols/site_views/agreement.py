@@ -1,0 +1,347 @@
+"""The agreement on the next view: one instance of Paxos per view, among the sites of the current one.
+
+1. The coordinator proposes the current view with the wanted changes applied, and the other sites accept it.
+2. When a majority of the current view has accepted, the coordinator commits, and the sites install the view.
+
+The oldest site owns the first ballot, which every site promises when it installs a view. Any other coordinator begins
+with one more phase:
+
+0. It asks the sites what they have accepted, under a higher ballot. If a proposal may have been committed, it has to
+   propose that one again. Otherwise it is free to propose what it wants.
+
+A coordinator whose own proposal excludes a site that it trusts again starts over under its next ballot. A proposal that
+was made during a network outage therefore excludes no site that is reachable again.
+
+Spec: SiteViews.
+Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from vsync.actions import action, as_json
+from vsync.effects import Cease, InstallSiteView, SendToSite, SiteViewsEffect
+from vsync.messages import (
+    Accepted,
+    Change,
+    Commitment,
+    Interrogation,
+    Proposal,
+    Refusal,
+    Report,
+    Response,
+    ViewProposal,
+)
+from vsync.protocols.site_views.definitions import (
+    FIRST_BALLOT,
+    coordinator,
+    fail,
+    gone,
+    later,
+    majority,
+    owner,
+    successor,
+    whom,
+)
+from vsync.protocols.site_views.history import ViewHistory
+from vsync.types import Address, SiteView
+
+
+class Agreement(ViewHistory):
+    """The variables, guards and actions of one site in the agreement. ``SiteViewsMachine`` decides when it acts."""
+
+    def __init__(self, who: Address, initial_view: SiteView | None, *, recording: bool) -> None:
+        super().__init__(who, initial_view, recording=recording)
+        self.wanted: tuple[Change, ...] = ()  # the changes that this site asks for
+        self.promised = FIRST_BALLOT  # it accepts no proposal with a lower ballot
+        self.accepted: Proposal | None = None  # the proposal that it accepted last
+        self.found: Proposal | None = None  # as a new coordinator: the latest proposal among the responses
+        self.replies: set[Address] = set()  # as the coordinator: who has replied in this phase
+        self.ceased = False
+        self.witnesses: frozenset[Address] = frozenset()  # crashed sites of this view whose witnesses vote
+        self.evicted: frozenset[Address] = frozenset()  # sites of this view that an operator has declared lost
+
+    # -- Decisions ------------------------------------------------------------------------------
+
+    @property
+    def suspects(self) -> tuple[Address, ...]:
+        """The sites of the view that this site considers gone.  Spec: SiteViews!Suspects."""
+        return gone(self.current.sites, self.wanted) if self.wanted else ()
+
+    @property
+    def suspected(self) -> tuple[Address, ...]:
+        """The sites that its failure detector suspects.  Spec: SiteViews!Suspected."""
+        return whom(self.wanted, "fail")
+
+    def may_want(self, c: Change) -> bool:
+        """Whether the change is new to this site, and can still be made."""
+        return bool(self.known) and c not in self.wanted and self.is_open(c) and not self.is_forgotten(c)
+
+    def leads(self) -> bool:
+        """Whether the ballot that this site has promised is its own.  Spec: SiteViews!Leads."""
+        return owner(self.current, self.promised) == self.who
+
+    def proposing(self) -> bool:
+        """Whether the site leads and has made its proposal.  Spec: SiteViews!Proposing."""
+        return self.accepted is not None and self.accepted.ballot == self.promised and self.leads()
+
+    def next_ballot(self) -> int:
+        """This site's next ballot after the promised one.  Spec: SiteViews!NextBallot."""
+        n = len(self.current.sites)
+        return next(b for b in range(self.promised + 1, self.promised + n + 1) if owner(self.current, b) == self.who)
+
+    def enough(self) -> bool:
+        """Whether a majority of the current view has replied.  Spec: SiteViews!Enough."""
+        return majority(self.replies, self.current.sites)
+
+    def may_accept(self, ballot: int) -> bool:
+        """Whether the site has not promised a higher ballot.  Spec: SiteViews!MayAccept."""
+        return self.promised <= ballot
+
+    def void(self, proposal: Proposal) -> bool:
+        """Whether neither this proposal nor one with a lower ballot can be committed.  Spec: SiteViews!Void."""
+        return proposal.free and owner(self.current, proposal.ballot) in self.replies
+
+    def bound(self) -> Proposal | None:
+        """The proposal that the site has found and must complete, if any.  Spec: SiteViews!Bound."""
+        return None if self.found is None or self.void(self.found) else self.found
+
+    def awaits(self) -> bool:
+        """Whether the owner of the found proposal is not suspected, and must reply first.  Spec: SiteViews!Awaits."""
+        found = self.bound()
+        return found is not None and found.free and owner(self.current, found.ballot) not in self.suspects
+
+    def overtaken(self) -> bool:
+        """Whether this site's proposal excludes a site that it trusts again.  Spec: SiteViews!Overtaken."""
+        if self.accepted is None or not self.accepted.free:
+            return False
+        return not {*self.accepted.view.sites, *self.suspects}.issuperset(self.current.sites)
+
+    def to_propose(self) -> SiteView | None:
+        """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""
+        if not self.leads() or self.proposing() or self.awaits():
+            return None
+        if not (self.wanted if self.promised == FIRST_BALLOT else self.enough()):
+            return None
+        if found := self.bound():
+            return found.view
+        view = successor(self.current, self.wanted)
+        return view if majority((*view.sites, *self.witnesses, *self.evicted), self.current.sites) else None
+
+    def may_take_over(self) -> bool:
+        """Whether this site is the successor of a coordinator that it suspects.  Spec: SiteViews!TakeOver."""
+        return (
+            owner(self.current, self.promised) in self.suspects and coordinator(self.current, self.wanted) == self.who
+        )
+
+    def may_reconsider(self) -> bool:
+        """Whether this site must replace its own proposal.  Spec: SiteViews!Reconsider."""
+        return self.proposing() and self.overtaken()
+
+    def may_commit(self) -> bool:
+        """Whether a majority has accepted this site's proposal.  Spec: SiteViews!Commit."""
+        return self.proposing() and not self.overtaken() and self.enough()
+
+    def may_overrule(self) -> bool:
+        """Whether all missing replies are those of evicted suspects.  Spec: SiteViews!AllLeftReplied."""
+        if not self.evicted or self.enough():
+            return False
+        return set(self.current.sites) - self.replies <= self.evicted.intersection(self.suspects)
+
+    # -- Actions: asking for changes ------------------------------------------------------------
+
+    @action("SiteViews!Suspect")
+    def _suspect(self, Q: tuple[Address, ...]) -> list[SiteViewsEffect]:
+        """Suspect the sites Q: ask for a view without them."""
+        return self._want(*map(fail, Q))
+
+    @action("SiteViews!Trust")
+    def _trust(self, Q: tuple[Address, ...]) -> list[SiteViewsEffect]:
+        """Withdraw the suspicions of the sites Q."""
+        trusted = [*map(fail, Q)]
+        assert all(change in self.wanted for change in trusted)
+        self.wanted = tuple(change for change in self.wanted if change not in trusted)
+        return self._report()
+
+    @action("SiteViews!Ask")
+    def _ask(self, c: Change) -> list[SiteViewsEffect]:
+        """Ask for a change on behalf of a new site, or of a local process."""
+        return self._want(c)
+
+    @action("SiteViews!ReceiveReport")
+    def _receive_report(self, q: Address, wanted: tuple[Change, ...]) -> list[SiteViewsEffect]:
+        """Adopt the changes that q asks for, except its suspicions, which are only a hint for the failure detector."""
+        self.wanted += tuple(change for change in wanted if change.change != "fail" and change not in self.wanted)
+        return []
+
+    def _want(self, *changes: Change) -> list[SiteViewsEffect]:
+        """Add changes to the wanted ones, and report them.  Spec: SiteViews!Want."""
+        assert all(map(self.may_want, changes))
+        self.wanted = (*self.wanted, *changes)
+        return self._report()
+
+    def _report(self) -> list[SiteViewsEffect]:
+        """Tell the coordinator which changes this site asks for.  Spec: SiteViews!Reported."""
+        to, wanted = coordinator(self.current, self.wanted), self.wanted
+        if not wanted or to is None or to == self.who:
+            return []
+        return self._to((to,), lambda views: Report(views=views, wanted=wanted))
+
+    # -- Actions: phase 0, a new coordinator ----------------------------------------------------
+
+    @action("SiteViews!TakeOver")
+    def _take_over(self) -> list[SiteViewsEffect]:
+        """Take over from a suspected coordinator."""
+        assert self.may_take_over()
+        return self._interrogate()
+
+    @action("SiteViews!Reconsider")
+    def _reconsider(self) -> list[SiteViewsEffect]:
+        """Start over, because this site's proposal excludes a site that it trusts again."""
+        assert self.may_reconsider()
+        return self._interrogate()
+
+    def _interrogate(self) -> list[SiteViewsEffect]:
+        """Ask the sites of the current view what they have accepted.  Spec: SiteViews!Interrogate."""
+        ballot = self.next_ballot()
+        self.promised = ballot
+        self.found = self.accepted
+        self.replies = {self.who}
+        return self._to_others(lambda views: Interrogation(views=views, ballot=ballot))
+
+    @action("SiteViews!Respond")
+    def _respond(self, q: Address, ballot: int) -> list[SiteViewsEffect]:
+        """Promise the ballot of a new coordinator, and tell it what this site has accepted."""
+        assert self.may_accept(ballot)
+        refusals = self._follow(ballot)
+        return refusals + self._to((q,), lambda views: Response(views=views, ballot=ballot, proposal=self.accepted))
+
+    @action("SiteViews!ReceiveResponse")
+    def _receive_response(self, q: Address, proposal: Proposal | None) -> list[SiteViewsEffect]:
+        """Learn what q has accepted."""
+        self.found = later(self.found, proposal)
+        self.replies.add(q)
+        return []
+
+    @action("SiteViews!Refuse")
+    def _refuse(self, q: Address) -> list[SiteViewsEffect]:
+        """Tell a coordinator that this site has promised a higher ballot."""
+        return self._to((q,), lambda views: Refusal(views=views, ballot=self.promised))
+
+    @action("SiteViews!ReceiveRefusal")
+    def _receive_refusal(self, q: Address, ballot: int) -> list[SiteViewsEffect]:
+        """Promise the higher ballot that q reports."""
+        assert ballot > self.promised
+        return self._follow(ballot)
+
+    def _follow(self, ballot: int) -> list[SiteViewsEffect]:
+        """Promise a ballot. A site that led a lower one tells the others.  Spec: SiteViews!Follow, GivenUp."""
+        gives_up = self.leads() and FIRST_BALLOT < self.promised < ballot
+        self.promised = ballot
+        self.found = None
+        self.replies = set()
+        return self._to_others(lambda views: Refusal(views=views, ballot=ballot)) if gives_up else []
+
+    # -- Actions: phase 1, the proposal ---------------------------------------------------------
+
+    @action("SiteViews!Propose")
+    def _propose(self, view: SiteView) -> list[SiteViewsEffect]:
+        """Propose a view to the sites of the current one."""
+        assert self.to_propose() is not None
+        proposal = Proposal(ballot=self.promised, view=view, free=not self.bound())
+        self.accepted = proposal
+        self.found = None
+        self.replies = {self.who}
+        return self._to_others(lambda views: ViewProposal(views=views, proposal=proposal))
+
+    @action("SiteViews!Acknowledge")
+    def _acknowledge(self, q: Address, proposal: Proposal) -> list[SiteViewsEffect]:
+        """Accept a proposal, and tell its coordinator."""
+        assert self.may_accept(proposal.ballot)
+        refusals = self._follow(proposal.ballot)
+        self.accepted = proposal
+        return refusals + self._to((q,), lambda views: Accepted(views=views, ballot=proposal.ballot))
+
+    @action("SiteViews!ReceiveAcknowledgement")
+    def _receive_acknowledgement(self, q: Address) -> list[SiteViewsEffect]:
+        """Count q among the sites that have accepted."""
+        self.replies.add(q)
+        return []
+
+    # -- Actions: replies on behalf of crashed sites, in phases 0 and 1 -------------------------
+
+    @action("SiteViews!Summon")
+    def _summon(self, q: Address) -> list[SiteViewsEffect]:
+        """Send a witness the request of the current phase."""
+        assert q in self.witnesses
+        if self.accepted and self.proposing():
+            return [SendToSite(to=q, payload=ViewProposal(views=tuple(self.known), proposal=self.accepted))]
+        return [SendToSite(to=q, payload=Interrogation(views=tuple(self.known), ballot=self.promised))]
+
+    @action("SiteViews!Overrule")
+    def _overrule(self) -> list[SiteViewsEffect]:
+        """Count the evicted sites as if they had replied."""
+        assert self.may_overrule()
+        self.replies = set(self.current.sites)
+        return []
+
+    # -- Actions: phase 2, the commit -----------------------------------------------------------
+
+    @action("SiteViews!Commit")
+    def _commit(self) -> list[SiteViewsEffect]:
+        """Tell the sites of both views that the proposed one is decided."""
+        assert self.may_commit()
+        assert self.accepted is not None
+        view = self.accepted.view
+        sites = dict.fromkeys((*self.current.sites, *view.sites))
+        others = tuple(site for site in sites if site != self.who)
+        return self._to(others, lambda views: Commitment(views=views), (*self.known, view))
+
+    @action("SiteViews!Install")
+    def _install(self, q: Address, view: SiteView, previous: SiteView) -> list[SiteViewsEffect]:
+        """Install the next view, and reset the ballots for the agreement on the one after it."""
+        assert self.who in view.sites
+        self.known = [*self.known, view]
+        self.wanted = tuple(change for change in self.wanted if self.is_open(change))
+        self._reset_votes()
+        self.witnesses = self.evicted = frozenset()
+        return [InstallSiteView(view=view, previous=previous), *self._pass_on(q, previous), *self._report()]
+
+    @action("SiteViews!Inform")
+    def _inform(self, q: Address) -> list[SiteViewsEffect]:
+        """Send the newer views to a site that acts on an old one."""
+        return self._to((q,), lambda views: Commitment(views=views))
+
+    @action("SiteViews!Cease")
+    def _cease(self, q: Address) -> list[SiteViewsEffect]:
+        """Shut down, because the next view excludes this site."""
+        self.known, self.wanted = [], ()
+        self._reset_votes()
+        self.ceased = True
+        return [Cease()]
+
+    def _reset_votes(self) -> None:
+        """Promise only the first ballot, and accept nothing.  Spec: SiteViews!Unvoted."""
+        self.promised = FIRST_BALLOT
+        self.accepted = None
+        self.found = None
+        self.replies = set()
+
+    def _pass_on(self, q: Address, previous: SiteView) -> list[SiteViewsEffect]:
+        """Forward the view to the sites that might never get it if q fails now.  Spec: SiteViews!PassedOn."""
+        view = self.current
+        excluded = [site for site in previous.sites if site not in view.sites] if q != self.who else []
+        orphaned = view.sites if q not in view.sites else ()
+        missing = tuple(site for site in (*excluded, *orphaned) if site not in (self.who, q))
+        return self._to(missing, lambda views: Commitment(views=views))
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables under their TLA+ names. Of ``known``, only the last view is given."""
+        return super().snapshot() | {
+            "wanted": as_json(self.wanted),
+            "promised": self.promised,
+            "accepted": as_json(self.accepted),
+            "found": as_json(self.found),
+            "replies": as_json(self.replies),
+        }

@@ -1,0 +1,92 @@
+"""The operators of SiteViews that depend on no variable: changes, ballots, and the view that follows from changes."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from vsync.messages import Change, Proposal
+from vsync.types import Address, SiteView
+
+FIRST_BALLOT = 1
+
+
+def fail(site: Address) -> Change:
+    """The change that removes a site. A site that wants this change suspects that site."""
+    return Change(change="fail", who=site)
+
+
+def join(site: Address) -> Change:
+    """The change that adds a new site."""
+    return Change(change="join", who=site)
+
+
+def start(process: Address) -> Change:
+    """The change that adds a process to the group."""
+    return Change(change="start", who=process)
+
+
+def stop(process: Address) -> Change:
+    """The change that removes a process that has crashed or leaves."""
+    return Change(change="stop", who=process)
+
+
+def whom(changes: Iterable[Change], kind: str) -> tuple[Address, ...]:
+    """The sites or processes of all changes of this kind, in order.  Spec: SiteViews!Whom."""
+    return tuple([change.who for change in changes if change.change == kind])
+
+
+def majority(part: Iterable[Address], whole: tuple[Address, ...]) -> bool:
+    """Whether the part contains more than half of the whole.  Spec: VSTypes!Majority."""
+    return 2 * len(set(part) & set(whole)) > len(whole)
+
+
+def owner(view: SiteView, ballot: int) -> Address:
+    """The site that owns a ballot. Ballots are assigned round-robin by rank.  Spec: SiteViews!Owner."""
+    return view.sites[(ballot - 1) % len(view.sites)]
+
+
+def earlier(one: Address, other: Address) -> bool:
+    """Whether one site is an earlier incarnation of the other.  Spec: SiteViews!Earlier."""
+    return one.site == other.site and one.incarnation < other.incarnation
+
+
+def gone(sites: Iterable[Address], changes: Collection[Change]) -> tuple[Address, ...]:
+    """The given sites that are suspected, or that a joining later incarnation replaces.  Spec: SiteViews!Gone."""
+    failed = set(whom(changes, "fail"))
+    latest = {new.site: new for new in sorted(whom(changes, "join"))}
+    return tuple([site for site in sites if site in failed or earlier(site, latest.get(site.site, site))])
+
+
+def coordinator(view: SiteView, changes: Collection[Change]) -> Address | None:
+    """The oldest site that is not gone.  Spec: SiteViews!Coordinator."""
+    failed = gone(view.sites, changes)
+    return next((site for site in view.sites if site not in failed), None)
+
+
+def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
+    """The view after these changes. New sites and members come last, in the order of the changes.
+
+    If no member stays, no process starts in that view. The failure of the whole group therefore has a view of its own,
+    without members, and new processes start in the view after it.
+    Spec: one of SiteViews!Successors.
+    """
+    failed, stopped = gone(view.sites, changes), whom(changes, "stop")
+    joining = whom(changes, "join")
+    removed = {*failed, *gone(joining, changes)}
+    stay = tuple(x for x in view.members if x not in stopped and x.at not in failed)
+    failing = bool(view.members) and not stay
+    started = () if failing else tuple(x for x in whom(changes, "start") if x.at not in failed)
+    changed = bool(started) or stay != view.members
+    return SiteView(
+        id=view.id + 1,
+        sites=tuple(s for s in (*view.sites, *joining) if s not in removed),
+        group=view.group + 1 if changed else view.group,
+        members=stay + started,
+    )
+
+
+def later(a: Proposal | None, b: Proposal | None) -> Proposal | None:
+    """The proposal with the higher ballot.  Spec: SiteViews!Later."""
+    if a is None or (b is not None and b.ballot > a.ballot):
+        return b
+    return a

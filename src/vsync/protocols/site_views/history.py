@@ -1,0 +1,134 @@
+"""The views that a site keeps, and which of them it attaches to its messages.
+
+Every message includes the views that its receiver may lack, so a site that stays a member misses no view. A site that
+is not in the last view of a message has been excluded, and needs no other views.
+
+In the specification, a packet includes all views since the first. Here a message includes the views from the last one
+that its receiver is known to have. A joiner gets all views that are kept, because it may have to forward them.
+
+A site forgets a view when no remaining site can lack it, so it normally keeps two views, and more only while another
+site lags behind. Of the sites in forgotten views it remembers one number per host, the latest incarnation, which is
+enough to reject earlier incarnations.
+
+Spec: SiteViews (``known``, Forget).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Any, assert_never
+
+from vsync.actions import action, as_json
+from vsync.effects import SendToSite, SiteViewsEffect
+from vsync.messages import Change, ViewsMessage
+from vsync.protocols.site_views.definitions import earlier
+from vsync.types import Address, SiteView
+
+MessageWithViews = Callable[[tuple[SiteView, ...]], ViewsMessage]
+"""Builds a message from the views that its receiver may lack."""
+
+
+class ViewHistory:
+    """The installed views of one site, and what it remembers of those that it has forgotten."""
+
+    def __init__(self, who: Address, initial_view: SiteView | None, *, recording: bool) -> None:
+        self.who = who
+        self.recording = recording
+        self.known: list[SiteView] = [initial_view] if initial_view else []
+        self.shown_by: dict[Address, int] = {}  # the last view that each site is known to have
+        self.incarnations: dict[int, int] = {}  # for each host, its latest incarnation in forgotten views
+        self.numbers: dict[Address, int] = {}  # for each site, its latest process in forgotten views
+
+    # -- Decisions ------------------------------------------------------------------------------
+
+    @property
+    def view(self) -> SiteView | None:
+        """The last installed view, or None if the site is still joining."""
+        return self.known[-1] if self.known else None
+
+    @property
+    def current(self) -> SiteView:
+        """The last installed view of a site that has one.  Spec: SiteViews!Current."""
+        return self.known[-1]
+
+    def is_outsider(self, q: Address) -> bool:
+        """Whether this site has a view, and q is not in it."""
+        return q not in self.known[-1].sites if self.known else False
+
+    def is_open(self, c: Change) -> bool:
+        """Whether the change can still be made.  Spec: SiteViews!Open."""
+        match c.change:
+            case "fail":
+                return c.who in self.current.sites
+            case "join":
+                return not any(c.who == site or earlier(c.who, site) for view in self.known for site in view.sites)
+            case "start":
+                return c.who.at in self.current.sites and self._is_new(c.who)
+            case "stop":
+                member = c.who in self.current.members
+                return c.who.at in self.current.sites and (member or self._is_new(c.who))
+            case _:
+                assert_never(c.change)
+
+    def is_forgotten(self, c: Change) -> bool:
+        """Whether the site or process of a change was in a forgotten view, and is in no view that is kept."""
+        if c.change == "join":
+            return c.who.incarnation <= self.incarnations.get(c.who.site, 0)
+        return c.change != "fail" and self._is_new(c.who) and c.who.number <= self.numbers.get(c.who.at, 0)
+
+    def excluded_by(self, message: ViewsMessage) -> bool:
+        """Whether the message shows that this site has been excluded.  Spec: SiteViews!Excludes."""
+        last = message.views[-1]
+        was_in = last.id > self.current.id if self.known else any(self.who in view.sites for view in message.views)
+        return was_in and self.who not in last.sites
+
+    def of_another_system(self, view: SiteView) -> bool:
+        """Whether a view with a higher number shares no host with this site's view, or has an earlier incarnation.
+
+        Such a view comes from a site that is left over after a system lost its majority and was bootstrapped again.
+        """
+        if not self.known or view.id <= self.current.id:
+            return False
+        mine = {site.site: site for site in self.current.sites}
+        shared = [site for site in view.sites if site.site in mine]
+        return not shared or any(earlier(site, mine[site.site]) for site in shared)
+
+    # -- Actions --------------------------------------------------------------------------------
+
+    @action("SiteViews!Forget")
+    def _forget(self) -> list[SiteViewsEffect]:
+        """Forget the oldest view that is kept, except for the latest incarnations and processes in it."""
+        assert len(self.known) > 1
+        view = self.known[0]
+        self.known = self.known[1:]
+        for site in view.sites:
+            self.incarnations[site.site] = max(site.incarnation, self.incarnations.get(site.site, 0))
+        numbers = Counter({x.at: x.number for x in sorted(view.members)}) | Counter(self.numbers)
+        self.numbers = {site: number for site, number in numbers.items() if site in self.current.sites}
+        self.shown_by = {site: k for site, k in self.shown_by.items() if site in self.current.sites}
+        return []
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _is_new(self, process: Address) -> bool:
+        return not any(process in view.members for view in self.known)
+
+    def _to_others(self, build: MessageWithViews) -> list[SiteViewsEffect]:
+        """Send a message to all other sites of the current view."""
+        return self._to(tuple(site for site in self.current.sites if site != self.who), build)
+
+    def _to(
+        self, sites: tuple[Address, ...], build: MessageWithViews, views: tuple[SiteView, ...] | None = None
+    ) -> list[SiteViewsEffect]:
+        """Send each of these sites a message with the views that it may lack."""
+        mine = tuple(self.known) if views is None else views
+        return [SendToSite(to=site, payload=build(self._needed_by(site, mine))) for site in sites]
+
+    def _needed_by(self, site: Address, views: tuple[SiteView, ...]) -> tuple[SiteView, ...]:
+        since = self.shown_by.get(site, 0)
+        return tuple(view for view in views if view.id >= since) or views[-1:]
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables under their TLA+ names. Of ``known``, only the last view is given."""
+        return {"known": as_json(self.view)}

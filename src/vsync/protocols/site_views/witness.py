@@ -1,0 +1,80 @@
+"""Witnesses: the persistent state of a crashed site votes in its place, and does nothing else.
+
+A site stores its ``Votes`` before it sends anything that depends on them, and so does its witness. To the other sites,
+a witness therefore looks like a very slow site, and they can decide the next view with it.
+
+Spec: SiteViews (Testify).
+Paper: unlike Birman and Joseph 1987, section 2.1, where a minority always blocks.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from msgspec import Struct
+
+from vsync.actions import action, as_json
+from vsync.effects import SendToSite, SiteViewsEffect
+from vsync.errors import RemoteProtocolError
+from vsync.messages import Accepted, Commitment, Interrogation, Proposal, Refusal, Response, ViewProposal
+from vsync.protocols.site_views.agreement import Agreement
+from vsync.protocols.site_views.definitions import FIRST_BALLOT, owner
+from vsync.types import Address, SiteView
+
+#: The labels of the trace marks that list the ``sites`` given to ``SiteViewsMachine.count_on``.
+WITNESSES: Final = "counts on witnesses"
+EVICTED: Final = "writes off"
+WRITTEN_OFF = EVICTED  # TEMPORARY
+
+
+class Votes(Struct, frozen=True):
+    """The persistent state of a site: the variables of SiteViews with these names."""
+
+    known: tuple[SiteView, ...] = ()
+    promised: int = FIRST_BALLOT
+    accepted: Proposal | None = None
+
+
+def votes_of(site: Agreement) -> Votes | None:
+    """The votes to store after a step, or None if the site has shut down: then it must leave no witness."""
+    return None if site.ceased else Votes(tuple(site.known), site.promised, site.accepted)
+
+
+class WitnessMachine:
+    """The witness of the site ``who``. Store its ``votes`` before sending a reply."""
+
+    def __init__(self, who: Address, votes: Votes, *, recording: bool = True) -> None:
+        self.who = who
+        self.votes = votes
+        self.recording = recording
+
+    def summoned(self, q: Address, message: object) -> list[SiteViewsEffect]:
+        """Reply to coordinator q. Raises ``RemoteProtocolError`` if no correct coordinator sends this message."""
+        if isinstance(message, Interrogation | ViewProposal):
+            proposal = message.proposal if isinstance(message, ViewProposal) else None
+            ballot = message.proposal.ballot if isinstance(message, ViewProposal) else message.ballot
+            if self.who in message.views[-1].sites and owner(message.views[-1], ballot) == q:
+                return self._testify(q, message.views, ballot, proposal)
+        raise RemoteProtocolError(f"{q} sent the witness of {self.who} no request under its own ballot: {message}")
+
+    @action("SiteViews!Testify")
+    def _testify(
+        self, q: Address, views: tuple[SiteView, ...], ballot: int, proposal: Proposal | None
+    ) -> list[SiteViewsEffect]:
+        """Accept the proposal or, if there is none, promise the ballot; refuse if the view or the ballot is old."""
+        if not self.votes.known or self.votes.known[-1].id < views[-1].id:
+            self.votes = Votes(views)
+        known, promised, accepted = self.votes.known, self.votes.promised, self.votes.accepted
+        if views[-1].id < known[-1].id:
+            return [SendToSite(to=q, payload=Commitment(views=known))]
+        if ballot < promised:
+            return [SendToSite(to=q, payload=Refusal(views=known, ballot=promised))]
+        self.votes = Votes(known, ballot, proposal or accepted)
+        if proposal:
+            return [SendToSite(to=q, payload=Accepted(views=known, ballot=ballot))]
+        return [SendToSite(to=q, payload=Response(views=known, ballot=ballot, proposal=accepted))]
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables under their TLA+ names. Of ``known``, only the last view is given."""
+        votes = self.votes
+        return {"known": as_json(votes.known[-1]), "promised": votes.promised, "accepted": as_json(votes.accepted)}

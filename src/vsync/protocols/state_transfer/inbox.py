@@ -1,0 +1,135 @@
+"""The inbox of a process: its events from all groups, buffered in one order while it waits for a state or a welcome.
+
+A process that joins a group with a state gets the state at the position of the join, and later events wait for it.
+Likewise, a process that has joined a group gets no events until the older members have welcomed it. This applies to all
+groups of the process, because a cause may arrive through one group and its effect through another. It also applies to
+the snapshots that the process takes for others.
+
+A snapshot therefore waits only for the states and welcomes of earlier joins, and so does a view that a process must
+install before it can welcome others. All sites see the joins in the same order, so processes never wait for each other
+in a cycle.
+
+Spec: StateTransfer (``buffered``), MCWaitingForStates, Groups (``waiting``).
+Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Collection
+
+from attrs import frozen
+
+from vsync.effects import Deliver, ForProcess, InstallView, Reconfigure, TakeState
+from vsync.messages import ProcessMessage
+from vsync.types import Address, MessageId
+
+ProcessInput = ForProcess | TakeState
+"""An event for a process, or a request for its state."""
+
+
+@frozen
+class StateOf:
+    """The position of the state of this group, which the process has joined."""
+
+    group: Address
+
+
+@frozen
+class ViewOf:
+    """The position of a view of a group whose state has not arrived. A snapshot may be needed there."""
+
+    group: Address
+    view: int
+
+
+@frozen
+class WelcomeTo:
+    """The position where the process joins this group, and waits to be welcomed there."""
+
+    group: Address
+
+
+class Inbox:
+    """The buffered events of one process. If it is not empty, its first entry is the awaited state or welcome."""
+
+    def __init__(self) -> None:
+        self.waiting: deque[Waiting] = deque()
+
+    @property
+    def next_state(self) -> Address | None:
+        """The group whose state the process gets next."""
+        first = self.waiting[0] if self.waiting else None
+        return first.group if isinstance(first, StateOf) else None
+
+    def after(self, group: Address) -> list[Waiting]:
+        """The entries that wait for the state of this group."""
+        waiting = [*self.waiting]
+        return waiting[waiting.index(StateOf(group)) + 1 :] if StateOf(group) in waiting else []
+
+    def put(self, effect: ProcessInput) -> list[ProcessInput]:
+        """Buffer an input, or return it if the process is not waiting."""
+        if not self.waiting:
+            return [effect]
+        self.waiting.append(effect)
+        return []
+
+    def join(self, group: Address) -> None:
+        """Make all later entries wait for the state of this group."""
+        self.waiting.append(StateOf(group))
+
+    def hear(self, group: Address, view: int) -> None:
+        """Note the position of a view of a group whose state has not arrived."""
+        self.waiting.append(ViewOf(group, view))
+
+    def await_welcome(self, group: Address) -> None:
+        """Make all later entries wait until the process is welcomed to this group."""
+        self.waiting.append(WelcomeTo(group))
+
+    def welcomed(self, group: Address) -> list[ProcessInput]:
+        """Continue after the welcome to this group."""
+        if WelcomeTo(group) in self.waiting:
+            self.waiting.remove(WelcomeTo(group))
+        return self._released()
+
+    def never_joined(self, group: Address, lost: Collection[MessageId]) -> list[ProcessInput]:
+        """Continue as if the process had not joined this group, dropping the messages that it got only as a member."""
+        if WelcomeTo(group) in self.waiting:
+            before = self.waiting.index(WelcomeTo(group))
+            waiting = [*self.waiting]
+            self.waiting = deque(waiting[:before])
+            self.waiting.extend(each for each in waiting[before + 1 :] if not _concerns(each, group, lost))
+        return self._released()
+
+    def begin(self, group: Address, take: Callable[[int], list[TakeState]]) -> list[ProcessInput]:
+        """Continue after the state of this group, up to the next state that the process waits for.
+
+        ``take`` returns, for each buffered view of the group, the snapshots that the process takes there.
+        """
+        waiting = [each for each in self.waiting if each != StateOf(group)]
+        self.waiting.clear()
+        for each in waiting:
+            self.waiting.extend(take(each.view) if isinstance(each, ViewOf) and each.group == group else [each])
+        return self._released()
+
+    def _released(self) -> list[ProcessInput]:
+        """Remove and return the entries before the next state or welcome that the process waits for."""
+        out: list[ProcessInput] = []
+        while self.waiting and not isinstance(first := self.waiting[0], StateOf | ViewOf | WelcomeTo):
+            out.append(first)
+            self.waiting.popleft()
+        return out
+
+
+Waiting = ProcessInput | StateOf | ViewOf | WelcomeTo
+
+
+def _concerns(waiting: Waiting, group: Address, lost: Collection[MessageId]) -> bool:
+    """Whether the process gets this entry only because it is a member of the group."""
+    match waiting:
+        case ForProcess(effect=InstallView(group=g) | Reconfigure(group=g)):
+            return g == group
+        case ForProcess(effect=Deliver(message=ProcessMessage(id=id))):
+            return id in lost
+        case _:
+            return False
