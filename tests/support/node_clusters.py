@@ -1,4 +1,4 @@
-"""Clusters of nodes in one event loop, for stories that run on real sockets and in virtual time alike."""
+"""Clusters of nodes in one event loop, for tests that run both on real sockets and in virtual time."""
 
 from __future__ import annotations
 
@@ -21,10 +21,11 @@ from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Plug, Wires
 
 EMBEDDED = ("virtual", "real")
+VIRTUAL = ("virtual",)
 
 
 class Log(list):
-    """A state: all messages so far."""
+    """A replicated state: all messages so far."""
 
     def save(self) -> bytes:
         return json.dumps(self).encode()
@@ -34,7 +35,7 @@ class Log(list):
 
 
 class Member:
-    """A task that joins a group with the state, and reads all events. ``task`` has its error, if one comes."""
+    """A task that joins a group with a state, and reads all events. ``task`` has its error, if there is one."""
 
     def __init__(self, node: vsync.Node, name: str = "g", log: Log | None = None, react=None) -> None:
         self.log = Log() if log is None else log
@@ -63,7 +64,7 @@ async def until(is_so, seconds: float = 30) -> None:
 
 
 class Firewall(Network):
-    """Real sockets. What a node sends across a cut is held until that ends, as TCP would hold it."""
+    """Real sockets with partitions. Data is held until the partition heals, as TCP would hold it."""
 
     def __init__(self, address: str, cuts: set) -> None:
         super().__init__()
@@ -94,11 +95,13 @@ class Firewall(Network):
 
 
 class Live:
-    """Nodes by their numbers; with ``wires``, on a simulated network; with a folder for ``sockets``, at daemons."""
+    """Nodes by number. With ``wires`` they use a simulated network; with a folder for ``sockets``, daemons."""
+
+    patch: pytest.MonkeyPatch
 
     def __init__(self, folder: Path, wires: Wires | None, size: int, settings: dict) -> None:
         self.folder, self.wires, self.settings = folder, wires, settings
-        self.addresses = free_addresses(size)
+        self.addresses = [f"127.0.0.1:{7001 + k}" for k in range(size)] if wires else free_addresses(size)
         self.nodes: dict[int, vsync.Node] = {}
         self.daemons: dict[int, Daemon] = {}
         self.sockets, self.remember = "", False
@@ -132,8 +135,10 @@ class Live:
             settings, self.plug(settings.address), self.plug(settings.socket)
         ).__aenter__()
 
-    def lives(self, number: int):
-        return (self.daemons[number].site if self.sockets else self.nodes[number]._access).lives
+    def supervisor(self, number: int):
+        return (self.daemons[number].site if self.sockets else self.nodes[number]._access).supervisor
+
+    lives = supervisor  # TRANSITIONAL
 
     async def start(self, *numbers: int, **own) -> list[vsync.Node]:
         numbers = numbers or range(1, len(self.addresses) + 1)
@@ -162,18 +167,24 @@ class Live:
         self.cuts |= {(p, q) for p in self.addresses for q in self.addresses if (p in some) != (q in some)}
 
 
-def story(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=False, errors=(), **settings):
-    """Make a test of a coroutine that takes a ``Live``. Its traces are judged, and no callback of the loop may fail."""
+def cluster_test(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=False, errors=(), **settings):
+    """Turn a coroutine that takes a ``Live`` into a test for each of the ``worlds``.
 
-    def make(told):
-        @pytest.mark.parametrize("world", worlds)
-        def test(world: str, tmp_path: Path, caplog) -> None:
+    The traces of the nodes are checked, and only the expected ``errors`` may be logged. With ``remember``, the nodes
+    have data directories.
+    """
+
+    def make(body):
+        @pytest.mark.parametrize(
+            "world", [pytest.param(w, marks=[pytest.mark.sockets] * ("real" in w)) for w in worlds]
+        )
+        def test(world: str, tmp_path: Path, caplog, monkeypatch) -> None:
             live = Live(tmp_path, Wires(Random(1), (0.0002, 0.005)) if "virtual" in world else None, size, settings)
 
             async def run() -> None:
                 try:
                     async with asyncio.timeout(300 if live.wires else 90):
-                        await told(live)
+                        await body(live)
                 finally:
                     live.crash(*live.nodes, *live.daemons)
                     await asyncio.sleep(0.01)
@@ -183,7 +194,7 @@ def story(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=Fals
                 tempfile.TemporaryDirectory() as short,
             ):
                 live.sockets, live.remember = short if "daemons" in world else "", remember
-                live.has_firewalls = "firewalls" in world
+                live.has_firewalls, live.patch = "firewalls" in world, monkeypatch
                 runner.run(run())
             logged = [record for record in caplog.records if record.levelname == "ERROR"]
             assert [getattr(each, "event", "") for each in logged] == list(errors), [
@@ -192,7 +203,29 @@ def story(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=Fals
             for trace in joined_by_run(sorted(tmp_path.glob("*.jsonl"))):
                 assert not check_file(trace).violations
 
-        test.__doc__ = told.__doc__
+        test.__doc__ = body.__doc__
         return test
 
     return make
+
+
+story = cluster_test  # TRANSITIONAL
+
+
+def counting(logs: dict[int, Log], kind: str = "abcast"):
+    """An application whose members multicast for ten seconds; ``logs`` has the last state of each node."""
+
+    async def main(node: vsync.Node) -> None:
+        async def count() -> None:
+            while (now := asyncio.get_running_loop().time()) < 10:
+                await getattr(group, kind)([node.number, now])
+                await asyncio.sleep(0.1 - now % 0.1)
+
+        logs[node.number] = log = Log()
+        async with node.join("g", state=log) as group, asyncio.TaskGroup() as tasks:
+            tasks.create_task(count())
+            async for event in group:
+                if isinstance(event, vsync.Message):
+                    log.append(event.body)
+
+    return main

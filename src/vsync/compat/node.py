@@ -1,6 +1,16 @@
 """Old names of nodes."""
 
-MODULES: dict[str, str] = {"node.write_off": "node.force_quorum", "node.orders": "node.operator_commands"}
+MODULES: dict[str, str] = {
+    "node.attendant": "node.process_proxy",
+    "node.duties": "node.site_services",
+    "node.lives": "node.supervisor",
+    "node.memory": "node.persistent_state",
+    "node.orders": "node.operator_commands",
+    "node.rescue": "node.quorum_recovery",
+    "node.seats": "node.memberships",
+    "node.tape": "node.append_file",
+    "node.write_off": "node.force_quorum",
+}
 
 NAMES: dict[str, dict[str, object]] = {
     "node.client.group": {"Group.came": "_event_count", "Group.process": "_process"},

@@ -1,6 +1,6 @@
-"""The bodies of an application's messages as bytes: MessagePack, in which an address stands as its text.
+"""The encoding of message bodies: MessagePack, with addresses as strings.
 
-Bodies travel in parcels. A parcel is an array of them, so all can be decoded in one call.
+Bodies are sent in batches. A batch is a MessagePack array of bodies, so one call decodes all of them.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from vsync.wire.sizes import CALL_BYTES_MAX
 
 BODY_BYTES_MAX: Final = CALL_BYTES_MAX - 64
 EVENT_BYTES: Final = 256
-"""About how much memory an event takes besides its content."""
-ROOM_IN_CALLS: Final = 4
-"""How many times as much may be unread while the reader itself waits in a call."""
+"""The approximate memory that an event takes besides its body."""
+UNREAD_FACTOR_IN_CALLS: Final = 4
+"""The factor by which ``unread_bytes_max`` may be exceeded while the reader itself is waiting in a call."""
 UNENCODABLE: Final = (TypeError, ValueError, OverflowError, RecursionError)
 UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
 
@@ -28,49 +28,49 @@ _COUNT_BYTES: Final = {0xDC: 2, 0xDD: 4}
 _NO_BODY: Final = b"\xc1"
 
 
-def parcel_of(bodies: list[bytes]) -> bytes:
-    """The parcel with these encoded bodies."""
+def batch_of(bodies: list[bytes]) -> bytes:
+    """Join encoded bodies into a batch."""
     count = len(bodies)
     head = _SHORT_ARRAYS[count] if count < len(_SHORT_ARRAYS) else b"\xdd" + count.to_bytes(4)
     return b"".join([head, *bodies])
 
 
-def count_of(parcel: bytes) -> int:
-    """How many bodies a parcel has.  Errors: ``LocalProtocolError`` if it is none."""
-    first = parcel[0] if parcel else 0
-    count = first - 0x90 if 0x90 <= first < 0xA0 else int.from_bytes(parcel[1 : 1 + _COUNT_BYTES.get(first, 0)])
-    if not 0 < count < len(parcel):
-        raise LocalProtocolError(f"expected a MessagePack array with one or more bodies; {parcel[:16]!r} came")
+def count_of(batch: bytes) -> int:
+    """Return the number of bodies in a batch. Raise ``LocalProtocolError`` if the bytes are not a batch."""
+    first = batch[0] if batch else 0
+    count = first - 0x90 if 0x90 <= first < 0xA0 else int.from_bytes(batch[1 : 1 + _COUNT_BYTES.get(first, 0)])
+    if not 0 < count < len(batch):
+        raise LocalProtocolError(f"bodies must be a MessagePack array with at least one element, not {batch[:16]!r}")
     return count
 
 
-def weight_of(parcel: bytes) -> int:
-    """About how many bytes the events of a parcel take."""
-    return count_of(parcel) * EVENT_BYTES + len(parcel)
+def weight_of(batch: bytes) -> int:
+    """Return the approximate memory that the events of a batch take, in bytes."""
+    return count_of(batch) * EVENT_BYTES + len(batch)
 
 
-def bodies_in(parcel: bytes) -> list[bytes]:
-    """The encoded bodies of a parcel; if it is damaged, one that nobody can read."""
+def bodies_in(batch: bytes) -> list[bytes]:
+    """Split a batch into its encoded bodies. A damaged batch gives one body that cannot be decoded."""
     try:
-        return list(map(bytes, decoder_of(list[msgspec.Raw])(parcel)))
+        return list(map(bytes, decoder_of(list[msgspec.Raw])(batch)))
     except UNREADABLE:
         return [_NO_BODY]
 
 
 def _decoder_of(messages: Any) -> Callable[[Any], Any]:
-    """The function that reads a body of this type."""
+    """Return a function that decodes a body of this type."""
     return msgspec.msgpack.Decoder(messages, dec_hook=_read).decode
 
 
 def _write(value: object) -> str:
     if not isinstance(value, Address):
-        raise TypeError(f"expected what msgspec can encode; {type(value).__name__} came")
+        raise TypeError(f"msgspec cannot encode the type {type(value).__name__}")
     return str(value)
 
 
 def _read(kind: type, value: Any) -> Address:
     if kind is not Address:
-        raise TypeError(f"expected a type that msgspec can decode; {kind.__name__} came")
+        raise TypeError(f"msgspec cannot decode the type {kind.__name__}")
     try:
         return Address.parse(value)
     except InputError as error:

@@ -1,7 +1,8 @@
-"""Bulk channels: a large state goes to a joiner over a connection of its own, and holds up no multicast.
+"""Bulk channels: a large state goes to a joiner over its own connection, so that it delays no multicast.
 
-The donor dials until the joiner's node has answered. From then on, that node notices if the connection breaks, and the
-joiner asks for the rest.
+Nodes use them only while a node without state streams (``vsync.node.transfers``) is in the view. The donor keeps
+dialling until the joiner's node has answered. From then on that node notices a broken connection, and the joiner asks
+for the remaining blocks.
 
 Spec: StateTransfer (the bulk channel).
 Paper: Birman and Joseph 1987, section 3.8.
@@ -24,27 +25,29 @@ from vsync.types import Address
 from vsync.wire.codec import decode, encode
 
 
-async def give(effect: OpenBulk, system: str, address: str, network: Network, is_needed: Callable[[], bool]) -> None:
-    """Send the blocks to the node at this address, as long as that is needed."""
+async def send_blocks(
+    effect: OpenBulk, system: str, address: str, network: Network, is_needed: Callable[[], bool]
+) -> None:
+    """Send the blocks to the node at this address, retrying while ``is_needed`` returns true."""
     head = Bulk(system, str(effect.process), str(effect.group), len(effect.blocks))
     answered = asyncio.Event()
     while not answered.is_set() and is_needed():
         with contextlib.suppress(OSError):
-            await _give_once(head, effect.blocks, address, network, answered)
+            await _send_once(head, effect.blocks, address, network, answered)
         await asyncio.sleep(REDIAL_SECONDS)
 
 
-async def _give_once(
+async def _send_once(
     head: Bulk, blocks: tuple[StateBlock, ...], address: str, network: Network, answered: asyncio.Event
 ) -> None:
-    def heard(connection: Connection, frame: Frame) -> None:
+    def received(connection: Connection, frame: Frame) -> None:
         if isinstance(frame, Bulk):
             answered.set()
         if not silence.expired():
             silence.reschedule(asyncio.get_running_loop().time() + SILENT_SECONDS_MAX)
 
     async with asyncio.timeout(SILENT_SECONDS_MAX) as silence:
-        with contextlib.closing(Connection(heard, network.clock)) as connection:
+        with contextlib.closing(Connection(received, network.clock)) as connection:
             await network.dial(address, connection)
             connection.send(head)
             for block in blocks:
@@ -52,12 +55,12 @@ async def _give_once(
                     return
                 connection.send(Block(encode(block)))
                 await asyncio.sleep(0)
-                await connection.room.wait()
+                await connection.writable.wait()
             await connection.ended()
 
 
-def take(connection: Connection, head: Bulk, driver: Driver) -> None:
-    """Hand the site the blocks that come on this connection; tell it if the connection ends before the last."""
+def receive_blocks(connection: Connection, head: Bulk, driver: Driver) -> None:
+    """Pass the blocks that arrive on this connection to the site, and tell it if the connection ends early."""
     try:
         process, group, left = Address.parse(head.process), Address.parse(head.group), head.blocks
     except InputError as error:
@@ -69,7 +72,7 @@ def take(connection: Connection, head: Bulk, driver: Driver) -> None:
             return
         block = decode(frame.data) if isinstance(frame, Block) else None
         if not isinstance(block, StateBlock) or driver.ended:
-            raise RemoteProtocolError("expected a block of a state for a site that runs")
+            raise RemoteProtocolError("the frame is not a state block, or the site has ended")
         driver.do(driver.site.bulk_received(block))
         left -= 1
         if not left:

@@ -1,6 +1,7 @@
-"""Calls and notices: all that passes between a process and its site. ``DAEMON.md`` explains each of them.
+"""Calls and notices: everything that passes between a process and its site.
 
-An embedded node hands them over as they are. A daemon gets and sends them as frames. A journal stores them.
+An embedded node passes them as objects, a daemon exchanges them as frames, and a journal stores them.
+``docs/reference/daemon-protocol.md`` describes each one.
 
 Spec: the actions of processes in Groups, and the events of VirtualSynchrony.
 Paper: Birman and Joseph 1987, section 4.
@@ -17,25 +18,25 @@ from vsync.messages import Primitive
 from vsync.types import Address
 
 VERSION: Final = 2
-"""The newest version of these calls and notices. Version 1 is served, too."""
+"""The newest version of the calls and notices. Version 1 is also supported."""
 
 Cause = Literal["", "no group", "credentials", "lost", "again"]
 
 
-class _Said(msgspec.Struct, frozen=True, tag=str.lower):
+class _Tagged(msgspec.Struct, frozen=True, tag=str.lower):
     pass
 
 
-class _Call(_Said, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A call with an ``id`` is answered. Defaults are left out, so an older daemon sees no key that it lacks."""
+class _Call(_Tagged, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+    """Only a call with an ``id`` is answered. Defaults are omitted, so an older daemon sees no unknown key."""
 
     id: int = 0
 
 
 class Piece(msgspec.Struct, frozen=True):
-    """A part of a state: some chunks, of which the last one ``continues`` in the next piece, or not.
+    """A part of a state: some chunks, the last of which may continue in the next piece.
 
-    A state that is ``whole`` is a single chunk: the bytes of a ``save`` that does not stream.
+    A ``whole`` state is a single chunk: the result of a ``save`` that does not stream.
     """
 
     chunks: list[bytes]
@@ -51,7 +52,7 @@ class Open(_Call, frozen=True):
 
 
 class Join(_Call, frozen=True):
-    """Join a group, perhaps with its ``state``; in ``chunks``, if the process can load those."""
+    """Join a group. ``state`` asks for a state transfer, and ``chunks`` says that the process can load chunks."""
 
     group: str
     credentials: str = ""
@@ -61,14 +62,14 @@ class Join(_Call, frozen=True):
 
 
 class Leave(_Call, frozen=True):
-    """Leave a group. Who ``reads_on`` gets its last events, and answers ``Save`` until it leaves once more."""
+    """Leave a group. With ``reads_on``, the process gets its last events and answers ``Save`` until it leaves again."""
 
     group: str
     reads_on: bool = False
 
 
 class Multicast(_Call, frozen=True):
-    """Multicast a parcel of ``bodies`` (``vsync.node.bodies``)."""
+    """Multicast a batch of ``bodies`` (see ``vsync.node.bodies``)."""
 
     to: tuple[Address, ...]
     kind: Primitive
@@ -80,7 +81,7 @@ class Flush(_Call, frozen=True):
 
 
 class Configure(_Call, frozen=True):
-    """Set a part of a group's configuration."""
+    """Set a key of a group's configuration."""
 
     group: str
     key: str
@@ -95,7 +96,7 @@ class Add(_Call, frozen=True):
 
 
 class Kill(_Call, frozen=True):
-    """Let all members of a group fail."""
+    """Make all members of a group fail."""
 
     group: str
     credentials: str = ""
@@ -108,13 +109,13 @@ class Lookup(_Call, frozen=True):
 
 
 class Monitor(_Call, frozen=True):
-    """Tell who comes and goes in a group, or among the sites."""
+    """Report who joins, leaves or fails in a group, or among the sites."""
 
     group: str | None = None
 
 
 class Unmonitor(_Call, frozen=True):
-    """End the monitor that the call with this id has set."""
+    """Cancel the monitor that the call with this id has started."""
 
     monitor: int
 
@@ -128,7 +129,7 @@ class State(_Call, frozen=True):
 
 
 class Give(_Call, frozen=True):
-    """The next piece of the state that a joiner demands. Without one, the save has failed: it has to ask again."""
+    """The next piece of a state for a joiner. None means that the save has failed, and the joiner must ask again."""
 
     group: str
     view: int
@@ -137,7 +138,7 @@ class Give(_Call, frozen=True):
 
 
 class Loaded(_Call, frozen=True):
-    """The process has loaded so many ``pieces`` of a group's state; if it is ``complete``, all of it."""
+    """The process has loaded this many ``pieces`` of a group's state; if ``complete``, all of it."""
 
     group: str
     pieces: int
@@ -145,7 +146,7 @@ class Loaded(_Call, frozen=True):
 
 
 class Advance(_Call, frozen=True):
-    """Raise a watermark to at least this value. The answer is ``Watermark``, when all sites have it."""
+    """Raise a watermark to at least this value. The answer is ``Watermark``, once all sites have it."""
 
     name: str
     value: int
@@ -162,9 +163,9 @@ class Stalled(_Call, frozen=True):
 
 
 class Reading(_Call, frozen=True):
-    """The process works, has so many ``unread`` events, and is so far ``behind`` that senders have to wait, or not.
+    """A heartbeat of the process: its number of ``unread`` events, and whether it is far ``behind``.
 
-    If it names the ``congested`` destinations, only those who send to these have to wait.
+    Senders wait for a process that is behind. If it names ``congested`` destinations, only senders to those wait.
     """
 
     unread: int
@@ -182,8 +183,8 @@ Call = (
 )  # fmt: skip
 
 
-class About(_Said, frozen=True):
-    """The ``number`` of this node; the addresses and machines of all ``nodes``, from number 1 on; how it is."""
+class About(_Tagged, frozen=True):
+    """This node's ``number``, the addresses and hosts of all ``nodes`` by number, and its status."""
 
     number: int
     nodes: tuple[str, ...]
@@ -192,23 +193,23 @@ class About(_Said, frozen=True):
     version: int = 1
 
 
-class Ready(_Said, frozen=True):
+class Ready(_Tagged, frozen=True):
     """The process has started. ``system`` names this run of the cluster, within which addresses are unique."""
 
     process: Address
     system: str = ""
 
 
-class Done(_Said, frozen=True):
-    """A call is done. ``Lookup`` and ``Monitor`` tell of the group, if there is one."""
+class Done(_Tagged, frozen=True):
+    """A call has completed. For ``Lookup`` and ``Monitor`` it describes the group, if there is one."""
 
     id: int
     address: Address | None = None
     members: tuple[Address, ...] = ()
 
 
-class Refusal(_Said, frozen=True):
-    """A call has changed nothing. A join may have a ``cause`` that programs can tell from others."""
+class Refusal(_Tagged, frozen=True):
+    """A call was refused and has changed nothing. A refused join may have a machine-readable ``cause``."""
 
     id: int
     reason: str
@@ -216,7 +217,7 @@ class Refusal(_Said, frozen=True):
     lineage: str = ""
 
 
-class Joined(_Said, frozen=True):
+class Joined(_Tagged, frozen=True):
     """The process is a member, in the view that follows. ``id`` is 0 if another process has added it.
 
     If there is a ``donor``, the state follows as ``Received``. ``lineage`` changes whenever a group's state is lost.
@@ -231,7 +232,7 @@ class Joined(_Said, frozen=True):
     lineage: str = ""
 
 
-class View(_Said, frozen=True):
+class View(_Tagged, frozen=True):
     """The next view of a group."""
 
     group: str
@@ -239,8 +240,8 @@ class View(_Said, frozen=True):
     members: tuple[Address, ...]
 
 
-class Messages(_Said, frozen=True, gc=False):
-    """A parcel has come, for the process itself or for some of its groups: ``to`` has all destinations."""
+class Messages(_Tagged, frozen=True, gc=False):
+    """A batch was delivered to the process itself or to some of its groups. ``to`` lists all its destinations."""
 
     to: tuple[Address, ...]
     kind: Primitive
@@ -248,15 +249,15 @@ class Messages(_Said, frozen=True, gc=False):
     bodies: bytes
 
 
-class Configured(_Said, frozen=True):
-    """A part of a group's configuration has a new value."""
+class Configured(_Tagged, frozen=True):
+    """A key of a group's configuration has a new value."""
 
     group: str
     key: str
     value: str
 
 
-class Save(_Said, frozen=True):
+class Save(_Tagged, frozen=True):
     """A joiner needs the state as it is at this point of the group's events. Each of the ``joiners`` demands it."""
 
     group: str
@@ -264,8 +265,8 @@ class Save(_Said, frozen=True):
     joiners: tuple[Address, ...] = ()
 
 
-class Demand(_Said, frozen=True):
-    """A joiner has room for so many ``pieces``, counted from the first. 0 ends the transfer, complete or not."""
+class Demand(_Tagged, frozen=True):
+    """A joiner accepts this many ``pieces``, counted from the first. 0 ends the transfer, complete or not."""
 
     group: str
     view: int
@@ -274,21 +275,21 @@ class Demand(_Said, frozen=True):
     chunks: bool = False
 
 
-class Received(_Said, frozen=True):
-    """The next piece of a group's state. Without one, the transfer has failed, and the process leaves the group."""
+class Received(_Tagged, frozen=True):
+    """The next piece of a group's state. None means that the transfer has failed, and the process leaves the group."""
 
     group: str
     piece: Piece | None
 
 
-class Left(_Said, frozen=True):
+class Left(_Tagged, frozen=True):
     """The last event of a group."""
 
     group: str
 
 
-class Happened(_Said, frozen=True):
-    """What a monitor has seen: the name of a class of ``SiteEvent`` or ``ProcessEvent``, and its fields."""
+class Happened(_Tagged, frozen=True):
+    """An event of a monitor: the name of a ``SiteEvent`` or ``ProcessEvent`` class, and its fields."""
 
     monitor: int
     what: str
@@ -297,20 +298,20 @@ class Happened(_Said, frozen=True):
     group: Address | None
 
 
-class Majority(_Said, frozen=True):
+class Majority(_Tagged, frozen=True):
     """The site has lost its lease from the majority, or has one again."""
 
     heard: bool
 
 
-class Lease(_Said, frozen=True):
-    """For how many more ``seconds`` the site is certain not to be excluded."""
+class Lease(_Tagged, frozen=True):
+    """The site cannot be excluded for this many more ``seconds``."""
 
     id: int
     seconds: float
 
 
-class Watermark(_Said, frozen=True):
+class Watermark(_Tagged, frozen=True):
     """The ``value`` of a watermark at this node, and the node's wall ``clock`` in microseconds."""
 
     id: int
@@ -318,13 +319,13 @@ class Watermark(_Said, frozen=True):
     clock: int
 
 
-class Backpressure(_Said, frozen=True):
-    """The destinations that have a slow reader from now on: multicasts to them have to wait."""
+class Backpressure(_Tagged, frozen=True):
+    """The destinations that now have a slow reader. Multicasts to them have to wait."""
 
     congested: tuple[Address, ...]
 
 
-class Excluded(_Said, frozen=True):
+class Excluded(_Tagged, frozen=True):
     """The process has failed; nothing follows."""
 
     reason: str
@@ -337,9 +338,9 @@ Notice = (
 
 
 class Line(Protocol):
-    """Where the calls of a process go. They go on at the end of this turn of the loop, or ``at_once``."""
+    """The channel from a process to its site. Calls are sent at the end of the loop iteration, or ``at_once``."""
 
-    def take(self, call: Call, *, at_once: bool = False) -> None: ...
+    def submit(self, call: Call, *, at_once: bool = False) -> None: ...
 
     def fail(self, reason: str) -> None: ...
 
@@ -348,42 +349,44 @@ class Line(Protocol):
         """The version of calls and notices that both ends speak."""
 
     async def has_lease(self) -> bool:
-        """Whether the site holds a lease now. If not, the process has been told ``Majority``."""
+        """Return whether the site holds a lease now. If not, the process has been sent ``Majority``."""
 
     def check_lease(self) -> None:
-        """Tell the process ``Majority`` now if its own clock shows that the lease has ended."""
+        """Send the process ``Majority`` now if its own clock shows that the lease has expired."""
 
     def watch_lease(self, is_watched: bool) -> None:
-        """Have ``Majority`` told when the lease ends even if the site cannot say so; or stop that."""
+        """Start or stop watching the lease, so that its expiry is reported even if the site hangs."""
 
 
 class NoticeListener(Protocol):
-    """Where the notices for a process go."""
+    """The receiver of the notices for a process."""
 
-    def told(self, notice: Notice) -> None: ...
+    def notify(self, notice: Notice) -> None: ...
+
+    def told(self, notice: Notice) -> None: ...  # TRANSITIONAL
 
     def congested(self) -> Collection[Address]:
-        """The destinations of this process whose senders have to wait."""
+        """Return the destinations of this process whose senders have to wait."""
 
     def unread(self) -> int: ...
 
 
 class Access(Protocol):
-    """How an application comes by its processes: from a site of its own, from a daemon, or from a journal."""
+    """The source of an application's processes: an embedded site, a daemon, or a journal."""
 
     def about(self) -> About: ...
 
     async def open(self) -> None: ...
 
-    async def start(self, hearer: NoticeListener) -> Line:
-        """Start a process, when the site is ready.  Errors: ``Refused`` if this is not open."""
+    async def start(self, listener: NoticeListener) -> Line:
+        """Start a process when the site is ready. Raise ``Refused`` if this access is not open."""
 
     def another(self) -> Access:
-        """The access for a further process at the same site."""
+        """Return the access for another process at the same site."""
 
     async def stay_while_needed(self) -> None: ...
 
     async def close(self) -> None:
-        """Send what is left, if that can be done soon, and stop."""
+        """Send what is still queued, if that can be done soon, and stop."""
 
     def abort(self) -> None: ...

@@ -1,4 +1,4 @@
-"""Stable storage: a SQLite file that one process has, that names its format, and that outlives a loss of power."""
+"""Stable storage: a SQLite file that one process owns, that records its format, and that survives a power loss."""
 
 from __future__ import annotations
 
@@ -6,23 +6,25 @@ import contextlib
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Final
 
 from vsync.errors import InputError
 
+DAMAGED: Final = "keep the file, and read docs/operations/backups.md before you start without it"
+
 
 class StorageError(InputError):
-    """Something could not be read or stored. What was stored before is still there."""
+    """A data directory or a log could not be read or written. What was stored before is intact."""
 
 
 class Database:
-    """The file at this path, with this format and version; if it is new, with the tables of these statements.
+    """A file with this format and version. A new one gets the given tables.
 
-    Errors: ``StorageError`` if it is in use, is damaged, or is something else.
+    Raises ``StorageError`` if the file is in use, is damaged, or has another format.
     """
 
     def __init__(self, path: Path, format: str, version: int, *tables: str) -> None:
         self.path = path
-        self.format = format
         with self._failures(), contextlib.ExitStack() as opened:
             path.parent.mkdir(parents=True, exist_ok=True)
             self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
@@ -35,18 +37,20 @@ class Database:
                         sql.execute(table)
                     sql.execute("INSERT INTO format VALUES (?, ?)", (format, version))
                 if (found := sql.execute("SELECT * FROM format").fetchone()) != (format, version):
-                    raise StorageError(f"{path}: expected a {format} of version {version}; {found} came: upgrade vsync")
+                    raise StorageError(
+                        f"{path} has the format {found}, but this release reads {(format, version)}: upgrade vsync"
+                    )
             opened.pop_all()
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
-        """All that the block does is on the disk when it has ended, or nothing is.  Errors: ``StorageError``."""
+        """Commit the block's changes durably and atomically, or raise ``StorageError``."""
         with self._failures(), self._connection:
             self._connection.execute("BEGIN IMMEDIATE")
             yield self._connection
 
     def close(self) -> None:
-        """Let others have the file. If it cannot be tidied up, nothing is lost."""
+        """Release the file. Errors are ignored, since everything is committed."""
         with contextlib.suppress(sqlite3.Error):
             self._connection.close()
 
@@ -56,9 +60,9 @@ class Database:
             yield
         except (sqlite3.Error, OSError) as error:
             if getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
-                advice = "give each process its own"
+                advice = "another process has it open; give each process its own data directory"
             elif isinstance(error, sqlite3.OperationalError | OSError):
-                advice = "check the path, its rights, and the free space"
+                advice = "check the path, its permissions, and the free space"
             else:
-                advice = "move the file away, to begin without what it has"
-            raise StorageError(f"{self.path}: expected to use this {self.format}, but: {error}: {advice}") from None
+                advice = f"it is damaged; {DAMAGED}"
+            raise StorageError(f"cannot use {self.path} ({error}): {advice}") from None

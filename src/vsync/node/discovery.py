@@ -1,9 +1,10 @@
-"""Discovery: how one life of a node comes to be a site. It does no I/O.
+"""Discovery: how a node that starts becomes a site. This state machine does no I/O.
 
-Nodes tell each other who they are (``Hello``). If all of them seek a system, the first one proposes one with their
-lives; they pledge themselves to it, and begin when all have. If a system runs, its oldest site grants an incarnation to
-who seeks: the number of the next view. So nodes need no storage, and still there is one system, in which no incarnation
-occurs twice.
+Each *attempt* of a node to become a site (a "life" in the specification) has a random name, which the node announces in
+its ``Hello``. If no node belongs to a system, the first one proposes a system with the attempts of all; they pledge
+themselves to it, and bootstrap it when all have. If a system is running, its oldest site grants each seeking node an
+incarnation: the number of the next view. So nodes need no storage, and still there is only one system, in which no
+incarnation occurs twice.
 
 Spec: Discovery.
 Paper: Birman and Joseph 1987, section 2.1 (recovery).
@@ -19,45 +20,49 @@ from vsync.protocols.site_views import majority
 from vsync.types import SITE_MAX, Address, SiteView
 
 Heard = Mapping[int, Hello]
-"""What the other nodes have said last, by their numbers, as far as they are connected."""
+"""The last ``Hello`` of each connected node, by node number."""
 
 
 class DiscoveryMachine:
-    """One life of a node.
+    """One attempt of a node to become a site.
 
-    Arguments: the digest of the ``cluster``, and how many ``nodes`` it has; the ``number`` of this one; the random name
-    of this ``life``; whether the node knows that it has never been a site (``new``).
+    Args:
+        cluster: The digest of the list of nodes.
+        nodes: The number of nodes.
+        number: The number of this node.
+        attempt: The random name of this attempt.
+        new: Whether the node knows that it has never been a site.
     """
 
-    def __init__(self, cluster: str, nodes: int, number: int, life: str, *, new: bool) -> None:
+    def __init__(self, cluster: str, nodes: int, number: int, attempt: str, *, new: bool) -> None:
         self.cluster = cluster
         self.nodes = nodes
         self.number = number
-        self.life = life
+        self.attempt = attempt
         self.new = new
         self.system = ""
         self.incarnation = 0
-        self.grants: dict[int, tuple[str, int]] = {}  # those of the founding, and those that it has made since
-        self.sites: tuple[Address, ...] = ()  # the view in which it has got its grant, or made the last one
+        self.grants: dict[int, tuple[str, int]] = {}  # those of the bootstrap, and those that it has made since
+        self.sites: tuple[Address, ...] = ()  # the view in which it received its grant, or made its last one
 
     @property
     def site(self) -> Address | None:
-        """The site that this life is, once it has begun."""
+        """The address of the site, once the attempt has succeeded."""
         return Address.of_site(self.number, self.incarnation) if self.incarnation else None
 
     @property
-    def founding(self) -> SiteView | None:
-        """The first view, if the site is a founder. It has all nodes: those that are absent count as failed."""
+    def bootstrap_view(self) -> SiteView | None:
+        """The first view, if this site bootstraps the system. It has all nodes; absent ones count as failed."""
         sites = tuple(map(Address.of_site, range(1, self.nodes + 1)))
         return SiteView(id=1, sites=sites) if self.incarnation == 1 else None
 
     def hello(self) -> Hello:
-        """What this node tells the others."""
+        """Return what this node announces to the others."""
         return Hello(
             versions=frames.VERSIONS,
             cluster=self.cluster,
             number=self.number,
-            life=self.life,
+            attempt=self.attempt,
             new=self.new,
             system=self.system,
             incarnation=self.incarnation,
@@ -68,24 +73,26 @@ class DiscoveryMachine:
     # -- Decisions ------------------------------------------------------------------------------
 
     def enough(self, seeking: Heard) -> bool:
-        """Whether this node and these are enough to found a system.  Spec: Discovery!Enough."""
+        """Whether this node and the seeking ones are enough to bootstrap a system.  Spec: Discovery!Enough."""
         new = self.new + sum(hello.new for hello in seeking.values())
         return len(seeking) + 1 == self.nodes or 2 * new > self.nodes
 
     def all_pledged(self, heard: Heard) -> bool:
-        """Whether all founders have pledged themselves; a site that runs shows that.  Spec: Discovery!AllPledged."""
+        """Whether all proposed nodes have pledged, which a running site implies.  Spec: Discovery!AllPledged."""
         pledged = {number: hello for number, hello in heard.items() if hello.system == self.system}
         return any(hello.incarnation for hello in pledged.values()) or self.grants.keys() <= {self.number, *pledged}
 
     def may_grant(self, hello: Hello, view: SiteView) -> bool:
-        """Whether a node seeks, and has got nothing in this life or this view.  Spec: Discovery!MayGrant."""
-        life, incarnation = self.grants.get(hello.number, ("", 0))
-        return not hello.system and life != hello.life and incarnation <= view.id < SITE_MAX
+        """Whether a node seeks, and has no grant for this attempt or in this view.  Spec: Discovery!MayGrant."""
+        attempt, incarnation = self.grants.get(hello.number, ("", 0))
+        return not hello.system and attempt != hello.attempt and incarnation <= view.id < SITE_MAX
 
     def given_up(self, heard: Heard, view: SiteView) -> list[Address]:
-        """The sites granted in this view whose nodes seek again. The caller asks for their joins, for a next view."""
-        granted = {number: life for number, (life, incarnation) in self.grants.items() if incarnation == view.id + 1}
-        again = [n for n, hello in heard.items() if not hello.system and granted.get(n, hello.life) != hello.life]
+        """Return the sites granted in this view whose nodes seek again. Joining them forces the next view."""
+        granted = {
+            number: attempt for number, (attempt, incarnation) in self.grants.items() if incarnation == view.id + 1
+        }
+        again = [n for n, hello in heard.items() if not hello.system and granted.get(n, hello.attempt) != hello.attempt]
         return [Address.of_site(number, view.id + 1) for number in again]
 
     # -- Actions --------------------------------------------------------------------------------
@@ -93,8 +100,8 @@ class DiscoveryMachine:
     def seek(self, heard: Heard) -> None:
         """Take the steps towards a site that are possible now.  Spec: Discovery!Pledge, Found, Join."""
         for hello in heard.values():
-            life, incarnation = hello.grants.get(self.number, ("", 0))
-            if not self.system and life == self.life:
+            attempt, incarnation = hello.grants.get(self.number, ("", 0))
+            if not self.system and attempt == self.attempt:
                 self.system = hello.system
                 if incarnation == 1:
                     self.grants = dict(hello.grants)
@@ -103,17 +110,21 @@ class DiscoveryMachine:
                     self.sites = tuple(Address.of_site(*site) for site in hello.sites)
         is_first = all(not hello.system and number > self.number for number, hello in heard.items())
         if not self.system and is_first and self.enough(heard):
-            self.system = self.life
-            self.grants = {self.number: (self.life, 1)} | {number: (hello.life, 1) for number, hello in heard.items()}
+            self.system = self.attempt
+            self.grants = {self.number: (self.attempt, 1)} | {
+                number: (hello.attempt, 1) for number, hello in heard.items()
+            }
         if self.system and not self.incarnation and self.all_pledged(heard):
             self.incarnation = 1
 
     def grant(self, heard: Heard, view: SiteView, suspects: Collection[Address] = ()) -> list[Address]:
-        """As the oldest site of this view, give those who seek their sites, and return these.
+        """As the oldest site of the view, grant incarnations to the seeking nodes, and return the new sites.
 
-        They ask for their joins themselves: so no view counts on a site that has not begun, and has left no witness.
-        Nobody gets a site while no majority is left to admit it: it would have given up long before it is in a view.
-        Nor does a node that lacks a connection with a member: it would hold up all until it is excluded again.
+        The new sites request their own joins, so no view counts on a site that never started and left no witness.
+        Nothing is granted without a majority to admit the site, because it would time out long before it is in a view.
+        Nor is it granted to a node that lacks a connection with a member, because that would block all until it is
+        excluded again.
+
         Spec: Discovery!Grant.
         """
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
@@ -123,6 +134,6 @@ class DiscoveryMachine:
             return []
         seeking = [hello for hello in seeking if not any(site.site in hello.unreached for site in staying)]
         for hello in seeking:
-            self.grants[hello.number] = hello.life, view.id + 1
+            self.grants[hello.number] = hello.attempt, view.id + 1
             self.sites = view.sites
         return [Address.of_site(hello.number, view.id + 1) for hello in seeking]

@@ -1,4 +1,4 @@
-"""An embedded site: it runs in this event loop, and serves processes directly. A daemon has one, too.
+"""An embedded site, which runs in this event loop and serves its processes directly. A daemon contains one too.
 
 Paper: Birman and Joseph 1987, section 4.
 """
@@ -13,89 +13,93 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.node import calls
-from vsync.node.attendant import ProcessProxy
 from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.lives import SiteSupervisor
+from vsync.node.metrics import HttpResponder, http_response
 from vsync.node.network import Network
+from vsync.node.process_proxy import ProcessProxy
 from vsync.node.settings import Settings
-from vsync.node.status import Answering, Meter, scraped
+from vsync.node.status import StatusReporter
+from vsync.node.supervisor import SiteSupervisor
 
 LINGER_SECONDS: Final = 1
-"""How long a node that closes waits until the others have what it has sent."""
+"""How long a closing node waits for the others to receive what it has sent."""
 
 
 class Embedded:
-    """The ``Access`` to a site with these settings."""
+    """The ``Access`` to a site that runs in this process."""
 
     def __init__(self, settings: Settings, network: Network | None = None) -> None:
         self.settings = settings
-        self.lives = SiteSupervisor(settings, network or Network(settings.keys), self.status)
-        self._meter = Meter(self.lives)
+        self.supervisor = SiteSupervisor(settings, network or Network(settings.keys), self.status)
+        self.lives = self.supervisor  # TRANSITIONAL
+        self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
 
     def status(self) -> dict[str, Any]:
-        """How the node is."""
-        return self._meter.status()
+        """Return the status of the node."""
+        return self._reporter.status()
 
     def about(self) -> calls.About:
-        """What an application may know of the node."""
+        """Return the description of the node for an application."""
         nodes = tuple(self.settings.nodes.values())
         machines = tuple(map(self.settings.machine_of, nodes))
         return calls.About(self.settings.number, nodes, machines, self.status(), calls.VERSION)
 
     async def open(self) -> None:
-        """Listen, and look for the others.  Errors: ``InputError`` for a port, a folder or the memory."""
-        settings, lives = self.settings, self.lives
+        """Listen, and start dialling the other nodes. Raise ``InputError`` if a port or a file cannot be used."""
+        settings, supervisor = self.settings, self.supervisor
         if settings.trace and not Path(settings.trace).parent.is_dir():
-            raise InputError(f"{settings.trace}: expected a file in a folder that exists: make the folder")
+            raise InputError(f"the folder of the trace {settings.trace} does not exist: create it first")
         with contextlib.ExitStack() as opened:
-            opened.callback(lives.close)
-            lives.recall()
+            opened.callback(supervisor.close)
+            supervisor.load_state()
             if settings.metrics:
                 opened.callback(
-                    await Network().listen(settings.metrics, lambda: Answering(partial(scraped, self.status)))
+                    await Network().listen(settings.metrics, lambda: HttpResponder(partial(http_response, self.status)))
                 )
-            opened.callback(await lives.network.listen(settings.listen or settings.address, lives.peers.accept))
+            opened.callback(
+                await supervisor.network.listen(settings.listen or settings.address, supervisor.peers.accept)
+            )
             self._opened = opened.pop_all()
-        lives.open(on_failure=self.abort)
-        lives.start(self._count_seconds())
+        supervisor.open(on_failure=self.abort)
+        supervisor.start(self._tick_every_second())
 
-    async def start(self, hearer: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
+    async def start(self, listener: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
         """Start a process that speaks this version of the calls, when the site is ready."""
-        return ProcessProxy(await self.lives.ready(), hearer, version)
+        return ProcessProxy(await self.supervisor.ready(), listener, version)
 
     def another(self) -> calls.Access:
-        """The access for a further process."""
+        """Return the access for another process."""
         return SharedSiteAccess(self)
 
     async def stay_while_needed(self) -> None:
         """Tell the other nodes that this one is done, and wait while they need it for their majority."""
-        await self.lives.stay_while_needed()
+        await self.supervisor.stay_while_needed()
 
     async def close(self) -> None:
-        """Send what is left, and stop."""
+        """Send what is still queued, and stop."""
         try:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(LINGER_SECONDS):
-                    if driver := self.lives.driver:
+                    if driver := self.supervisor.driver:
                         await driver.waiters.until(lambda: not driver.has_to_send())
-            if self.lives.is_open and (duties := self.lives.duties):
-                duties.resign("the node is closed")
+            if self.supervisor.is_open and (services := self.supervisor.services):
+                services.resign("the node is closed")
         finally:
             self.abort()
-            await self.lives.closed()
+            await self.supervisor.closed()
 
     def abort(self) -> None:
         """Stop at once."""
         self._opened.close()
 
-    async def _count_seconds(self) -> None:
-        """Patience is counted in seconds in which this loop has run: a node that was stopped blames nobody for that."""
+    async def _tick_every_second(self) -> None:
+        """Drive the timeouts. They count seconds in which this loop ran, so a node that was paused blames nobody."""
         while True:
             await asyncio.sleep(1)
-            self.lives.second_over()
-            self._meter.second_over()
-            for client in self.lives.clients():
+            self.supervisor.tick()
+            self._reporter.tick()
+            for client in self.supervisor.clients():
                 client.second_over()
 
 
@@ -105,20 +109,20 @@ class SharedSiteAccess:
     def __init__(self, site: Embedded) -> None:
         self.about, self.another = site.about, site.another
         self._site = site
-        self._attendant: ProcessProxy | None = None
+        self._proxy: ProcessProxy | None = None
         self._is_open = False
 
     async def open(self) -> None:
         """Let processes start."""
         self._is_open = True
 
-    async def start(self, hearer: calls.NoticeListener) -> ProcessProxy:
+    async def start(self, listener: calls.NoticeListener) -> ProcessProxy:
         """Start a process, when the site is ready."""
-        await self._site.lives.ready()
+        await self._site.supervisor.ready()
         if not self._is_open:
             raise Refused(NOT_OPEN)
-        self._attendant = await self._site.start(hearer)
-        return self._attendant
+        self._proxy = await self._site.start(listener)
+        return self._proxy
 
     async def stay_while_needed(self) -> None:
         """The site stays."""
@@ -131,5 +135,5 @@ class SharedSiteAccess:
     def abort(self) -> None:
         """End the process."""
         self._is_open = False
-        if self._attendant:
-            self._attendant.fail("")
+        if self._proxy:
+            self._proxy.fail("")

@@ -1,11 +1,11 @@
-"""Flow control: only those who send to a slow reader have to wait.
+"""Flow control: backpressure applies only to those who send to a slow reader.
 
 A group or a process is *congested* while it has a reader that is far behind. Each node announces its congested
-destinations, and the others hold back new multicasts to those. The site goes on acknowledging what arrives, so nothing
-else is held up. What was in flight at that moment is bounded by the windows of the senders.
+destinations, and the others hold back new multicasts to those. The site keeps acknowledging what arrives, so nothing
+else is delayed. The senders' windows bound what is in flight at that moment.
 
-A node of a release without this cannot be told. While one is in the view, a site with a slow reader also stops
-acknowledging deliveries, which slows down everything that is sent to it.
+A node with wire version 4 does not understand these announcements. While one is in the view, a site with a slow reader
+also stops acknowledging deliveries, which slows down everything that is sent to it.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ POLL_SECONDS: Final = 0.01
 
 
 class FlowControl:
-    """``local`` has the congested destinations of one site of this system, ``congested`` those of all its view."""
+    """The flow control of one site. ``local`` has its congested destinations, ``congested`` those of its view."""
 
     def __init__(self, driver: Driver, system: str, peers: Peers, announce: Callable[[], None]) -> None:
         self.local: tuple[Address, ...] = ()
@@ -35,13 +35,13 @@ class FlowControl:
         self._loop = asyncio.get_running_loop()
 
     def check_soon(self) -> None:
-        """Look at the readers of this site in the next turn of the loop, and then until none is behind."""
+        """Check the local readers in the next event-loop iteration, and keep polling while one is behind."""
         self._check = self._check or self._loop.call_soon(self._check_readers)
 
     def update(self) -> None:
         """Tell the processes if the congested destinations have changed."""
-        view = self._driver.site.views.view
-        hellos = [self._peers.said_by(site, self._system) for site in view.sites] if view else []
+        view = self._driver.site.agreed_view()
+        hellos = [self._peers.hello_of(site, self._system) for site in view.sites] if view else []
         congested = frozenset(self.local).union(*(hello.congested for hello in hellos if hello))
         if congested != self.congested:
             self.congested = congested
@@ -50,7 +50,8 @@ class FlowControl:
 
     def withholds_acknowledgements(self) -> bool:
         """Whether a reader here is behind, and a node in the view can be slowed down in no other way."""
-        return bool(self.local) and self._peers.any_is_old(self._driver.site.views.current.sites)
+        view = self._driver.site.agreed_view() if self.local else None
+        return view is not None and self._peers.any_is_old(view.sites)
 
     def _check_readers(self) -> None:
         local = tuple(sorted({each for client in self._driver.clients.values() for each in client.congested()}))

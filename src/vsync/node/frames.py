@@ -1,7 +1,7 @@
-"""Frames: what nodes say to each other over a connection.
+"""Frames: the messages that nodes exchange over a connection.
 
-A frame is its length in four bytes, most significant first, and then a MessagePack map whose ``type`` names its class.
-Unknown keys are passed over, so that a later release can say more.
+A frame is a four-byte big-endian length, followed by a MessagePack map whose ``type`` names its class. Unknown keys are
+skipped, so that a later release can add some.
 
 Spec: Discovery (``Hello``); Network, with the guarantee "lossy" (``Datagrams``).
 """
@@ -20,7 +20,7 @@ from vsync.node.calls import Piece
 from vsync.types import SITE_MAX, Address, SiteView
 
 VERSIONS = (4, 5)
-"""The oldest and the newest version that this release speaks with other nodes."""
+"""The oldest and the newest wire version that this release speaks."""
 LEASES_VERSION: Final = 5
 """The version that adds leases, watermarks, flow control by destination and streamed states."""
 
@@ -28,8 +28,8 @@ LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
 _COPIED_BYTES_MAX: Final = 1 << 12
 _COUNT: Final = struct.Struct(">I")
-_BYTES: Final = struct.Struct(">BI")  # MessagePack: what stands before bytes
-_DATAGRAMS: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd"  # and before the number of the datagrams
+_BYTES: Final = struct.Struct(">BI")  # the MessagePack header of a bytes value
+_DATAGRAMS: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd"  # all that precedes the number of datagrams
 
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
@@ -39,7 +39,7 @@ class _Frame(msgspec.Struct, frozen=True, tag=str.lower):
 
 
 class Remembered(msgspec.Struct, frozen=True):
-    """The ended sites of a node for which it has witnesses, and the last view that one of them knew."""
+    """The ended sites of a node whose votes it has stored, and the last view that one of them knew."""
 
     system: str
     sites: tuple[Address, ...]
@@ -47,21 +47,22 @@ class Remembered(msgspec.Struct, frozen=True):
 
 
 class Hello(_Frame, frozen=True, kw_only=True):
-    """Who a node is; the first frame of its connection, and sent again when something in it changes.
+    """A node's description of itself. It is the first frame of a connection, and is sent again when it changes.
 
-    ``system`` is empty while it seeks one; ``incarnation`` is 0 until it is a site. ``grants`` has a life and an
-    incarnation for some nodes; ``sites`` are those of its view, if it grants them. It is ``done`` if its
-    application has ended. While it seeks, ``unreached`` are the nodes with which a connection is missing or silent.
+    ``system`` is empty while the node seeks one, and ``incarnation`` is 0 until it is a site. ``grants`` maps node
+    numbers to an attempt and its incarnation; ``sites`` is the view in which they were granted. ``done`` says that the
+    application has ended. While the node seeks, ``unreached`` lists the nodes to which a connection is missing or
+    silent.
 
-    From version 5 on: ``lease_ms`` is the length of its leases; ``watermarks`` are those that it has stored, as of
-    this ``view`` of the sites; ``congested`` are the destinations that have a slow reader there; ``awaiting`` are its
-    processes that wait for a state, each with the name of the group.
+    From version 5 on, ``lease_ms`` is the length of its leases, and ``watermarks`` are those that it has stored as of
+    this ``view``. ``congested`` lists its destinations with a slow reader, and ``awaiting`` its processes that wait for
+    a state, each with the name of the group.
     """
 
     versions: tuple[int, int]
     cluster: str
     number: Number
-    life: str
+    attempt: str = msgspec.field(name="life")
     new: bool
     system: str
     incarnation: Annotated[int, msgspec.Meta(ge=0, le=SITE_MAX)]
@@ -84,13 +85,13 @@ class Datagrams(_Frame, frozen=True):
 
 
 class Ping(_Frame, frozen=True):
-    """The connection works. A node that records its steps sends one before each frame, with its ``Clock``."""
+    """A keepalive. A node that records its steps sends one before each frame, with its logical clock."""
 
     clock: int = 0
 
 
 class Summons(_Frame, frozen=True):
-    """What a site asks a witness, encoded."""
+    """A site's encoded request to a witness."""
 
     system: str
     site: Address
@@ -99,18 +100,18 @@ class Summons(_Frame, frozen=True):
 
 
 class Testimony(Summons, frozen=True):
-    """What the witness answers."""
+    """The encoded answer of the witness."""
 
 
-class WriteOff(_Frame, frozen=True):
-    """An operator says to go on without these sites. The same frame is the answer, with a ``refusal`` if it is no."""
+class ForceQuorum(_Frame, frozen=True, tag="writeoff"):
+    """An operator's request to continue without these sites. It is echoed as the answer, with any ``refusal``."""
 
     sites: tuple[Address, ...]
     refusal: str = ""
 
 
 class Bulk(_Frame, frozen=True):
-    """This connection brings so many blocks of a group's state for a process. The same frame is the answer."""
+    """Announces this many blocks of a group's state for a process. It is echoed as the answer."""
 
     system: str
     process: str
@@ -142,14 +143,14 @@ class LeaseGrant(_Frame, frozen=True):
 
 
 class LeaseReturn(_Frame, frozen=True):
-    """A site has ended, and needs its lease no more."""
+    """A site has ended, and releases its lease."""
 
     system: str
     site: Address
 
 
 class Fetch(_Frame, frozen=True):
-    """The first frame of a connection on which a joiner gets a state; in ``chunks``, if it can load those."""
+    """The first frame of a connection on which a joiner fetches a state; in ``chunks``, if it can load those."""
 
     system: str
     group: str
@@ -166,20 +167,20 @@ class StatePiece(_Frame, frozen=True):
 
 
 class Credit(_Frame, frozen=True):
-    """The joiner has room for so many pieces, counted from the first."""
+    """The joiner accepts this many pieces, counted from the first."""
 
     pieces: int
 
 
 class Evict(_Frame, frozen=True):
-    """An operator excludes a process. The same frame is the answer, with a ``refusal`` if it is no."""
+    """An operator's request to exclude a process. It is echoed as the answer, with any ``refusal``."""
 
     process: Address
     refusal: str = ""
 
 
 class RaiseWatermark(_Frame, frozen=True):
-    """An operator raises a watermark. The same frame is the answer, with a ``refusal`` if it is no."""
+    """An operator's request to raise a watermark. It is echoed as the answer, with any ``refusal``."""
 
     name: str
     value: int
@@ -187,22 +188,22 @@ class RaiseWatermark(_Frame, frozen=True):
 
 
 class Status(_Frame, frozen=True):
-    """Without fields, the question how a node is; with them, its answer."""
+    """Without ``fields``, a request for a node's status; with them, the answer."""
 
     fields: dict[str, Any] | None = None
 
 
 LeaseFrame = LeaseRequest | LeaseGrant | LeaseReturn
 Frame = (
-    Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | WriteOff | LeaseFrame | Fetch | StatePiece
-    | Credit | Evict | RaiseWatermark
+    Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | LeaseFrame | Fetch
+    | StatePiece | Credit | Evict | RaiseWatermark
 )  # fmt: skip
 
 decoded: Final = decoder_of(Frame)
 
 
 def framed(frame: object) -> bytes:
-    """The bytes of a frame."""
+    """Encode a frame, with its length."""
     if type(frame) is Datagrams:
         return _framed_datagrams(frame.datagrams)
     body = encoded(frame)
@@ -212,26 +213,26 @@ def framed(frame: object) -> bytes:
 def frame_at(
     data: bytes | bytearray | memoryview, start: int, decode: Callable[[Any], Any], bytes_max: int
 ) -> tuple[Any, int]:
-    """The frame that begins here, and where it ends; None and its start if it is not complete.
+    """Decode the frame at ``start``, and return it with its end; or None and ``start`` if it is incomplete.
 
-    Errors: ``RemoteProtocolError`` for anything but a frame.
+    Raises ``RemoteProtocolError`` if the bytes are not a frame.
     """
     body = start + LENGTH_BYTES
     if len(data) < body:
         return None, start
     end = body + _COUNT.unpack_from(data, start)[0]
     if end - start > bytes_max:
-        raise RemoteProtocolError("expected the length of a frame, but other bytes came: has only one end a key?")
+        raise RemoteProtocolError("the data is not a vsync frame: check that both ends have a key, or neither")
     if len(data) < end:
         return None, start
     try:
         return decode(data[body:end] if end - body < _COPIED_BYTES_MAX else memoryview(data)[body:end]), end
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise RemoteProtocolError(f"expected a frame of vsync, but: {error}") from None
+        raise RemoteProtocolError(f"invalid frame: {error}") from None
 
 
 def _framed_datagrams(datagrams: list[bytes]) -> bytes:
-    """Datagrams are most of what nodes say. This copies them once; the encoder would do it twice or more."""
+    """Encode the most frequent frame with a single copy; the encoder would copy the datagrams twice or more."""
     pieces, size = [b""], len(_DATAGRAMS) + _COUNT.size
     for data in datagrams:
         pieces += (_BYTES.pack(0xC6, len(data)), data)

@@ -1,9 +1,10 @@
-"""State holders: while a joiner waits for a state, those on whom it depends are not excluded for being slow.
+"""State holders: while a joiner waits for a state, the members that it depends on are not excluded for being slow.
 
-A plain ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure detector
-that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared* while a bare
-TCP connection to its port stays open: without a limit if only it has the state, and for ``unread_seconds_max`` if it is
-the donor or the joiner. A site that is dead or partitioned fails that test, and is excluded as usual.
+A synchronous ``save()`` or ``load()`` blocks the event loop, and an embedded node falls silent with it. To a failure
+detector that looks like a crash, but the kernel of its host still accepts connections. So a silent site is *spared*
+while a bare TCP connection to its port stays open: without a limit if only it has the state, and for
+``unread_seconds_max`` if it is the donor or the joiner. A site that is dead or partitioned fails that probe, and is
+excluded as usual.
 
 Spec: StateStream (SlowHolderInv).
 """
@@ -24,24 +25,24 @@ from vsync.node.settings import Settings
 from vsync.types import Address, Group
 
 OVERDUE_MS: Final = 300
-"""After this silence a site is probed, so that the answer is there soon after it is suspected."""
-LOOK_SECONDS: Final = 0.1
+"""A site is probed after this much silence, so that the result is known soon after it is suspected."""
+POLL_SECONDS: Final = 0.1
 GRACE_SECONDS: Final = 1
-"""How long a last holder stays spared when nobody waits for it any more: its next heartbeat may be on its way."""
+"""How long a last holder stays spared after nobody waits for it, since its next heartbeat may be in flight."""
 
 Start = Callable[[Coroutine[Any, Any, None]], asyncio.Task[None]]
 
 
 @define
 class Probe:
-    """The connection to a silent site, and the time when that ``ends`` being spared."""
+    """The probe of a silent site, and the time at which sparing it ``ends``."""
 
     task: asyncio.Task[None]
     ends: float
 
 
 class Holders:
-    """What one site of this system knows of who has which state. ``start`` runs work until the node closes."""
+    """One site's knowledge of who holds which state. ``start`` runs a task until the node closes."""
 
     def __init__(self, driver: Driver, system: str, peers: Peers, settings: Settings, start: Start) -> None:
         self._driver = driver
@@ -56,23 +57,22 @@ class Holders:
         self._loop = asyncio.get_running_loop()
 
     def awaiting(self) -> tuple[tuple[str, Address], ...]:
-        """The processes of this site that wait for a state, each with the name of the group."""
+        """Return the local processes that wait for a state, each with the name of the group."""
         return tuple((name, client.address) for client in self._driver.clients.values() for name in client.awaited())
 
     def is_needed(self, process: Address) -> bool:
-        """Whether a process must stay however slow it is: it is the youngest holder of a state that a joiner awaits.
+        """Return whether a process must stay however slow it is: it is the youngest holder of an awaited state.
 
-        If all holders hang, their sites exclude the older ones, and agree without a word on the one that is left.
+        If all holders hang, their sites exclude the older ones, and so agree on the survivor without communicating.
         """
         return any(waiting and holders[-1:] == [process] for _, holders, waiting in self._transfers())
 
     def spared(self) -> set[Address]:
-        """The suspected sites that this one is not to propose for exclusion."""
-        views, detector, now = self._site.views, self._site.detector, self._loop.time()
-        assert detector is not None
-        overdue = {site for site in detector.records if detector.silence(site) > OVERDUE_MS}
-        gone, silent = overdue.union(views.suspects), overdue.union(views.suspected) - detector.blamed
-        silent = {site for site in silent if self._peers.said_by(site, self._system)}
+        """Return the suspected sites that this one must not propose for exclusion."""
+        overdue, now = self._site.silent_sites(OVERDUE_MS), self._loop.time()
+        gone = overdue.union(self._site.suspects())
+        silent = overdue.union(self._site.suspected()) - self._site.blamed_sites()
+        silent = {site for site in silent if self._peers.hello_of(site, self._system)}
         last, busy = set[Address](), set[Address]()
         for group, holders, waiting in self._transfers():
             if gone.issuperset(each.at for each in holders):
@@ -86,39 +86,40 @@ class Holders:
         for site in last.intersection(self._probes):
             self._probes[site].ends = max(self._probes[site].ends, now + GRACE_SECONDS)
         if self._awaited and not self._timer:
-            self._timer = self._loop.call_later(LOOK_SECONDS, self._look_again)
+            self._timer = self._loop.call_later(POLL_SECONDS, self._review_again)
         alive = {site for site, probe in self._probes.items() if not probe.task.done() and now < probe.ends}
-        return alive.intersection(views.suspected)
+        return alive.intersection(self._site.suspected())
 
-    def give_up(self, site: Address) -> bool:
-        """Spare a silent site no longer, on an operator's word; return whether it was spared."""
+    def stop_sparing(self, site: Address) -> bool:
+        """Stop sparing a silent site at an operator's request, and return whether it was spared."""
         if probe := self._probes.get(site):
             probe.task.cancel()
         return probe is not None
 
     def close(self) -> None:
-        """End all probes."""
+        """Cancel all probes."""
         for probe in self._probes.values():
             probe.task.cancel()
 
-    def _look_again(self) -> None:
+    def _review_again(self) -> None:
         self._timer = None
         if not self._driver.ended:
             self._driver.host.review()
 
     def _transfers(self) -> Iterator[tuple[Group, list[Address], set[Address]]]:
-        """Each group whose state is awaited, with its holders, oldest first, and the processes that wait.
+        """Yield each group whose state is awaited, with its holders, oldest first, and the waiting processes.
 
-        If these vanish without it, the group stays among them for a while: its holder may still be saving.
+        If these disappear without the state, the group is still yielded for a while, because its holder may still be
+        saving.
         """
-        view, now = self._site.views.view, self._loop.time()
-        hellos = [self._peers.said_by(site, self._system) for site in view.sites] if view else []
+        view, now = self._site.agreed_view(), self._loop.time()
+        hellos = [self._peers.hello_of(site, self._system) for site in view.sites] if view else []
         waiting: dict[str, set[Address]] = {}
         for name, process in (*self.awaiting(), *(each for hello in hellos if hello for each in hello.awaiting)):
             waiting.setdefault(name, set()).add(process)
         self._awaited |= {name: (now, processes) for name, processes in waiting.items()}
         for name, (awaited_at, waited) in list(self._awaited.items()):
-            group, lacking = self._site.groups.lookup(name), waiting.get(name, set())
+            group, lacking = self._site.group_named(name), waiting.get(name, set())
             holders = [p for p in group.view.members if p in group.sharing and p not in lacking] if group else []
             if group and holders and not waited <= {*holders} and now - awaited_at <= self._settings.unread_seconds_max:
                 yield group, holders, lacking
@@ -126,7 +127,7 @@ class Holders:
                 del self._awaited[name]
 
     async def _probe(self, site: Address) -> None:
-        """Last as long as the process of a site exists and does not run; one that runs hangs up on a silent caller."""
+        """Stay connected while the site's process exists but is paused; a running one closes a silent connection."""
         address = self._settings.nodes[site.site]
         with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
             await self._peers.network.probe(address, connection)

@@ -1,7 +1,7 @@
-"""The key of a cluster: one file that all its nodes have, and with which they speak TLS 1.3 to each other.
+"""The cluster key: one file that all nodes have, and with which they speak TLS 1.3 to each other.
 
-The file has a private key and a certificate for it, in PEM. Each end of a connection proves that it has a key which the
-other one knows. A node shows the first of its keys and accepts all of them, so keys can be changed node by node.
+The file holds a private key and its certificate, in PEM. Each end of a connection proves that it has a key which the
+other knows. A node presents its first key and accepts all of them, so keys can be rotated node by node.
 
 Paper: Birman and Joseph 1987, section 3.9, trusts the network instead.
 """
@@ -19,12 +19,14 @@ from vsync.errors import InputError
 
 
 def write_key(path: Path) -> None:
-    """Make a new key in a file that only its owner can read.  Errors: ``InputError`` if the file exists."""
+    """Write a new key to a file that only its owner can read. Raise ``InputError`` if the file exists."""
     data = _new_key()
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    except FileExistsError:
+        raise InputError(f"{path} already exists: name another file") from None
     except OSError as error:
-        raise InputError(f"{path}: expected a place for a new key, but: {error.strerror}: name another file") from None
+        raise InputError(f"cannot create {path}: {error.strerror}") from None
     try:
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)
@@ -34,20 +36,24 @@ def write_key(path: Path) -> None:
 
 
 def context_of(keys: Sequence[str], *, listening: bool) -> ssl.SSLContext | None:
-    """What one end of a connection needs; None without keys.  Errors: ``InputError`` if a file is no key."""
+    """Return the TLS context for one end of a connection; None without keys. Raise ``InputError`` for a bad key."""
     if not keys:
         return None
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if listening else ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_3
-    context.check_hostname = False  # the key is that of a cluster, not of a host
+    context.check_hostname = False  # the key identifies a cluster, not a host
     context.verify_mode = ssl.CERT_REQUIRED
     for key in reversed(keys):
         try:
             context.load_verify_locations(key)
             context.load_cert_chain(key, password="")
         except OSError as error:
-            reason = "it is something else" if isinstance(error, ssl.SSLError) else error.strerror
-            raise InputError(f"{key}: expected a file that `vsync key` has made, but: {reason}") from None
+            reason = (
+                "it is not a key file; create one with `vsync key`"
+                if isinstance(error, ssl.SSLError)
+                else error.strerror
+            )
+            raise InputError(f"cannot load the key {key}: {reason}") from None
     return context
 
 
@@ -63,7 +69,7 @@ def _new_key() -> bytes:
         subject_name=name,
         public_key=key.public_key(),
         serial_number=x509.random_serial_number(),
-        not_valid_before=datetime.datetime(1970, 1, 1),  # no wrong clock locks a node out
+        not_valid_before=datetime.datetime(1970, 1, 1),  # so that a wrong clock cannot lock a node out
         not_valid_after=datetime.datetime(9999, 12, 31),
     ).sign(key, None)
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()) + certificate.public_bytes(Encoding.PEM)

@@ -1,4 +1,4 @@
-"""A cluster of real processes on this machine, for the demonstration, measurements and tests."""
+"""A cluster of real processes on this host, for the demos, benchmarks and tests."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from vsync.node.settings import PREFIX
 
 PYTHON: Final = (sys.executable, "-u", "-P")
 PORTS: Final = range(10_000, 32_000)
-"""Systems take the ports of outgoing connections from above these: so none is taken while its node restarts."""
+"""Ephemeral ports lie above this range, so no outgoing connection takes a port while its node restarts."""
 
 
 def free_addresses(number: int) -> list[str]:
-    """So many loopback addresses at which nobody listens now, in the order of their sites."""
+    """Return this many unused loopback addresses, in the order of their node numbers."""
     ports: list[int] = []
     for port in SystemRandom().sample(PORTS, 100 + number):
-        with socket.socket() as trial, contextlib.suppress(OSError):
-            trial.bind(("127.0.0.1", port))
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
             ports.append(port)
         if len(ports) == number:
             return [f"127.0.0.1:{port}" for port in sorted(ports)]
-    raise EngineError("expected free ports at 127.0.0.1, but found none: is the loopback interface up?")
+    raise EngineError("there are no free ports at 127.0.0.1: check that the loopback interface is up")
 
 
 class LocalCluster:
@@ -40,7 +40,7 @@ class LocalCluster:
     def __init__(self, arguments: Sequence[str], nodes: int = 3, **settings: str) -> None:
         self.addresses = dict(enumerate(free_addresses(nodes), start=1))
         self.processes: dict[int, asyncio.subprocess.Process] = {}
-        self.errors: dict[int, bytes] = {}  # the end of what each has written to standard error
+        self.errors: dict[int, bytes] = {}  # the tail of each standard error
         self.commands = {number: [*PYTHON, *arguments] for number in self.addresses}
         self._settings = settings
         self._lines: asyncio.Queue[tuple[int, str | None]] = asyncio.Queue()
@@ -53,7 +53,7 @@ class LocalCluster:
         await self.kill(*self._readers)
 
     async def start(self, *numbers: int) -> None:
-        """Start these nodes; without numbers, all."""
+        """Start these nodes, or all if none is named."""
         for number in numbers or self.addresses:
             settings = {"cluster": ",".join(self.addresses.values()), "address": self.addresses[number]}
             settings |= self._settings
@@ -75,16 +75,16 @@ class LocalCluster:
             await self._readers.pop(number)
 
     def send_kill(self, number: int) -> None:
-        """Send SIGKILL to a node, and do not wait for its end."""
+        """Send SIGKILL to a node without waiting for it to exit."""
         with contextlib.suppress(ProcessLookupError, KeyError):
             self.processes.pop(number).kill()
 
     async def line(self) -> tuple[int, str]:
-        """The next line that a node prints.  Errors: ``EngineError`` if one has ended with an error."""
+        """Return the next line that any node prints. Raise ``EngineError`` if one has exited with an error."""
         number, line = await self._lines.get()
         if line is None:
             last = self.errors[number].decode(errors="replace").strip().rpartition("\n")[2]
-            raise EngineError(f"expected node {number} to run, but it has ended: {last or 'no message'}")
+            raise EngineError(f"node {number} has exited with an error: {last or 'no message'}")
         return number, line
 
     async def _read(self, number: int, process: asyncio.subprocess.Process) -> None:

@@ -1,7 +1,7 @@
-"""The log of a node: each line is an event with fields, for people and for programs.
+"""The structured log of a node.
 
-Lines go to the logger ``vsync``. Their text has the form ``event key=value ...``, with values in JSON. A handler finds
-the same in the attributes ``event`` and ``fields`` of the record.
+Records go to the logger ``vsync``. Their text is ``event key=value ...``, with values in JSON. A handler finds the same
+data in the record's attributes ``event`` and ``fields``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Connections that carry frames, and the network that makes them: TCP, with TLS if there is a key.
 
-All that a node needs of the world outside its event loop is a ``Network``. The simulator has another one.
+A ``Network`` is all that a node needs from outside its event loop. ``vsync.testing`` has a simulated one.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ PROBE_SECONDS: Final = 1.25  # TCP sends a lost SYN again after a second
 UNSENT_BYTES_MAX: Final = 1 << 20
 SPACE_BYTES_MIN, SPACE_BYTES_MAX = 1 << 14, 1 << 20
 
-#: Options of TCP on Linux, if the kernel has them: THIN_LINEAR_TIMEOUTS, RTO_MIN_US, DELACK_MAX_US. Without them,
-#: it waits 200 ms after a loss, and doubles that: three losses in a row look like a failure.
-QUICK_AFTER_LOSS: Final = {16: 1, 45: 20_000, 46: 10_000}
+#: Linux TCP options, set if the kernel has them: THIN_LINEAR_TIMEOUTS, RTO_MIN_US, DELACK_MAX_US. Without them, TCP
+#: retransmits after 200 ms and doubles that each time, so three losses in a row look like a failure.
+FAST_RETRANSMISSION: Final = {16: 1, 45: 20_000, 46: 10_000}
 
-#: Keepalives that end a connection three seconds after its other host has fallen silent. macOS has its own first name.
+#: Keepalives that close a connection after three seconds of silence. TCP_KEEPALIVE is the macOS name of TCP_KEEPIDLE.
 KEEPALIVE: Final = {"TCP_KEEPIDLE": 1, "TCP_KEEPALIVE": 1, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 2}
 
 
 class Clock:
-    """A logical clock: what a node does has a greater number than all that it has heard of (Lamport 1978).
+    """A Lamport clock: each step of a node gets a greater number than all that it has heard of (Lamport 1978).
 
-    It begins with the time, and keeps up with that, so that it also grows from one start of a node to the next.
+    It never falls behind the wall clock, so it also increases across restarts of a node.
     """
 
     def __init__(self, microseconds: Callable[[], int]) -> None:
@@ -44,16 +44,16 @@ class Clock:
         self.number = 0
 
     def tick(self, heard: int = 0) -> int:
-        """The next number."""
+        """Return the next number."""
         self.number = max(self.number + 1, heard + 1, self.microseconds())
         return self.number
 
 
 class Connection(asyncio.BufferedProtocol):
-    """One end of a connection. ``on_frame`` gets what comes; if it raises ``RemoteProtocolError``, the connection ends.
+    """One end of a connection. ``on_frame`` gets each frame, and closes it by raising ``RemoteProtocolError``.
 
-    ``closed`` is done when it has ended, with the reason; ``room`` is set while little waits to be sent. ``silent`` is
-    set to 0 whenever something comes, for an owner who counts it up.
+    The future ``closed`` gets the reason for the close. ``writable`` is set while the send buffer is below its limit.
+    ``silent`` is a counter for the owner, and is reset whenever data arrives.
     """
 
     def __init__(self, on_frame: Callable[[Connection, Frame], None], clock: Clock | None = None) -> None:
@@ -62,38 +62,41 @@ class Connection(asyncio.BufferedProtocol):
         self.decode = decoded
         self.bytes_max = BYTES_MAX
         self.closed: asyncio.Future[str] = asyncio.get_running_loop().create_future()
-        self.room = asyncio.Event()
+        self.writable = asyncio.Event()
         self.silent = 0
         self._transport: asyncio.Transport | None = None
+        self._tcp: asyncio.BaseTransport  # the same, or the transport below TLS
         self._buffer = bytearray()
-        self._space = memoryview(bytearray(SPACE_BYTES_MIN))  # else asyncio would allocate 256 kB for each read
+        self._space = memoryview(bytearray(SPACE_BYTES_MIN))  # reused; asyncio would allocate 256 kB for each read
 
     def send(self, frame: Frame) -> None:
         """Send a frame, if the connection is open."""
-        if self._transport and not self._transport.is_closing():
+        if self._transport and not self._tcp.is_closing() and not self._transport.is_closing():
             self._transport.write(framed(Ping(self.clock.tick())) + framed(frame) if self.clock else framed(frame))
 
     def close(self, reason: str = "") -> None:
-        """End the connection at once; what has not been sent is lost."""
+        """Close the connection at once, discarding unsent data."""
         if not self.closed.done():
             self.closed.set_result(reason)
-        self.room.set()
+        self.writable.set()
         if transport := self._transport:
             self._transport = None
             transport.abort()
 
     async def ended(self) -> str:
-        """Wait for the end of the connection, and return the reason."""
+        """Wait until the connection is closed, and return the reason."""
         return await asyncio.shield(self.closed)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        # On Python 3.11, a TLS transport reports a failed socket late, and asyncio logs each write until then.
+        self._tcp = getattr(getattr(transport, "_ssl_protocol", None), "_transport", None) or transport
         self._transport.set_write_buffer_limits(UNSENT_BYTES_MAX)
         if sys.platform == "linux" and (end := transport.get_extra_info("socket")):
-            for option, value in QUICK_AFTER_LOSS.items():
+            for option, value in FAST_RETRANSMISSION.items():
                 with contextlib.suppress(OSError):
                     end.setsockopt(socket.IPPROTO_TCP, option, value)
-        self.room.set()
+        self.writable.set()
         if self.closed.done():
             self.close()
 
@@ -106,16 +109,16 @@ class Connection(asyncio.BufferedProtocol):
             self._space = memoryview(bytearray(4 * nbytes))
 
     def data_received(self, data: bytes | memoryview) -> None:
-        """Take bytes that have come."""
+        """Handle bytes that have arrived."""
         self.silent = 0
         if self._buffer:
             self._buffer += data
-            del self._buffer[: self._hand_over(self._buffer)]
-        elif (end := self._hand_over(data)) < len(data):
+            del self._buffer[: self._dispatch(self._buffer)]
+        elif (end := self._dispatch(data)) < len(data):
             self._buffer += data[end:]
 
-    def _hand_over(self, data: bytes | bytearray | memoryview) -> int:
-        """Hand over the frames that are complete; return where they end."""
+    def _dispatch(self, data: bytes | bytearray | memoryview) -> int:
+        """Pass the complete frames to ``on_frame``, and return where they end."""
         end = 0
         try:
             while end < len(data) and self._transport:
@@ -134,10 +137,10 @@ class Connection(asyncio.BufferedProtocol):
         self.close()
 
     def pause_writing(self) -> None:
-        self.room.clear()
+        self.writable.clear()
 
     def resume_writing(self) -> None:
-        self.room.set()
+        self.writable.set()
 
 
 class Network:
@@ -149,25 +152,25 @@ class Network:
         self._dialling = context_of(keys, listening=False)
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
-        """Accept connections until the returned function is called.  Errors: ``InputError`` if that is impossible."""
+        """Accept connections until the returned function is called. Raise ``InputError`` if that is impossible."""
         try:
             server = await asyncio.get_running_loop().create_server(accept, *split(address), ssl=self._listening)
         except (OSError, UnicodeError) as error:
             raise InputError(
-                f"expected to listen at {address}, but: {in_words(error)}: "
-                "take a free port and an address of this machine; a node with this address may run already"
+                f"cannot listen at {address}: {describe_error(error)}. "
+                "Use a free port and an address of this host, and check that the node is not running already"
             ) from None
         return server.close
 
     async def dial(self, address: str, connection: Connection) -> None:
-        """Connect to a node.  Errors: ``ConnectionRefusedError`` if nobody listens there; else ``OSError``."""
+        """Connect to a node. Raise ``ConnectionRefusedError`` if nobody listens there, or another ``OSError``."""
         async with asyncio.timeout(DIAL_SECONDS):
             await asyncio.get_running_loop().create_connection(lambda: connection, *split(address), ssl=self._dialling)
 
     async def probe(self, address: str, connection: Connection) -> None:
-        """Open a bare TCP connection, which lasts while a process listens there, even one that does not run.
+        """Open a bare TCP connection, which lasts while a process listens there, even one that is not running.
 
-        Errors: ``OSError`` if the host cannot be reached, or nobody listens.
+        Raises ``OSError`` if the host cannot be reached, or nobody listens.
         """
         async with asyncio.timeout(PROBE_SECONDS):
             transport, _ = await asyncio.get_running_loop().create_connection(lambda: connection, *split(address))
@@ -178,18 +181,18 @@ class Network:
                 end.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
     def microseconds(self) -> int:
-        """The time of this machine."""
+        """Return the wall clock of this host."""
         return time.time_ns() // 1000
 
     def name(self) -> str:
-        """A name that nobody has had before."""
+        """Return a unique random name."""
         return secrets.token_hex(16)
 
 
-def in_words(error: Exception) -> str:
-    """Why there is no connection."""
+def describe_error(error: Exception) -> str:
+    """Return the reason for a failed connection, for an operator."""
     if type(error).__module__ == "ssl" or isinstance(error, ConnectionResetError):
-        return "it has another key, or none"
+        return "the TLS handshake failed: it has another key, or none"
     if isinstance(error, TimeoutError):
         return "it does not answer"
     if isinstance(error, OSError) and error.errno:

@@ -26,7 +26,7 @@ from vsync.node.client.joining import join, member
 from vsync.node.client.journal import Journal
 from vsync.node.client.merged import MergedEvents
 from vsync.node.client.outbox import encode_body
-from vsync.node.client.process import Process, fitting_route
+from vsync.node.client.process import Process, validated_route
 from vsync.node.client.state import transferable
 from vsync.node.client.stream import Stream
 from vsync.node.embedded import Embedded
@@ -81,7 +81,7 @@ class Node:
         self._process: Process | None = None
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told
-        self._clock: asyncio.TimerHandle | None = None
+        self._timer: asyncio.TimerHandle | None = None
 
     @property
     def number(self) -> int:
@@ -100,7 +100,7 @@ class Node:
 
     async def __aenter__(self) -> Self:
         await self._access.open()
-        self._second_over()
+        self._tick()
         return self
 
     async def __aexit__(self, error: type[BaseException] | None, *_: object) -> None:
@@ -115,8 +115,8 @@ class Node:
 
     def abort(self) -> None:
         """Stop at once without telling anybody. To the other nodes, this is a crash."""
-        if self._clock:
-            self._clock.cancel()
+        if self._timer:
+            self._timer.cancel()
         self._access.abort()
 
     # -- Groups ---------------------------------------------------------------------------------
@@ -171,10 +171,10 @@ class Node:
             Excluded: The process failed while it was joining.
             Exception: Whatever ``state.load`` raises.
         """
-        kept = None if state is None else transferable(state, name)
+        replica = None if state is None else transferable(state, name)
         process = await self._running()
-        call = calls.Join(name, credentials, create, kept is not None)
-        membership = await join(process, call, kept, messages, Log(self.address))
+        call = calls.Join(name, credentials, create, replica is not None)
+        membership = await join(process, call, replica, messages, Log(self.address))
         async with member(process, membership) as group:
             yield group
 
@@ -199,7 +199,7 @@ class Node:
         """
         process = await self._running()
         await process.until(lambda: process.added)
-        (membership := process.added.popleft()).expect(messages)
+        (membership := process.added.popleft()).decode_as(messages)
         async with member(process, membership) as group:
             yield group
 
@@ -301,7 +301,7 @@ class Node:
             if process.ended:
                 events.end(process.ended)
             else:
-                events.put(Majority(process.has_majority), place=0)
+                events.put(Majority(process.has_majority), position=0)
 
         with process.watching_majority(changed):
             if not process.has_majority:
@@ -385,7 +385,7 @@ class Node:
             Excluded: The process failed while it was waiting.
         """
         inbox = (await self._running()).inbox
-        inbox.expect(messages)
+        inbox.decode_as(messages)
         return await anext(inbox)
 
     # -- The node -------------------------------------------------------------------------------
@@ -488,7 +488,7 @@ class Node:
     async def _finish(self, process: Process) -> None:
         """Wait until the multicasts have arrived, unless the process fails or the majority is lost."""
         with contextlib.suppress(Excluded):
-            await process.flush(patient=False)
+            await process.flush(wait_for_majority=False)
         if not process.is_flushed:
             Log(self.address).warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
@@ -496,14 +496,14 @@ class Node:
         process = await self._sending_process()
         listed = [to] if isinstance(to, str) or not isinstance(to, Iterable) else to
         addresses = tuple([await _named(process, each) if isinstance(each, str) else each for each in listed])
-        route = fitting_route(addresses, kind)
+        route = validated_route(addresses, kind)
         if not process.outbox.try_append(route, data := encode_body(body)):
             await process.multicast(route, data)
 
-    def _second_over(self) -> None:
-        self._clock = asyncio.get_running_loop().call_later(1, self._second_over)
+    def _tick(self) -> None:
+        self._timer = asyncio.get_running_loop().call_later(1, self._tick)
         if self._process:
-            self._process.second_over()
+            self._process.tick()
 
 
 async def _named(process: Process, name: str) -> Address:

@@ -1,4 +1,4 @@
-"""The notices for one process, in their order. They wait while the site has no lease, or behind a reserved place."""
+"""The ordered queue of notices for one process. They wait while the site has no lease, or behind a reserved slot."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ from vsync.node import calls
 from vsync.node.bodies import weight_of
 
 
-class Place:
-    """The place of a notice that is not known yet."""
+class Slot:
+    """The position in the queue of a notice that is not known yet."""
 
 
 class Notices:
-    """Hands notices to a hearer while it ``is_open``. ``held_bytes`` is the weight of the messages that wait."""
+    """Passes notices to a listener while it ``is_open``. ``held_bytes`` is the size of the queued messages."""
 
-    def __init__(self, hearer: calls.NoticeListener, *, is_open: bool) -> None:
+    def __init__(self, listener: calls.NoticeListener, *, is_open: bool) -> None:
         self.is_open = is_open
         self.held_bytes = 0
-        self._hearer = hearer
-        self._held: deque[calls.Notice | Place] = deque()
+        self._listener = listener
+        self._held: deque[calls.Notice | Slot] = deque()
         self._is_closed = False
 
-    def say(self, notice: calls.Notice) -> None:
-        """Pass a notice on, now or when it is its turn. A call without an id is not told that it is done."""
+    def emit(self, notice: calls.Notice) -> None:
+        """Pass a notice on, or queue it. ``Done`` is dropped for a call without an id."""
         if type(notice) is calls.Done and not notice.id:
             return
         if self.is_open and not self._held:
-            self._hearer.told(notice)
+            self._listener.notify(notice)
         elif not self._is_closed:
             self._held.append(notice)
             self.held_bytes += _weight(notice)
@@ -37,34 +37,34 @@ class Notices:
         self.is_open = is_open and not self._is_closed
         self._release()
 
-    def reserve(self) -> Place:
-        """Keep the next place free; all later notices wait until it is filled or cancelled."""
-        self._held.append(place := Place())
-        return place
+    def reserve(self) -> Slot:
+        """Reserve the next slot. All later notices wait until it is filled or cancelled."""
+        self._held.append(slot := Slot())
+        return slot
 
-    def fill(self, place: Place, notice: calls.Notice) -> None:
-        """Put a notice in its place."""
-        self._held[self._held.index(place)] = notice
+    def fill(self, slot: Slot, notice: calls.Notice) -> None:
+        """Put a notice in its reserved slot."""
+        self._held[self._held.index(slot)] = notice
         self._release()
 
-    def cancel(self, place: Place, group: str) -> None:
-        """Give up the place of a join, and drop what has been said of its group since."""
-        held, index = list(self._held), self._held.index(place)
+    def cancel(self, slot: Slot, group: str) -> None:
+        """Release the slot of a join, and drop the later notices about its group."""
+        held, index = list(self._held), self._held.index(slot)
         of_groups = (calls.View, calls.Configured, calls.Save, calls.Left)
         later = [each for each in held[index + 1 :] if not (isinstance(each, of_groups) and each.group == group)]
         self._held = deque(held[:index] + later)
         self._release()
 
     def close(self) -> None:
-        """Drop what waits, and all that follows: the process has ended."""
+        """Drop all queued and future notices, because the process has ended."""
         self.is_open, self._is_closed, self.held_bytes = False, True, 0
         self._held.clear()
 
     def _release(self) -> None:
-        while self.is_open and self._held and not isinstance(notice := self._held[0], Place):
+        while self.is_open and self._held and not isinstance(notice := self._held[0], Slot):
             self._held.popleft()
             self.held_bytes -= _weight(notice)
-            self._hearer.told(notice)
+            self._listener.notify(notice)
 
 
 def _weight(notice: calls.Notice) -> int:

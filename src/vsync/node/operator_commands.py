@@ -1,4 +1,4 @@
-"""Orders that an operator gives a running cluster: evict a process, and force the restart of a logged service."""
+"""Commands that an operator sends to a running cluster: evict a process, and force a logged service to restart."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ POLL_SECONDS: Final = 0.1
 
 
 async def evict(address: str, process: Address, network: Network) -> tuple[str, bool]:
-    """Exclude a process from all its groups, by way of the node at ``address``.
+    """Exclude a process from all its groups, through the node at ``address``.
 
-    If its whole node hangs, and is spared for a state transfer, the others exclude that with all its processes.
-    Returns the address of its node, and whether that is so.
-    Errors: ``InputError`` if there is no such process, or its node does not answer.
+    If its whole node hangs and is being spared for a state transfer, the others exclude that node with all its
+    processes. Returns the address of the process's node, and whether the whole node was excluded. Raises ``InputError``
+    if there is no such process, or its node does not answer.
     """
     if process.kind is not Kind.PROCESS:
         raise InputError(f"{process} is not a process: name one such as 2.1.3, as `vsync status` lists them")
     status = await _status(address, network)
     if (host := status["sites"].get(str(process.at))) is None:
         raise InputError(f"the cluster has no site {process.at}: `vsync status` lists the members of each group")
-    if host in status["spared"]:  # it hangs as a whole, and cannot be asked
+    if host in status["spared"]:  # the whole node hangs, and cannot be asked
         if not any(str(process) in view["members"] for view in status["groups"].values()):
             raise InputError(f"no group has a member {process}, so nothing was evicted: see `vsync status {address}`")
         for other in sorted(set(status["sites"].values()).difference(status["suspected"])):
@@ -39,13 +39,13 @@ async def evict(address: str, process: Address, network: Network) -> tuple[str, 
         return str(host), True
     await _status(host, network)
     if refusal := (await answer_of(host, network, Evict(process))).refusal:
-        raise InputError(f"{host} has evicted nothing, since {refusal}: see `vsync status {host}`")
+        raise InputError(f"{host} evicted nothing, because {refusal}: see `vsync status {host}`")
     return str(host), False
 
 
 @frozen
 class Lobby:
-    """The ``nodes`` whose members wait to restart a service; and the watermark, with its value, that lets them."""
+    """The ``nodes`` whose members wait to restart a service, and the watermark and value that would allow it."""
 
     service: str
     nodes: list[str]
@@ -54,7 +54,7 @@ class Lobby:
 
 
 async def waiting_to_restart(address: str, service: str, network: Network) -> Lobby:
-    """Who waits to restart a service.  Errors: ``InputError`` if it runs, or nobody waits."""
+    """Return who is waiting to restart a service. Raise ``InputError`` if it is running, or nobody waits."""
     status = await _status(address, network)
     if service in status["groups"]:
         raise InputError(f"{service!r} is running, so there is nothing to restart")
@@ -72,12 +72,14 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
 
 
 async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
-    """Let exactly these members restart their service from a log that may be behind; return whether they have.
+    """Let exactly these members restart their service from a log that may be outdated, and return whether they did.
 
-    Errors: ``InputError`` if others wait by now.
+    Raises ``InputError`` if the waiting members have changed.
     """
     if await waiting_to_restart(address, lobby.service, network) != lobby:
-        raise InputError(f"other members wait to restart {lobby.service!r} by now, so nothing was forced: try again")
+        raise InputError(
+            f"the members that wait to restart {lobby.service!r} have changed, so nothing was forced: try again"
+        )
     if refusal := (await answer_of(address, network, RaiseWatermark(lobby.watermark, lobby.start))).refusal:
         raise InputError(refusal)
     for _ in range(round(RESTART_SECONDS / POLL_SECONDS)):
@@ -91,5 +93,5 @@ async def force_restart(address: str, lobby: Lobby, network: Network) -> bool:
 async def _status(address: str, network: Network) -> dict[str, Any]:
     status = await status_of(address, network)
     if "watermarks" not in status:
-        raise InputError(f"{address} runs an older release, which cannot take this order: upgrade it")
+        raise InputError(f"{address} runs an older release, which does not support this command: upgrade it")
     return status

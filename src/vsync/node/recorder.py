@@ -1,10 +1,10 @@
-"""The recorder: writes what the processes of a site are told, as a trace that ``vsync check --merge`` judges.
+"""The recorder: writes the events of a site's processes as a trace, for ``vsync check --merge``.
 
-Lines reach the operating system before the datagrams that follow from them. So the log of a node that is killed lacks
-nothing of which others know. The contents of messages are not recorded.
+Lines reach the operating system before the datagrams that follow from them, so the trace of a killed node lacks nothing
+that others know of. Message bodies are not recorded.
 
-With a clock, the steps of the protocols are recorded, too, and with them contents. Each line then has its ``clock``, by
-which the steps of all nodes are put in one order (``vsync.engines.clocked``).
+With a clock, the steps of the protocols are recorded too, and these include bodies. Each line then has a ``clock``, by
+which the steps of all nodes are merged into one order.
 
 Spec: the events of VSProperties.
 """
@@ -17,18 +17,18 @@ from typing import Any
 from vsync.actions import ActionTaken, action_line
 from vsync.effects import Deliver, InstallView, Leave, RecordMulticast, ToProcess
 from vsync.messages import ProcessMessage
+from vsync.node.append_file import AppendFile
 from vsync.node.bodies import count_of
 from vsync.node.log import Log
 from vsync.node.network import Clock
 from vsync.node.settings import Settings
-from vsync.node.tape import Tape
 from vsync.traces.format import PROMISED, Header
 from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, View
 
 
-class Recorder(Tape):
-    """The trace of one site of this system."""
+class Recorder(AppendFile):
+    """The trace of one site."""
 
     def __init__(self, settings: Settings, system: str, log: Log, clock: Clock | None) -> None:
         super().__init__(Path(settings.trace), "trace", log, private=bool(clock))
@@ -38,8 +38,8 @@ class Recorder(Tape):
         if clock:
             self._line({"move": "found", "sites": [str(Address.of_site(number)) for number in settings.nodes]})
 
-    def told(self, process: Address, effect: ToProcess) -> None:
-        """Record what a process is told."""
+    def record(self, process: Address, effect: ToProcess) -> None:
+        """Record an event of a process."""
         match effect:
             case Deliver(message=ProcessMessage() as m):
                 for name in _names(m):
@@ -60,16 +60,19 @@ class Recorder(Tape):
         self._views = {key: view for key, view in self._views.items() if key[0] != process}
         self._event("crash", process, **({"leaving": list(map(str, leaving))} if leaving else {}))
 
-    def stepped(self, step: ActionTaken) -> None:
+    def record_step(self, step: ActionTaken) -> None:
         """Record a step of the protocols."""
         self._line(action_line(step))
 
     def marked(self, site: Address, label: str, sites: list[Address]) -> None:
-        """Record what a site makes of other sites."""
+        """Record a site's decision about other sites."""
         self._event("mark", site, label=label, sites=list(map(str, sites)))
 
+    told = record  # TRANSITIONAL
+    stepped = record_step  # TRANSITIONAL
+
     def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
-        """The group of a message that a member sends to it alone."""
+        """Return the ``group`` field of a message that a member sends to just that group."""
         view = self._views.get((process, m.to[0])) if len(m.to) == 1 else None
         return {"group": str(m.to[0])} if view and m.id.sender in view.members else {}
 
@@ -81,6 +84,6 @@ class Recorder(Tape):
 
 
 def _names(m: ProcessMessage) -> list[str]:
-    """The names of the messages in a parcel: ``2.1.1:5``, ``2.1.1:5+1``, and so on."""
+    """Return the names of the messages in a batch: ``2.1.1:5``, ``2.1.1:5+1``, and so on."""
     assert isinstance(m.payload.only, bytes)
     return [str(m.id), *(f"{m.id}+{place}" for place in range(1, count_of(m.payload.only)))]

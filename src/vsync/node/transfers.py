@@ -1,8 +1,8 @@
 """State streams between nodes: the state of a group goes from its donor to a joiner, piece by piece.
 
-The sites agree on the view at which the state is taken, and pass the joiner only the name of its donor. The joiner's
-node then opens a connection to the donor's, so that the state holds up no multicast. The joiner grants credit as it
-loads: however large the state, at most ``WINDOW`` pieces are in between.
+The sites agree on the view at which the state is saved, and tell the joiner only who its donor is. The joiner's node
+then opens its own connection to the donor's, so that the state delays no multicast. The joiner grants credit as it
+loads, so at most ``WINDOW`` pieces are in flight however large the state is.
 
 Only the donor has saved at that view. If the stream fails, the joiner leaves and joins again, at a new view.
 
@@ -29,29 +29,29 @@ PIECE_BYTES_MAX: Final = 1 << 20
 WINDOW: Final = 16
 
 Key = tuple[str, int, Address, Address]
-"""Of a stream: the name of the group, the view, the donor, and the joiner."""
+"""Identifies a stream: the name of the group, the view, the donor, and the joiner."""
 
 
 class Dialler(Protocol):
     """How a joiner reaches its donor."""
 
     async def connect(self, site: Address, on_frame: Callable[[Connection, Frame], None]) -> Connection:
-        """Open a connection to the node of a site.  Errors: ``OSError``."""
+        """Open a connection to the node of a site, or raise ``OSError``."""
 
     def is_in_view(self, site: Address) -> bool: ...
 
 
 class Upload:
-    """The donor's end of one stream. ``demand`` tells the process how many pieces it may give, and of the end.
+    """The donor's end of one stream. ``demand`` tells the process how many pieces it may send, and when to stop.
 
-    A process that cannot stream hands over its whole state with ``give_whole``, and is told nothing.
+    A process that cannot stream passes its whole state to ``give_whole``, and gets no demands.
     """
 
     def __init__(self, group: str, view: int, joiner: Address, demand: Callable[[Demand], None]) -> None:
         self.key = group, view, joiner
         self.is_over = False
-        self.is_given = False  # whether the process has handed over the last piece
-        self.needs_process = True  # false once the node has the whole state: then the stream outlasts the donor
+        self.is_given = False  # whether the process has supplied the last piece
+        self.needs_process = True  # false once the node has the whole state; the stream then survives the donor
         self._demand = demand
         self._connection: Connection | None = None
         self._wants_chunks = False
@@ -59,7 +59,7 @@ class Upload:
         self._whole: memoryview | None = None
 
     def attach(self, connection: Connection, fetch: Fetch) -> None:
-        """Serve the connection of the joiner.  Errors: ``RemoteProtocolError`` for a second one."""
+        """Serve the joiner's connection. Raise ``RemoteProtocolError`` for a second one."""
         if self._connection or self.is_over:
             raise RemoteProtocolError(f"the state for {fetch.joiner} has been fetched already")
         self._connection, self._wants_chunks = connection, fetch.chunks
@@ -77,19 +77,19 @@ class Upload:
         self._connection.send(StatePiece(piece))
 
     def give_whole(self, data: bytes) -> None:
-        """Send these bytes, as the joiner has room for them."""
+        """Send a whole state, as the joiner's credit allows."""
         self._whole, self.is_given, self.needs_process = memoryview(data), True, False
         self._send_whole()
 
-    def second_over(self, seconds_max: float) -> None:
-        """End the stream if the joiner has kept it waiting for too long."""
+    def tick(self, seconds_max: float) -> None:
+        """Close the stream if the joiner has kept it waiting for too long. Called once a second."""
         waits = self._sent >= self._allowed or self.is_given
         self._idle_seconds = self._idle_seconds + 1 if waits else 0
         if self._idle_seconds > seconds_max:
             self.close()
 
     def close(self) -> None:
-        """End the stream. The joiner hangs up when it has everything, so this is also the end of a good one."""
+        """Close the stream. This is also its normal end, since the joiner disconnects when it has everything."""
         if not self.is_over:
             self.is_over, self._whole = True, None
             if self._connection:
@@ -113,7 +113,7 @@ class Upload:
 
 
 class Uploads:
-    """The streams that one process gives. They are also in ``of_site``, where the connections of joiners find them."""
+    """The streams that one process sends. They are also registered in ``of_site``, where joiners look them up."""
 
     def __init__(self, donor: Address, of_site: dict[Key, Upload], demand: Callable[[Demand], None]) -> None:
         self._donor = donor
@@ -128,34 +128,34 @@ class Uploads:
             self._uploads[upload.key] = self._of_site[group, view, self._donor, joiner] = upload
 
     def are_owed(self) -> bool:
-        """Whether the process has still to give something."""
+        """Return whether the process still has pieces to send."""
         return any(not upload.is_given for upload in self._uploads.values())
 
     def give(self, call: Give) -> None:
-        """Take a piece, if its joiner still waits."""
+        """Send a piece, if its joiner is still waiting."""
         if upload := self._uploads.get((call.group, call.view, call.joiner)):
             upload.give(call.piece)
 
     def give_whole(self, call: State) -> None:
-        """Take a whole state, for all joiners of its view."""
+        """Send a whole state to all joiners of its view."""
         for (group, view, _), upload in list(self._uploads.items()):
             if (group, view) == (call.group, call.view) and not upload.is_given:
                 upload.give_whole(call.data)
 
     def withdraw(self, group: str) -> None:
-        """End the streams of a group that depend on the process."""
+        """Close the streams of a group that still depend on the process."""
         for (name, _, _), upload in list(self._uploads.items()):
             if name == group and upload.needs_process:
                 upload.close()
 
     def drop_departed(self, lookup: Callable[[str], Group | None]) -> None:
-        """End the streams whose joiners are members no more."""
+        """Close the streams whose joiners are no longer members."""
         for (name, _, joiner), upload in list(self._uploads.items()):
             if not (group := lookup(name)) or joiner not in group.view.members:
                 upload.close()
 
     def report_departed(self, save: Save) -> None:
-        """Tell the process again of the streams that had ended before it was asked to save."""
+        """Tell the process again about the streams that had closed before it was asked to save."""
         for joiner in save.joiners:
             if (save.group, save.view, joiner) not in self._uploads:
                 self._demand(Demand(save.group, save.view, joiner, pieces=0))
@@ -197,12 +197,12 @@ class Download:
             self._take(None)
 
     def loaded(self, pieces: int) -> None:
-        """Grant credit, now that the joiner has loaded so many pieces."""
+        """Grant credit, now that the joiner has loaded this many pieces."""
         if self._connection:
             self._connection.send(Credit(max(0, min(pieces, self._pieces)) + WINDOW))
 
     def close(self) -> None:
-        """Take nothing more."""
+        """Stop receiving."""
         self._is_over = True
         if self._connection:
             self._connection.close()
@@ -222,7 +222,7 @@ class Pipe(Connection):
 
     @classmethod
     def between(cls, here: Callable[[Connection, Frame], None], there: Callable[[Connection, Frame], None]) -> Pipe:
-        """Connect two handlers of frames, and return the end of the first."""
+        """Connect two frame handlers, and return the end of the first."""
         one, other = cls(here), cls(there)
         one.other, other.other = other, one
         return one

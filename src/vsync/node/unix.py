@@ -1,4 +1,4 @@
-"""Unix sockets, between a daemon and the processes of its machine. Their frames are calls and notices."""
+"""Unix sockets between a daemon and the processes of its host. Their frames are calls and notices."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.node.bodies import decoder_of
 from vsync.node.frames import framed
-from vsync.node.network import Connection, Network, in_words
+from vsync.node.network import Connection, Network, describe_error
 
 MODE: Final = 0o660
 """The daemon's user and group may connect."""
@@ -22,26 +22,26 @@ BACKLOG: Final = 1024
 
 
 class UnixConnection(Connection):
-    """A connection whose incoming frames have this type. ``last_word`` makes the frame that says why it is closed."""
+    """A connection that receives the type ``frames``. ``closing_frame`` makes a last frame from the close reason."""
 
     def __init__(self, on_frame: Callable[[Any, Any], None], frames: Any) -> None:
         super().__init__(on_frame)
         self.decode = decoder_of(frames)
-        self.last_word: Callable[[str], object] | None = None
+        self.closing_frame: Callable[[str], object] | None = None
         self._unsent: list[bytes] = []
         self._sent_bytes = 0
 
     def allow_states(self) -> None:
-        """Take frames of any length from now on."""
+        """Accept frames of any length from now on."""
         self.bytes_max = 1 << 33
 
     def allow_unsent(self, size: int) -> None:
-        """Have ``room`` until so many bytes wait to be sent."""
+        """Stay ``writable`` until this many bytes are buffered."""
         if self._transport:
             self._transport.set_write_buffer_limits(size)
 
     def is_peer_stopped(self) -> bool:
-        """Whether a signal or a debugger has stopped the process at the other end. Only Linux tells."""
+        """Return whether a signal or a debugger has stopped the peer process. This works on Linux only."""
         end = self._transport.get_extra_info("socket") if self._transport else None
         if sys.platform != "linux" or end is None:
             return False
@@ -52,31 +52,31 @@ class UnixConnection(Connection):
             return False
 
     def send_soon(self, frame: object) -> None:
-        """Send a frame at the end of this turn of the loop, together with others."""
+        """Queue a frame, to be sent in one write at the end of this event-loop iteration."""
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self.send_now)
         self._unsent.append(framed(frame))
 
     def send_now(self) -> None:
-        """Send the frames that wait."""
+        """Send the queued frames."""
         data, self._unsent = b"".join(self._unsent), []
         if data and self._transport and not self._transport.is_closing():
             self._sent_bytes += len(data)
             self._transport.write(data)
 
     def written(self) -> int:
-        """How many bytes the system has taken."""
+        """Return how many bytes the kernel has accepted."""
         return self._sent_bytes - (self._transport.get_write_buffer_size() if self._transport else 0)
 
     def pause(self, is_paused: bool) -> None:
-        """Stop reading, or go on."""
+        """Pause or resume reading."""
         if self._transport:
             (self._transport.pause_reading if is_paused else self._transport.resume_reading)()
 
     def close(self, reason: str = "") -> None:
-        """End the connection, after what the system takes at once."""
-        if reason and self.last_word:
-            self._unsent.append(framed(self.last_word(reason)))
+        """Send as much as the kernel accepts at once, and close the connection."""
+        if reason and self.closing_frame:
+            self._unsent.append(framed(self.closing_frame(reason)))
         self.send_now()
         super().close(reason)
 
@@ -87,15 +87,15 @@ class UnixNetwork(Network):
     def __init__(self) -> None:
         super().__init__()
         if not hasattr(socket, "AF_UNIX"):
-            raise InputError("expected Unix sockets, but this system has none: leave out socket, and embed the site")
+            raise InputError("this system has no Unix sockets, so it cannot use a daemon: leave out the setting socket")
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
-        """Take the place of a socket that a killed daemon has left, but of nothing else."""
+        """Listen at a path. A stale socket of a killed daemon is replaced, but no other file."""
         path = Path(address)
         with contextlib.ExitStack() as opened:
             listening = opened.enter_context(socket.socket(socket.AF_UNIX))
             try:
-                if _is_left_over(path):
+                if _is_stale(path):
                     path.unlink()
                 listening.bind(address)
                 opened.callback(path.unlink, missing_ok=True)
@@ -103,8 +103,8 @@ class UnixNetwork(Network):
                 server = await asyncio.get_running_loop().create_unix_server(accept, sock=listening, backlog=BACKLOG)
             except OSError as error:
                 raise InputError(
-                    f"expected to listen at {address}, but: {in_words(error)}: "
-                    "take a short, free path in a folder of yours; a daemon may run there already"
+                    f"cannot listen at {address}: {describe_error(error)}. "
+                    "Use a short, unused path in a writable folder, and check that no daemon is running there"
                 ) from None
             opened.callback(server.close)
             return opened.pop_all().close
@@ -113,12 +113,12 @@ class UnixNetwork(Network):
         await asyncio.get_running_loop().create_unix_connection(lambda: connection, address)
 
 
-def _is_left_over(path: Path) -> bool:
+def _is_stale(path: Path) -> bool:
     if path.is_socket():
-        with socket.socket(socket.AF_UNIX) as trial:
-            trial.setblocking(False)
+        with socket.socket(socket.AF_UNIX) as probe:
+            probe.setblocking(False)
             try:
-                trial.connect(str(path))
+                probe.connect(str(path))
             except ConnectionRefusedError:
                 return True
     return False

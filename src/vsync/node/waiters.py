@@ -1,4 +1,4 @@
-"""Tasks that wait until something is so. Only those are woken for which it is."""
+"""Tasks that wait for a condition. A task is woken only when its own condition holds."""
 
 from __future__ import annotations
 
@@ -7,23 +7,23 @@ from collections.abc import Callable
 
 
 class Waiters:
-    """Call ``wake`` whenever what they wait for may have become so."""
+    """Call ``wake`` whenever a condition may have become true."""
 
     def __init__(self) -> None:
         self._waiting: dict[asyncio.Future[None], Callable[[], object]] = {}
 
-    async def until(self, is_so: Callable[[], object]) -> None:
-        """Return when it is so; at once, if it is."""
-        while not is_so():
+    async def until(self, condition: Callable[[], object]) -> None:
+        """Return as soon as the condition holds."""
+        while not condition():
             woken = asyncio.get_running_loop().create_future()
-            self._waiting[woken] = is_so
+            self._waiting[woken] = condition
             try:
                 await woken
             finally:
                 del self._waiting[woken]
 
     def wake(self) -> None:
-        """Look again."""
-        for woken, is_so in self._waiting.items():
-            if not woken.done() and is_so():
+        """Evaluate the conditions again."""
+        for woken, condition in self._waiting.items():
+            if not woken.done() and condition():
                 woken.set_result(None)

@@ -1,7 +1,7 @@
-"""Watermarks: named counters that all nodes share, that only grow, and that outlast every group.
+"""Watermarks: named, monotonic counters that all nodes share, and that survive every group.
 
-Each node announces its values, adopts the greatest that it hears of, and stores a value before it announces it. A raise
-is complete when all sites of the view announce it. From then on no site can show a smaller value, in this view or a
+Each node announces its values, adopts the greatest that it hears of, and stores a value before announcing it. A raise
+is complete when all sites of the view announce it. From then on no site can show a smaller value: not in this view or a
 later one, nor after a restart of the cluster if one of these nodes has a data directory.
 
 Fencing tokens build on this, and so does the recovery manager, to tell whether a log is the latest one.
@@ -15,15 +15,15 @@ import hashlib
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from vsync.node.memory import Memory
 from vsync.node.peers import Peers
+from vsync.node.persistent_state import PersistentState
 from vsync.types import Address, SiteView
 
 TOKENS: Final = "tokens"
 """The watermark that covers all fencing tokens."""
 
-#: The beginnings of the names of a logged service's watermarks: the last view in which it may have acknowledged an
-#: update, and the number of its starts.
+#: The name prefixes of a logged service's watermarks: the last view in which it may have acknowledged an update, and
+#: the number of its starts.
 VIEW, STARTS = "view of ", "starts of "
 
 NAME_BYTES_MAX: Final = 512
@@ -32,7 +32,7 @@ VALUE_MAX: Final = 1 << 62
 
 
 def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:
-    """The name of the watermark with the start that an operator allows exactly these processes to make."""
+    """Return the name of the watermark by which an operator allows exactly these processes to restart a service."""
     digest = hashlib.blake2b(repr((system, sorted(map(str, waiting)))).encode(), digest_size=8)
     return f"forced start of {service} by {digest.hexdigest()}"
 
@@ -40,13 +40,13 @@ def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:
 class Watermarks:
     """The watermarks of a node. ``values`` is replaced, never changed, so a ``Hello`` can keep it."""
 
-    def __init__(self, memory: Memory, peers: Peers) -> None:
+    def __init__(self, storage: PersistentState, peers: Peers) -> None:
         self.values: dict[str, int] = {}
-        self._memory = memory
+        self._storage = storage
         self._peers = peers
 
     def refusal(self, name: str, value: int) -> str:
-        """Why this raise is refused; empty if it is not. Watermarks are never deleted, and all nodes announce them."""
+        """Return why this raise is refused, or "". There are limits because watermarks are never deleted."""
         if len(name.encode()) > NAME_BYTES_MAX:
             return f"the name of a watermark may have {NAME_BYTES_MAX} bytes at most: choose a shorter one"
         if not 0 <= value <= VALUE_MAX:
@@ -56,15 +56,15 @@ class Watermarks:
         return ""
 
     def adopt(self, values: Mapping[str, int]) -> None:
-        """Take over the values that are greater than the own ones.  Errors: ``StorageError``."""
+        """Adopt and store the values that are greater than this node's, or raise ``StorageError``."""
         if greater := {name: value for name, value in values.items() if value > self.values.get(name, 0)}:
-            self._memory.keep_watermarks(self.values | greater)
+            self._storage.store_watermarks(self.values | greater)
             self.values = self.values | greater
 
     def is_complete(self, name: str, value: int, system: str, view: SiteView, me: Address) -> bool:
         """Whether all sites of a view announce at least this value in it. Older releases are not waited for."""
         others = [site for site in view.sites if site != me and not self._peers.any_is_old([site])]
-        hellos = [self._peers.said_by(site, system) for site in others]
+        hellos = [self._peers.hello_of(site, system) for site in others]
         return self.values.get(name, 0) >= value and all(
             hello and hello.view == view.id and hello.watermarks.get(name, 0) >= value for hello in hellos
         )

@@ -1,4 +1,4 @@
-"""Daemons: several processes at one site, clients that speak the protocol by hand, and real processes that die."""
+"""Daemons: several processes at one site, clients that speak the raw protocol, and real processes that die."""
 
 from __future__ import annotations
 
@@ -8,26 +8,22 @@ import json
 import re
 import socket
 from pathlib import Path
-from typing import get_args
 
 import pytest
 from msgspec.msgpack import decode, encode
 
 import vsync
-from support.node_clusters import Live, Member, story, until
-from support.paths import ROOT
+from support.node_clusters import Live, Member, cluster_test, until
 from vsync.errors import InputError
 from vsync.locate import examples_directory
-from vsync.node import calls
 from vsync.node.frames import framed
 from vsync.node.local import PYTHON, LocalCluster
 
 REAL = ("real daemons",)
 BOTH = ("virtual daemons", *REAL)
-PAGE = (ROOT / "src/vsync/node/DAEMON.md").read_text(encoding="utf-8")
 
 
-class ByHand:
+class RawClient:
     """A client that is in the group g."""
 
     @classmethod
@@ -54,26 +50,8 @@ class ByHand:
                 return notice
 
 
-def test_the_page_has_each_call_and_notice_with_its_keys() -> None:
-    """And no others."""
-    rows = dict(re.findall(r"^\| `(\w+)` \|([^|]*)\|", PAGE, re.MULTILINE))
-    assert {name: {"id", *re.findall(r"`(\w+)`", keys)} for name, keys in rows.items()} == {
-        each.__name__.lower(): {"id", *each.__struct_fields__} for each in get_args(calls.Call | calls.Notice)
-    }
-
-
-@story(worlds=REAL)
-async def test_the_client_of_the_page_works_with_those_in_python(live: Live) -> None:
-    """It gets the state, and its message arrives."""
-    exec(PAGE.split("```")[1].removeprefix("python"), names := {})
-    (a,) = await live.members(1, name="cars")
-    await a.group.abcast(1)
-    await a.group.flush()
-    assert await asyncio.to_thread(names["sell"], f"{live.sockets}/2", 7) == [1, 7]
-    await until(lambda: (a.log, a.size) == ([1, 7], 1))
-
-
-@story(worlds=BOTH)
+@pytest.mark.slow
+@cluster_test(worlds=BOTH)
 async def test_a_process_fails_alone_and_all_fail_with_their_daemon(live: Live) -> None:
     """They find the next daemon by themselves, and get a state of 40 MB."""
     a, b = await live.members(2)
@@ -82,7 +60,7 @@ async def test_a_process_fails_alone_and_all_fail_with_their_daemon(live: Live) 
         await until(lambda: b.size == 3)
         neighbour.abort()
         await until(lambda: a.size == b.size == 2)
-    assert live.lives(1).status()["view"] == 1
+    assert live.supervisor(1).status()["view"] == 1
     live.daemons.pop(1).abort()
     with pytest.raises(vsync.Excluded):
         await a.task
@@ -94,11 +72,11 @@ async def test_a_process_fails_alone_and_all_fail_with_their_daemon(live: Live) 
     assert again.log == b.log
 
 
-@story(worlds=REAL)
-async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
-    """Each is told why. With an id, it is merely refused; and what nobody can decode comes as such."""
+@cluster_test(worlds=REAL)
+async def test_a_protocol_error_ends_only_that_client(live: Live) -> None:
+    """Each is told why. A call with an id is only refused, and an undecodable body arrives as ``Unreadable``."""
     (a,) = await live.members(1)
-    for call, said in [
+    for call, message in [
         ({"type": "jion"}, "jion"),
         ({"type": "join", "grop": "h"}, "unknown field"),
         ({"type": "join", "group": "g"}, "member already"),
@@ -107,13 +85,13 @@ async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
         ({"type": "multicast", "to": ["1.1.1"], "kind": "abcast", "bodies": encode(5)}, "array"),
         ({"type": "add", "group": "g", "process": "1.1"}, "process"),
     ]:
-        async with ByHand.at(live) as client, asyncio.timeout(10):
+        async with RawClient.at(live) as client, asyncio.timeout(10):
             client.call(**call)
-            assert said in (await client.next("excluded"))["reason"]
-    async with ByHand.at(live) as client:
-        for name, value, said in (("y" * 2000, 1, "512 bytes"), ("tokens", 2**64 - 1, "must be from 0")):
+            assert message in (await client.next("excluded"))["reason"]
+    async with RawClient.at(live) as client:
+        for name, value, message in (("y" * 2000, 1, "512 bytes"), ("tokens", 2**64 - 1, "must be from 0")):
             client.call(type="advance", id=4, name=name, value=value)
-            assert said in (await client.next("refusal"))["reason"]
+            assert message in (await client.next("refusal"))["reason"]
         client.call(type="multicast", id=5, to=client.to, kind="abcast", bodies=encode([bytes(2 << 20)]))
         assert (await client.next("refusal"))["id"] == 5
         client.call(type="multicast", to=client.to, kind="abcast", bodies=b"\x92\xc1\xc1")
@@ -123,11 +101,11 @@ async def test_a_client_s_mistakes_end_that_client_only(live: Live) -> None:
     await until(lambda: a.size == 1)
 
 
-@story(worlds=REAL, trace="", unread_seconds_max=1)
+@cluster_test(worlds=REAL, trace="", unread_seconds_max=1)
 async def test_a_client_that_floods_and_never_reads_is_slowed_and_excluded(live: Live) -> None:
     """So is one that gives no state, if another member has it."""
     _, two, three = await live.start()
-    async with ByHand.at(live, state=True) as client:
+    async with RawClient.at(live, state=True) as client:
         a = Member(two)
         client.call(type="state", group="g", view=(await client.next("save"))["view"], data=b"[7]")
         await until(lambda: a.size == 2)
@@ -135,7 +113,7 @@ async def test_a_client_that_floods_and_never_reads_is_slowed_and_excluded(live:
         await until(lambda: b.size == 2)
         assert b.log == [7]
         b.task.cancel()
-    async with ByHand.at(live) as client:
+    async with RawClient.at(live) as client:
         sent = 0
         with contextlib.suppress(ConnectionError):
             while sent < 1000:
@@ -146,8 +124,8 @@ async def test_a_client_that_floods_and_never_reads_is_slowed_and_excluded(live:
         await until(lambda: a.size == 1)
 
 
-@story(worlds=REAL)
-async def test_a_daemon_takes_only_a_socket_that_is_left_over(live: Live) -> None:
+@cluster_test(worlds=REAL)
+async def test_a_daemon_replaces_only_a_stale_socket(live: Live) -> None:
     """A process that finds none says so."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("vsync.node.client.attached.OPEN_SECONDS", 0.1)
@@ -158,25 +136,25 @@ async def test_a_daemon_takes_only_a_socket_that_is_left_over(live: Live) -> Non
     await live.start(1)
     Path(live.sockets, "file").write_text("mine")
     for name in ("1", "file", "no/folder", "x" * 200):
-        with pytest.raises(InputError, match="expected to listen"):
+        with pytest.raises(InputError, match="cannot listen"):
             await live.start_daemon(2, socket=f"{live.sockets}/{name}")
     assert Path(live.sockets, "file").read_text() == "mine"
     assert not Path(live.sockets, "1").stat().st_mode & 0o007
 
 
-@story(worlds=REAL)
+@cluster_test(worlds=REAL)
 async def test_the_application_of_the_readme_at_real_daemons(live: Live) -> None:
-    """A process is killed; then two daemons are, and an operator says to go on."""
+    """A process is killed. Then two daemons are killed, and an operator forces quorum."""
     sockets = live.sockets + "/{number}"
     daemons = LocalCluster(["-m", "vsync", "node", "--log", "json"], socket=sockets)
     cars = LocalCluster([str(examples_directory() / "cars.py")], socket=sockets)
 
-    async def third_says(pattern: str) -> None:
+    async def third_prints(pattern: str) -> None:
         while not re.fullmatch("3 " + pattern, "{} {}".format(*await cars.line())):
             pass
 
-    async def go_on(typed: bytes) -> int:
-        pipe, words = asyncio.subprocess.PIPE, ("-m", "vsync", "go-on", daemons.addresses[3])
+    async def force_quorum(typed: bytes) -> int:
+        pipe, words = asyncio.subprocess.PIPE, ("-m", "vsync", "force-quorum", daemons.addresses[3])
         command = await asyncio.create_subprocess_exec(*PYTHON, *words, stdin=pipe, stdout=pipe, stderr=pipe)
         assert b"two clusters" in (await command.communicate(typed))[1]
         return command.returncode
@@ -185,14 +163,14 @@ async def test_the_application_of_the_readme_at_real_daemons(live: Live) -> None
         await daemons.start()
         await until(lambda: len(list(Path(live.sockets).iterdir())) == 3)
         await cars.start()
-        await third_says(r"sold: \[., ., .\]")
+        await third_prints(r"sold: \[., ., .\]")
         await cars.kill(1)
-        await third_says("members: 2.*")
+        await third_prints("members: 2.*")
         await daemons.kill(1, 2)
-        assert [await go_on(b""), await go_on(b"yes\n")] == [2, 0]
+        assert [await force_quorum(b""), await force_quorum(b"yes\n")] == [2, 0]
         await daemons.start(2)
-        await third_says(r"sold: \[., ., ., 2\]")
+        await third_prints(r"sold: \[., ., ., 2\]")
         daemons.processes[3].terminate()
         assert await daemons.processes[3].wait() == 0
-    assert "writes off" in [json.loads(line)["event"] for line in daemons.errors[3].splitlines()]
+    assert "forcing quorum" in [json.loads(line)["event"] for line in daemons.errors[3].splitlines()]
     assert not Path(live.sockets, "3").exists()

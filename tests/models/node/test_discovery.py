@@ -1,4 +1,4 @@
-"""Nodes without storage found one system, and no two lives are the same site, however old the things that they hear.
+"""Nodes without storage bootstrap one system, and no two attempts become the same site, however stale their input.
 
 Spec: Discovery (OneSystemInv, OneLifeInv).
 """
@@ -19,30 +19,32 @@ NODES = (1, 2, 3)
 one, some = st.sampled_from(NODES), st.lists(st.sampled_from(NODES), unique=True, min_size=1)
 
 
-class SiteSupervisor(RuleBasedStateMachine):
-    """Three nodes that restart at any time. Each hears anything that another one has ever said, or nothing of it."""
+class RestartingNodes(RuleBasedStateMachine):
+    """Three nodes that restart at any time. Each may receive any ``Hello`` that another has ever sent, or none."""
 
     @initialize(new=st.booleans())
     def begin(self, new: bool) -> None:
-        self.names, self.nodes, self.views, self.lives = itertools.count(), {}, {}, {}
-        self.said = {number: [] for number in NODES}
+        self.names, self.nodes, self.views, self.attempts = itertools.count(), {}, {}, {}
+        self.hellos = {number: [] for number in NODES}
         self.start(NODES, new=new)
 
     def start(self, numbers, *, new: bool) -> None:
         for number in numbers:
-            self.nodes[number] = node = DiscoveryMachine("c", len(NODES), number, f"life {next(self.names)}", new=new)
-            self.said[number].append(node.hello())
+            self.nodes[number] = node = DiscoveryMachine(
+                "c", len(NODES), number, f"attempt {next(self.names)}", new=new
+            )
+            self.hellos[number].append(node.hello())
 
     def step(self, number: int, heard: dict) -> None:
         node = self.nodes[number]
         heard.pop(number, None)
         node.seek(heard)
-        if node.founding:
-            self.views.setdefault(node.system, node.founding)
+        if node.bootstrap_view:
+            self.views.setdefault(node.system, node.bootstrap_view)
         if node.site:
             node.grant(heard, self.views[node.system])
-        if node.hello() != self.said[number][-1]:
-            self.said[number].append(node.hello())
+        if node.hello() != self.hellos[number][-1]:
+            self.hellos[number].append(node.hello())
 
     @rule(numbers=some)
     def restart(self, numbers: list[int]) -> None:
@@ -50,12 +52,12 @@ class SiteSupervisor(RuleBasedStateMachine):
 
     @rule(number=one, others=some, data=st.data())
     def hear_the_past(self, number: int, others: list[int], data) -> None:
-        self.step(number, {other: data.draw(st.sampled_from(self.said[other])) for other in others})
+        self.step(number, {other: data.draw(st.sampled_from(self.hellos[other])) for other in others})
 
     @rule(numbers=some | st.just(NODES), rounds=st.integers(1, 3))
     def talk(self, numbers, rounds: int) -> None:
         for number in numbers * rounds:
-            self.step(number, {other: self.said[other][-1] for other in numbers})
+            self.step(number, {other: self.hellos[other][-1] for other in numbers})
 
     @rule(number=one)
     def lead(self, number: int) -> None:
@@ -63,17 +65,19 @@ class SiteSupervisor(RuleBasedStateMachine):
             self.views[node.system] = SiteView(id=self.views[node.system].id + 1, sites=(node.site,))
 
     @invariant()
-    def one_system_and_one_life(self) -> None:
+    def one_system_and_one_attempt(self) -> None:
         running = [node for node in self.nodes.values() if node.site]
         assert len({node.system for node in running}) <= 1, "OneSystemInv"
-        assert all(self.lives.setdefault((n.system, n.site), n.life) == n.life for n in running), "OneLifeInv"
+        assert all(self.attempts.setdefault((n.system, n.site), n.attempt) == n.attempt for n in running), "OneLifeInv"
 
 
-def test_there_is_one_system_and_each_site_has_one_life() -> None:
-    """That holds if the cluster is said to be new, too."""
-    run_state_machine_as_test(SiteSupervisor)
+@pytest.mark.slow
+def test_there_is_one_system_and_each_site_has_one_attempt() -> None:
+    """That also holds with the setting ``new``."""
+    run_state_machine_as_test(RestartingNodes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("decision", "bug", "broken"), [
     ("enough", lambda self, seeking: 2 * (len(seeking) + 1) > self.nodes, "OneSystemInv"),
     ("all_pledged", lambda self, heard: True, "OneSystemInv"),
@@ -84,4 +88,4 @@ def test_the_planted_bugs_of_the_specification_are_found(decision, bug, broken, 
     monkeypatch.setattr(DiscoveryMachine, decision, bug)
     searching = settings(max_examples=2000, phases=[Phase.generate], report_multiple_bugs=False)
     with pytest.raises(AssertionError, match=broken):
-        run_state_machine_as_test(SiteSupervisor, settings=searching)
+        run_state_machine_as_test(RestartingNodes, settings=searching)

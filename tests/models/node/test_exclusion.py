@@ -1,4 +1,4 @@
-"""Nothing outlives its membership, and no identifier comes twice."""
+"""No call survives the exclusion of its process, and no identifier is issued twice."""
 
 import asyncio
 import contextlib
@@ -6,7 +6,7 @@ import contextlib
 import pytest
 
 import vsync
-from support.node_clusters import Live, story
+from support.node_clusters import Live, cluster_test
 from vsync import tools
 from vsync.testing import simulate
 
@@ -21,7 +21,7 @@ class Register:
         return self.value
 
 
-@story(worlds=("virtual", "virtual daemons"))
+@cluster_test(worlds=("virtual", "virtual daemons"))
 async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
     """The node has long since started another process, which is a member again."""
     node, *_ = await live.start()
@@ -48,7 +48,7 @@ async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
     live.cuts.clear()
     with pytest.raises(vsync.Excluded):
         await task
-    await node.begin_anew()
+    await node.acknowledge_exclusion()
     again, _, new_store, *_ = build()
 
     async def release():
@@ -87,7 +87,7 @@ async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
         assert not new_store.table.data.values
 
 
-@story(worlds=("virtual",))
+@cluster_test(worlds=("virtual",))
 async def test_a_transaction_does_not_commit_through_a_later_membership(live: Live):
     """Its process has left, and joined again."""
     node, *_ = await live.start()
@@ -102,8 +102,9 @@ async def test_a_transaction_does_not_commit_through_a_later_membership(live: Li
         assert not new.table.data.values
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("directories", [True, False])
-def test_tokens_grow_and_ids_differ_across_restarts(directories):
+def test_fencing_tokens_increase_and_ids_differ_across_restarts(directories):
     """With data directories, even if each next holder's wall clock is a day behind."""
     tokens, ids, turn = [], [], [1]
 

@@ -1,11 +1,11 @@
-"""One process that is slow, or hangs, holds up only those who send to it."""
+"""A process that is slow, or hangs, blocks only those who send to it."""
 
 import asyncio
 
 import pytest
 
 import vsync
-from support.node_clusters import Live, Member, story, until
+from support.node_clusters import Live, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.operator_commands import evict
@@ -13,7 +13,8 @@ from vsync.testing import simulate
 from vsync.types import Address
 
 
-@story(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
+@pytest.mark.slow
+@cluster_test(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
 async def test_backpressure_is_per_destination(live: Live):
     """The same two processes share both groups. Only the multicasts to the one that is not read wait."""
     one, two, _ = await live.start()
@@ -38,6 +39,7 @@ async def test_backpressure_is_per_destination(live: Live):
     await until(lambda: len(logs[1].log) == 1000)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("routine", ["restore", "checkpoint"])
 @pytest.mark.parametrize("size", [10, 10_000_000])
 def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(routine, size):
@@ -102,16 +104,16 @@ def test_a_stopped_member_at_a_daemon_is_excluded_in_time():
     assert 1 + 3 < took[1] < 1 + 7
 
 
-@story(worlds=("virtual", "virtual daemons"))
+@cluster_test(worlds=("virtual", "virtual daemons"))
 async def test_an_operator_evicts_a_process_through_any_node(live: Live):
     """Its node stays, and a wrong address changes nothing."""
     a, b, _ = await live.members()
     network = live.plug("an operator")
-    for wrong, said in (("2.1", "not a process"), ("2.1.9", "no process 2.1.9"), ("2.7.1", "no site 2.7")):
-        with pytest.raises(InputError, match=said):
+    for wrong, message in (("2.1", "not a process"), ("2.1.9", "no process 2.1.9"), ("2.7.1", "no site 2.7")):
+        with pytest.raises(InputError, match=message):
             await evict(live.addresses[0], Address.parse(wrong), network)
     assert await evict(live.addresses[0], b.group.me, network) == (live.addresses[1], False)
     with pytest.raises(vsync.Excluded, match="evicted"):
         await b.task
     await until(lambda: a.size == 2)
-    assert live.lives(1).status()["view"] == 1
+    assert live.supervisor(1).status()["view"] == 1

@@ -1,4 +1,4 @@
-"""Journals: what a node was told is told again, to the application alone."""
+"""Journals: what an application received is replayed to it, without a cluster."""
 
 from __future__ import annotations
 
@@ -8,8 +8,7 @@ import gzip
 import pytest
 
 import vsync
-from models.node.test_node import counting
-from support.node_clusters import Live, Log, story
+from support.node_clusters import Live, Log, cluster_test, counting
 from vsync.errors import InputError
 from vsync.node.running import served
 from vsync.testing import Diverged, replay, simulate
@@ -27,9 +26,9 @@ def dividing(by, name: str = "g"):
     return main
 
 
-@story(worlds=("real", "real daemons"))
+@cluster_test(worlds=("real", "real daemons"))
 async def test_a_failure_in_the_field_becomes_a_test(live: Live) -> None:
-    """It comes again; the mended application passes; and another one is told that it is another."""
+    """The failure is reproduced, the fixed application passes, and a different application diverges."""
     a, _ = await live.members(2)
     await a.group.abcast(5)
     await a.group.flush()
@@ -46,24 +45,25 @@ async def test_a_failure_in_the_field_becomes_a_test(live: Live) -> None:
         await asyncio.to_thread(replay, dividing(str, "h"), path)
 
 
-def test_a_replay_goes_through_exclusions(tmp_path) -> None:
+@pytest.mark.slow
+def test_a_replay_continues_through_exclusions(tmp_path) -> None:
     """Each node ends with the state that it had."""
 
-    async def cut_off(cluster) -> None:
+    async def partition(cluster) -> None:
         await asyncio.sleep(2)
         cluster.cut(2)
         await asyncio.sleep(3)
         cluster.heal()
 
     logs, again = {}, {}
-    simulate(counting(logs), faults=cut_off, seconds=12, journal=tmp_path / "journal")
+    simulate(counting(logs), faults=partition, seconds=12, journal=tmp_path / "journal")
     for path in tmp_path.iterdir():
         assert replay(counting(again), path) is None
     assert again == logs
 
 
 @pytest.mark.parametrize("data", [b"", b"vsync journal 3\n", b"vsync journal 1\n", b"vsync journal 1\n\0\0\0\1\xc1"])
-def test_what_is_no_journal_is_refused(data: bytes, tmp_path) -> None:
+def test_a_file_that_is_not_a_journal_is_refused(data: bytes, tmp_path) -> None:
     """The application has not run."""
     (tmp_path / "file").write_bytes(data)
     with pytest.raises(InputError, match="journal"):

@@ -8,11 +8,10 @@ from random import Random
 import pytest
 
 import vsync
-from support.node_clusters import Live, Log, Member, story, until
+from support.node_clusters import VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync.effects import SiteFailed, SiteRecovered
 from vsync.node.network import Connection
 
-VIRTUAL = ("virtual",)
 CUT = ("virtual", "real firewalls")
 
 
@@ -31,7 +30,8 @@ async def send(member: Member, bodies, pause: float = 0) -> None:
             await asyncio.sleep(pause)
 
 
-@story(7)
+@pytest.mark.slow
+@cluster_test(7)
 async def test_members_come_and_go_while_all_multicast_in_each_view(live: Live) -> None:
     """Those who stay have the same messages in each view; none arrives before the view that it names."""
     chance = Random(1)
@@ -45,11 +45,11 @@ async def test_members_come_and_go_while_all_multicast_in_each_view(live: Live) 
 
     steady = await live.members(5, react=react)
     for _ in range(10):
-        guests = [Member(live.nodes[number], react=react) for number in (6, 7)]
-        for guest in guests:
+        visitors = [Member(live.nodes[number], react=react) for number in (6, 7)]
+        for visitor in visitors:
             await asyncio.sleep(0.1 * chance.random())
-            guest.task.cancel()
-        await asyncio.wait([guest.task for guest in guests])
+            visitor.task.cancel()
+        await asyncio.wait([visitor.task for visitor in visitors])
     await steady[0].group.abcast(0)
     await until(lambda: all(0 in each.log for each in steady))
     seen = [[getattr(event, "members", event) for event in each.events] for each in steady]
@@ -57,9 +57,9 @@ async def test_members_come_and_go_while_all_multicast_in_each_view(live: Live) 
     assert len({tuple(events[events.index(first) : events.index(last)]) for events in seen}) == 1
 
 
-@story()
-async def test_a_reply_comes_while_the_routine_for_a_message_waits_for_it(live: Live) -> None:
-    """The other member answers from within its own routine, to the sender alone."""
+@cluster_test()
+async def test_a_reply_arrives_while_a_message_handler_waits_for_it(live: Live) -> None:
+    """The other member answers from within its own handler, to the sender alone."""
     a, b = await live.members(2)
     replies = []
 
@@ -75,7 +75,8 @@ async def test_a_reply_comes_while_the_routine_for_a_message_waits_for_it(live: 
     assert replies == [vsync.Message("reply", a.group.me)]
 
 
-@story()
+@pytest.mark.slow
+@cluster_test()
 async def test_a_hundred_flushes_in_a_row(live: Live) -> None:
     """Each ends when all have the message before it."""
     members = await live.members()
@@ -85,7 +86,7 @@ async def test_a_hundred_flushes_in_a_row(live: Live) -> None:
         assert all(len(each.log) + each.group.behind == number + 1 for each in members)
 
 
-@story()
+@cluster_test()
 async def test_a_member_crashes_in_its_flush(live: Live) -> None:
     """The others come to one view."""
     a, b, c = await live.members()
@@ -98,9 +99,9 @@ async def test_a_member_crashes_in_its_flush(live: Live) -> None:
     assert a.log == c.log
 
 
-@story()
+@cluster_test()
 async def test_the_last_of_three_blocks_and_says_so(live: Live) -> None:
-    """The two others come back without their memory, and found nothing beside it; when it restarts, too, all do."""
+    """The other two return without data directories and cause no split brain. When it restarts too, all bootstrap."""
     *_, c = await live.members()
     live.crash(1, 2)
     await c.group.cbcast(1)
@@ -114,8 +115,9 @@ async def test_the_last_of_three_blocks_and_says_so(live: Live) -> None:
     await one.ready()
 
 
-@story(10, worlds=("virtual", "real"))
-async def test_gbcasts_among_ten_nodes_outlast_the_gatherer(live: Live) -> None:
+@pytest.mark.slow
+@cluster_test(10, worlds=("virtual", "real"))
+async def test_gbcasts_among_ten_nodes_survive_the_crash_of_their_coordinator(live: Live) -> None:
     """The view is large before the crash of the oldest node, and after it. All have the same messages before each."""
     members = await live.members(4)
     for turn in range(6):
@@ -124,15 +126,16 @@ async def test_gbcasts_among_ten_nodes_outlast_the_gatherer(live: Live) -> None:
             await member.group.gbcast(f"g {turn} {number}")
         if turn == 2:
             await until(lambda: len(members[1].log) > 6)
-            assert live.lives(1).driver.site.multicasts.gathers()
+            assert live.supervisor(1).driver.site.multicasts.gathers()
             live.crash(1)
     await until(lambda: all(len(member.log) == 36 for member in members[1:]))
     before = [{m: set(each.log[:at]) for at, m in enumerate(each.log) if m[0] == "g"} for each in members[1:]]
     assert before[0] == before[1] == before[2]
-    assert live.lives(2).driver.site.multicasts.gathers()
+    assert live.supervisor(2).driver.site.multicasts.gathers()
 
 
-@story(10)
+@pytest.mark.slow
+@cluster_test(10)
 async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
     """Twice. All ten are in one view."""
     members = dict(enumerate(await live.members(), 1))
@@ -143,7 +146,8 @@ async def test_four_of_ten_are_killed_and_come_back_at_once(live: Live) -> None:
         await until(lambda: len({each.group.view.members for each in members.values()}) == 1)
 
 
-@story(5, worlds=CUT)
+@pytest.mark.slow
+@cluster_test(5, worlds=CUT)
 async def test_a_view_comes_late_to_one_member(live: Live) -> None:
     """A message of the new view does not overtake it there."""
     *others, leaver = await live.members()
@@ -154,7 +158,7 @@ async def test_a_view_comes_late_to_one_member(live: Live) -> None:
 
     others[0].react = react
     leaver.task.cancel()
-    closing = live.lives(4).driver.site.multicasts
+    closing = live.supervisor(4).driver.site.multicasts
     while not any(q.site == 5 for q, _, _ in closing.closes):
         await asyncio.sleep(0)
     live.cuts.add((live.addresses[4], live.addresses[3]))
@@ -165,7 +169,7 @@ async def test_a_view_comes_late_to_one_member(live: Live) -> None:
     assert all(len(each.events[-2].members) == 4 for each in others)
 
 
-@story()
+@cluster_test()
 async def test_the_coordinator_crashes_amid_ordered_messages(live: Live) -> None:
     """Some wait for their order, and more are sent during the change: each is delivered once, in order."""
     _, b, c = await live.members()
@@ -175,7 +179,8 @@ async def test_the_coordinator_crashes_amid_ordered_messages(live: Live) -> None
     assert await all_have([b, c], 50) == list(range(50))
 
 
-@story(trace="")
+@pytest.mark.slow
+@cluster_test(trace="")
 async def test_many_tasks_send_as_fast_as_they_can(live: Live) -> None:
     """Each member sends 9,000 messages; all logs are equal, place by place."""
     members = await live.members()
@@ -183,17 +188,18 @@ async def test_many_tasks_send_as_fast_as_they_can(live: Live) -> None:
     assert sorted(await all_have(members, 27_000)) == list(range(27_000))
 
 
-@story()
+@cluster_test()
 async def test_the_last_packet_is_lost_and_nothing_follows(live: Live) -> None:
     """All connections of the sender break. Nobody is excluded for that."""
     members = await live.members()
-    live.lives(2).peers.close()
+    live.supervisor(2).peers.close()
     await members[1].group.cbcast("last")
     await all_have(members, 1)
     assert all(node.status()["view"] == 1 for node in live.nodes.values())
 
 
-@story(6, trace="")
+@pytest.mark.slow
+@cluster_test(6, trace="")
 async def test_two_join_with_the_state_while_four_update_it(live: Live) -> None:
     """Nothing is lost or doubled at a join."""
     members = await live.members(4)
@@ -205,9 +211,10 @@ async def test_two_join_with_the_state_while_four_update_it(live: Live) -> None:
     assert 1 < len(members[-1].events) < 4000
 
 
-@story(4)
-async def test_the_routines_for_the_state_raise(live: Live) -> None:
-    """Who cannot give it gets his error, and the next one gives it; who cannot take it gets his, and leaves."""
+@pytest.mark.slow
+@cluster_test(4)
+async def test_save_and_load_raise(live: Live) -> None:
+    """A donor whose save fails gets the error, and the next member donates. A joiner whose load fails leaves."""
     a, b = await live.members(2)
     await a.group.abcast(1)
     await all_have([a, b], 1)
@@ -222,7 +229,8 @@ async def test_the_routines_for_the_state_raise(live: Live) -> None:
     await until(lambda: b.size == c.size == 2)
 
 
-@story()
+@pytest.mark.slow
+@cluster_test()
 async def test_a_joiner_gives_up_and_asks_again(live: Live) -> None:
     """Whenever it gives up, it is in the view once."""
     a, _ = await live.members(2)
@@ -236,9 +244,10 @@ async def test_a_joiner_gives_up_and_asks_again(live: Live) -> None:
     await until(lambda: c.size == 3 and a.group.view.number == c.group.view.number)
 
 
-@story(10)
+@pytest.mark.slow
+@cluster_test(10)
 async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
-    """Their nodes close, too. Nobody needs a time-out."""
+    """Their nodes close too. Nobody waits for a timeout."""
     members = await live.members()
     began = asyncio.get_running_loop().time()
 
@@ -253,8 +262,9 @@ async def test_the_oldest_members_leave_all_at_once(live: Live) -> None:
     assert not live.wires or asyncio.get_running_loop().time() - began < 0.5
 
 
-@story(10, worlds=CUT)
-async def test_ten_fall_into_four_parts_and_the_network_heals(live: Live) -> None:
+@pytest.mark.slow
+@cluster_test(10, worlds=CUT)
+async def test_ten_nodes_are_partitioned_four_ways_and_the_network_heals(live: Live) -> None:
     """The minorities learn of their exclusion, and return with the state. What they sent meanwhile is lost."""
     members = dict(enumerate(await live.members(), 1))
     for part in ((1, 2), (5,), (9,)):
@@ -265,15 +275,15 @@ async def test_ten_fall_into_four_parts_and_the_network_heals(live: Live) -> Non
     await asyncio.sleep(10 if live.wires else 1)
     live.cuts.clear()
     for number in (1, 2, 5, 9):
-        with pytest.raises(vsync.Excluded, match="gone on without this one"):
+        with pytest.raises(vsync.Excluded, match="the other nodes have"):
             await members[number].task
         members[number] = Member(live.nodes[number])
     await until(lambda: all(each.size == 10 for each in members.values()))
     assert await all_have([*members.values()], 1) == ["kept"]
 
 
-@story(worlds=CUT)
-async def test_who_is_suspected_and_speaks_in_time_stays(live: Live) -> None:
+@cluster_test(worlds=CUT)
+async def test_a_suspected_node_that_is_heard_again_in_time_stays(live: Live) -> None:
     """Nobody has a majority meanwhile."""
     members = await live.members()
     live.cut(1)
@@ -284,7 +294,8 @@ async def test_who_is_suspected_and_speaks_in_time_stays(live: Live) -> None:
     await all_have(members, 1)
 
 
-@story(5, worlds=VIRTUAL)
+@pytest.mark.slow
+@cluster_test(5, worlds=VIRTUAL)
 async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
     """The connections are given up meanwhile, and not all are back at the same moment."""
     members = await live.members()
@@ -297,9 +308,10 @@ async def test_long_outages_of_the_network_exclude_nobody(live: Live) -> None:
         await all_have(members, round)
 
 
-@story(trace="", unread_bytes_max=1 << 20)
-async def test_routines_multicast_more_than_the_window_holds(live: Live) -> None:
-    """They are slowed down; one that would wait for itself is told."""
+@pytest.mark.slow
+@cluster_test(trace="", unread_bytes_max=1 << 20)
+async def test_handlers_multicast_more_than_the_window_holds(live: Live) -> None:
+    """They get backpressure, and one that would deadlock is refused."""
     members = await live.members()
 
     async def react(group, event) -> None:
@@ -316,7 +328,7 @@ async def test_routines_multicast_more_than_the_window_holds(live: Live) -> None
             await each.task
 
 
-@story()
+@cluster_test()
 async def test_small_large_small(live: Live) -> None:
     """The messages of one sender keep their order."""
     members, bodies = await live.members(), ["a", "b" * 900_000, "c"]
@@ -325,9 +337,9 @@ async def test_small_large_small(live: Live) -> None:
     assert await all_have(members, 3) == bodies
 
 
-@story()
+@cluster_test()
 async def test_a_node_is_back_before_anybody_has_missed_it(live: Live) -> None:
-    """Twice. Its end is told all the same, and then its return."""
+    """Its failure is still reported, and then its recovery. This happens twice."""
     await live.members()
     async with live.nodes[2].monitor() as events:
         for _ in range(2):
@@ -337,7 +349,8 @@ async def test_a_node_is_back_before_anybody_has_missed_it(live: Live) -> None:
             await again.ready()
 
 
-@story(5)
+@pytest.mark.slow
+@cluster_test(5)
 async def test_nodes_stop_one_by_one_and_start_again(live: Live) -> None:
     """Each view has a majority of the one before, down to two."""
     *_, last = await live.members()
@@ -348,7 +361,8 @@ async def test_nodes_stop_one_by_one_and_start_again(live: Live) -> None:
     await until(lambda: all(each.size == 5 for each in (*members, last)))
 
 
-@story()
+@pytest.mark.slow
+@cluster_test()
 async def test_a_sender_is_killed_amid_its_fragments(live: Live) -> None:
     """The survivors deliver the same messages, whole."""
     a, b, c = await live.members()
@@ -361,7 +375,7 @@ async def test_a_sender_is_killed_amid_its_fragments(live: Live) -> None:
         await sending
 
 
-@story(worlds=("virtual",))
+@cluster_test(worlds=("virtual",))
 async def test_a_process_that_dies_listens_for_a_moment_longer(live: Live) -> None:
     """The others reach its port once more, and see all the same at once that it is gone."""
     a, b, _ = await live.members()

@@ -1,4 +1,4 @@
-"""The calls of an application on a node; readers that are slow; and applications under the simulator."""
+"""The calls of an application on a node, state transfer at joins, and slow readers."""
 
 from __future__ import annotations
 
@@ -9,15 +9,11 @@ import msgspec
 import pytest
 
 import vsync
-from support.node_clusters import EMBEDDED, Live, Log, Member, story, until
-from vsync.check.checker import GuaranteeViolated
-from vsync.dev.mutants.catalogue import CODE
+from support.node_clusters import EMBEDDED, Live, Log, Member, cluster_test, until
 from vsync.effects import ProcessFailed, ProcessJoined, ProcessLeft
 from vsync.node.running import served
-from vsync.testing import crashes, simulate
 from vsync.types import Address
 
-VIRTUAL = ("virtual",)
 BOTH_WAYS = ("virtual", "virtual daemons")
 
 
@@ -25,7 +21,7 @@ class Sold(msgspec.Struct):
     car: int
 
 
-@story()
+@cluster_test()
 async def test_messages_have_their_type_and_a_wrong_one_stops_nobody(live: Live) -> None:
     """A client that is no member sends all kinds."""
     one, two, _ = await live.start()
@@ -43,7 +39,7 @@ async def test_messages_have_their_type_and_a_wrong_one_stops_nobody(live: Live)
         assert one.address_of(wrong.sender) == two.address
 
 
-@story()
+@cluster_test()
 async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
     """And the next call works."""
     one, two, _ = await live.start()
@@ -51,7 +47,7 @@ async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
         for call, cause in [
             (two.join("g").__aenter__, "wrong credentials"),
             (two.join("h", create=False).__aenter__, "no such group"),
-            (two.join("g", credentials="secret", state=Log()).__aenter__, "founder keeps no state"),
+            (two.join("g", credentials="secret", state=Log()).__aenter__, "creator keeps no state"),
             (one.join("g").__aenter__, "member already"),
             (one.join(5).__aenter__, "Expected `str`"),
             (one.join("h", state={}).__aenter__, "save"),
@@ -70,9 +66,9 @@ async def test_wrong_calls_are_refused_with_their_cause(live: Live) -> None:
             await group.configure("key", "value")
 
 
-@story()
+@cluster_test()
 async def test_a_joiner_has_the_configuration_of_its_first_view(live: Live) -> None:
-    """What is set while it waits for its state comes as an event, and not before."""
+    """A key that is set while it waits for its state arrives as an event, and not earlier."""
     one, two, _ = await live.start()
     seen = []
 
@@ -90,9 +86,9 @@ async def test_a_joiner_has_the_configuration_of_its_first_view(live: Live) -> N
         assert seen == [(vsync.View, {"mode": "old"}), (vsync.Configured, {"mode": "new"})]
 
 
-@story()
-async def test_a_monitor_tells_who_joins_leaves_and_fails(live: Live) -> None:
-    """The last one is killed with its group, and can join anew."""
+@cluster_test()
+async def test_a_monitor_reports_joins_leaves_and_failures(live: Live) -> None:
+    """The last member is killed with its group, and can join again."""
     (a,) = await live.members(1)
     await until(lambda: live.nodes[3].status()["groups"])
     async with live.nodes[3].monitor("g") as events:
@@ -105,22 +101,23 @@ async def test_a_monitor_tells_who_joins_leaves_and_fails(live: Live) -> None:
     await until(lambda: again.size == 1)
 
 
-@story()
-async def test_a_large_state_comes_although_its_connection_breaks(live: Live) -> None:
+@cluster_test()
+async def test_a_large_state_arrives_although_its_connection_breaks(live: Live) -> None:
     """The joiner joins again, and gets it from the start."""
     one, two, _ = await live.start()
     a = Member(one, log=Log(["x" * 10_000_000]))
     await until(lambda: a.size)
-    b, duties = Member(two), live.lives(1).duties
-    while not any(upload._sent for upload in duties.uploads.values()):
+    b, services = Member(two), live.supervisor(1).services
+    while not any(upload._sent for upload in services.uploads.values()):
         await asyncio.sleep(0)
-    live.lives(1).peers.close()
+    live.supervisor(1).peers.close()
     await until(lambda: b.size)
     assert b.log == a.log
     assert [len(view.members) for view in a.events] == [1, 2, 1, 2]
 
 
-@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
+@pytest.mark.slow
+@cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=1 << 20, unread_seconds_max=5)
 async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(live: Live) -> None:
     """What waits for it is bounded, and its node stays in the cluster."""
     a, _, slow = await live.members()
@@ -133,7 +130,7 @@ async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(liv
     flooding = asyncio.create_task(flood())
     await asyncio.sleep(20)
     assert a.size == 3
-    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 370  # 1 MiB unread, 2 MiB not stable, and two parcels
+    assert 300 < len(slow.log) < len(a.log) < len(slow.log) + 370  # 1 MiB unread, 2 MiB not stable, and two batches
     slow.react = lambda group, event: asyncio.sleep(15)
     await until(lambda: live.nodes[3].status()["slows_senders"])
     await flooding
@@ -143,7 +140,7 @@ async def test_a_slow_reader_slows_the_sender_and_one_that_stops_is_excluded(liv
     assert live.nodes[3].status()["view"] == 1
 
 
-@story(worlds=BOTH_WAYS, unread_seconds_max=5)
+@cluster_test(worlds=BOTH_WAYS, unread_seconds_max=5)
 async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: Live) -> None:
     """It is excluded, and the next one gives the state."""
     a, b = await live.members(2)
@@ -155,28 +152,28 @@ async def test_a_member_that_never_reads_keeps_no_joiner_waiting_for_ever(live: 
     assert c.log == [1]
 
 
-@story(worlds=BOTH_WAYS)
+@cluster_test(worlds=BOTH_WAYS)
 async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live) -> None:
     """A process cannot leave while it waits. Both get their states from the third node."""
     one, two, three = await live.start()
-    founders = [Member(one, "a", Log("a")), Member(two, "b", Log("b"))]
-    await until(lambda: all(each.size for each in founders))
+    creators = [Member(one, "a", Log("a")), Member(two, "b", Log("b"))]
+    await until(lambda: all(each.size for each in creators))
     others = [Member(three, name) for name in "ab"]
-    await until(lambda: all(each.size == 2 for each in (*founders, *others)))
-    for each in founders:
+    await until(lambda: all(each.size == 2 for each in (*creators, *others)))
+    for each in creators:
         each.react = lambda group, event: asyncio.Event().wait()
         await each.group.abcast("stop")
     joiners = [Member(two, "a"), Member(one, "b")]
     await asyncio.sleep(1)
-    for each in founders:
+    for each in creators:
         each.task.cancel()
     await until(lambda: all(each.size for each in joiners), seconds=10)
     assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
 
 
-@story(5, worlds=BOTH_WAYS)
+@cluster_test(5, worlds=BOTH_WAYS)
 async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
-    """That is the one of the oldest; who may not found the group gets an error."""
+    """It is the state of the oldest joiner. One with ``create=False`` gets an error."""
     first, *others, last = await live.start()
     async with first.join("g", state=Log()):
         joiners = [Member(node, log=Log([node.number])) for node in others]
@@ -190,8 +187,8 @@ async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
         await careful
 
 
-@story(worlds=BOTH_WAYS)
-async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
+@cluster_test(worlds=BOTH_WAYS)
+async def test_a_member_that_breaks_out_of_its_loop_donates_no_state(live: Live) -> None:
     """It may not have applied the event that it has read last."""
     one, two, three = await live.start()
     async with one.join("g", state=Log()) as group:
@@ -206,9 +203,9 @@ async def test_who_breaks_out_of_its_loop_gives_no_state(live: Live) -> None:
     assert c.log == b.log == [1]
 
 
-@story(worlds=BOTH_WAYS)
+@cluster_test(worlds=BOTH_WAYS)
 async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None:
-    """That is so although another task has begun to use the node anew."""
+    """That holds even if another task has already used the node since the exclusion."""
     a, _ = await live.members(2)
     client = live.nodes[3]
     await asyncio.sleep(0.1)
@@ -224,11 +221,12 @@ async def test_a_client_learns_that_its_messages_may_be_lost(live: Live) -> None
     await until(lambda: a.log == ["second"])
 
 
-@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+@pytest.mark.slow
+@cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
-    """Those who send to the group have to wait. The other groups of the joiner go on."""
+    """Senders to the group get backpressure. The other groups of the joiner continue."""
     a, b = await live.members(2)
-    async with live.nodes[3].join("h", state=Log()) as founder:
+    async with live.nodes[3].join("h", state=Log()) as creator:
         joiner = Member(live.nodes[2], "h")
         await asyncio.sleep(1)
 
@@ -244,12 +242,13 @@ async def test_what_waits_behind_a_state_is_bounded(live: Live) -> None:
         await until(lambda: b.log == [1], seconds=1)
         while len(sent) < 1000 or len(joiner.log) < 1000:
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(anext(founder), 0.1)
+                await asyncio.wait_for(anext(creator), 0.1)
         await flooding
-    assert live.lives(2).counts["exclusions"] == 0
+    assert live.supervisor(2).counts["exclusions"] == 0
 
 
-@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+@pytest.mark.slow
+@cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None:
     """The reader is slow, and the last messages have to wait for longer than a second."""
     slow, _ = await live.members(2)
@@ -262,9 +261,9 @@ async def test_a_node_that_closes_delivers_what_it_has_taken(live: Live) -> None
     await until(lambda: len(slow.log) == 200)
 
 
-@story(worlds=EMBEDDED)
+@cluster_test(worlds=EMBEDDED)
 async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
-    """The last but one stays, for the last needs it for its majority."""
+    """The second to last stays, because the last needs it for its majority."""
 
     async def script(node: vsync.Node) -> int:
         await asyncio.sleep(0.5 * node.number)
@@ -276,9 +275,9 @@ async def test_scripts_that_end_one_after_the_other_all_end(live: Live) -> None:
     assert await asyncio.gather(*(served(script, live.node(number)) for number in (1, 2, 3))) == [1, 2, 3]
 
 
-@story(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
+@cluster_test(worlds=BOTH_WAYS, trace="", unread_bytes_max=100_000)
 async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
-    """``asyncio.wait_for`` does. The reader gets room all the same when it multicasts, and may send addresses."""
+    """``asyncio.wait_for`` does. The reader still gets its higher limit when it multicasts, and may send addresses."""
     one, *_ = await live.start()
     async with one.join("g", messages=tuple[Address, str]) as group:
         await asyncio.create_task(anext(group))
@@ -288,9 +287,9 @@ async def test_a_reader_may_use_a_task_for_each_event(live: Live) -> None:
         assert str((await anext(group)).body[0]) == str(group.me)
 
 
-@story()
+@cluster_test()
 async def test_a_member_adds_a_process_and_a_client_kills_the_group(live: Live) -> None:
-    """The one needs no credentials, the other does."""
+    """Adding needs no credentials, but killing from outside does."""
     one, two, three = await live.start()
     async with one.join("g", credentials="secret") as group:
         await group.configure("mode", "on")
@@ -308,9 +307,9 @@ async def test_a_member_adds_a_process_and_a_client_kills_the_group(live: Live) 
                 await anext(same)
 
 
-@story(machines="a,a,b")
-async def test_bodies_in_one_parcel_are_read_one_by_one(live: Live) -> None:
-    """A wrong one spoils no other. All nodes know on which machine the sender is."""
+@cluster_test(machines="a,a,b")
+async def test_bodies_in_one_batch_are_decoded_one_by_one(live: Live) -> None:
+    """A body of the wrong type spoils no other. All nodes know the host of the sender."""
     one, two, three = await live.start()
     async with two.join("g", messages=int) as group:
         for body in (1, "two", *range(3, 40)):
@@ -321,9 +320,10 @@ async def test_bodies_in_one_parcel_are_read_one_by_one(live: Live) -> None:
         assert [one.machine_of(each) for each in (group.me, await three.ready())] == ["a", "b"]
 
 
-@story(4, worlds=BOTH_WAYS)
-async def test_who_joins_with_others_gives_them_its_state(live: Live) -> None:
-    """The founder leaves without saving, so the oldest joiner is asked before it knows that it has joined."""
+@pytest.mark.slow
+@cluster_test(4, worlds=BOTH_WAYS)
+async def test_the_oldest_of_concurrent_joiners_donates_its_state(live: Live) -> None:
+    """The creator leaves without saving, so the oldest joiner is asked before it knows that it has joined."""
     first, *others = await live.start()
     for name in "abcd":
         async with first.join(name, state=Log()) as group:
@@ -335,7 +335,7 @@ async def test_who_joins_with_others_gives_them_its_state(live: Live) -> None:
         await until(lambda joiners=joiners: all(each.size == 3 for each in joiners))
 
 
-@story(worlds=BOTH_WAYS)
+@cluster_test(worlds=BOTH_WAYS)
 async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) -> None:
     """The leave is behind a call that needs the joiner."""
     one, two, _ = await live.start()
@@ -349,69 +349,9 @@ async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) 
         await until(lambda: configuring.done() and joiner.size)
 
 
-@story(1)
+@cluster_test(1)
 async def test_one_node_is_a_cluster(live: Live) -> None:
     """It needs nobody."""
     (a,) = await live.members()
     await a.group.abcast(1)
     await until(lambda: a.log == [1])
-
-
-def counting(logs: dict[int, Log], kind: str = "abcast"):
-    """An application whose members multicast for ten seconds; ``logs`` has the last state of each node."""
-
-    async def main(node: vsync.Node) -> None:
-        async def count() -> None:
-            while (now := asyncio.get_running_loop().time()) < 10:
-                await getattr(group, kind)([node.number, now])
-                await asyncio.sleep(0.1 - now % 0.1)
-
-        logs[node.number] = log = Log()
-        async with node.join("g", state=log) as group, asyncio.TaskGroup() as tasks:
-            tasks.create_task(count())
-            async for event in group:
-                if isinstance(event, vsync.Message):
-                    log.append(event.body)
-
-    return main
-
-
-@pytest.mark.parametrize("seed", range(6))
-def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
-    """Nodes crash, lose power and are cut off; the application starts again where it was excluded."""
-    logs = {}
-    run = simulate(counting(logs), nodes=3 + 2 * (seed % 2), seed=seed, faults=crashes(4, cuts=True), seconds=40)
-    assert all(log == logs[1] for log in logs.values())
-    assert len(logs[1]) > 100
-    assert run.judgements[0].counts.crashes > len(logs)
-
-
-def test_a_seed_gives_the_same_run_byte_for_byte() -> None:
-    """And another seed another."""
-    one, again, other = (simulate(counting({}), seed=seed, faults=crashes(2), seconds=20) for seed in (1, 1, 2))
-    assert one.traces == again.traces != other.traces
-
-
-def test_the_simulator_finds_mistakes() -> None:
-    """Those of the application, with the seed and the node; and those of the protocols."""
-    logs = {}
-    simulate(counting(logs, "cbcast"), seconds=11)
-    assert logs[1] != logs[2]
-
-    async def failing(node: vsync.Node) -> None:
-        assert node.number != 2
-
-    with pytest.raises(AssertionError, match=r"(?s)at node 2.*seed=7"):
-        simulate(failing, seed=7)
-    with CODE["tells_a_view_twice"].applied(), pytest.raises(GuaranteeViolated, match="LocalMonotonicity"):
-        simulate(counting({}), seconds=1)
-
-
-def test_a_simulation_ends_when_all_have_returned() -> None:
-    """It gives their results."""
-
-    async def main(node: vsync.Node) -> int:
-        await asyncio.sleep(node.number)
-        return 10 * node.number
-
-    assert simulate(main, seconds=10**9).results == {1: 10, 2: 20, 3: 30}

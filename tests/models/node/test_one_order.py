@@ -5,17 +5,17 @@ import asyncio
 import pytest
 
 import vsync
-from support.node_clusters import Live, Log, story, until
+from support.node_clusters import Live, Log, cluster_test, until
 from vsync import tools
 
 
-@story()
+@cluster_test()
 async def test_all_groups_are_read_as_one_stream(live: Live):
     """A message to several groups reaches all of them before the next; the state is saved at its place."""
     one, two, three = await live.start()
     async with one.join("a", state=Log([7])) as a, one.join("b") as b:
         await two.ready()
-        await until(lambda: len(live.lives(2).status()["groups"]) == 2)
+        await until(lambda: len(live.supervisor(2).status()["groups"]) == 2)
         for number in range(3):
             await two.cbcast("ab"[number % 2], number)
         await two.cbcast(a.me, 3)
@@ -34,9 +34,9 @@ async def test_all_groups_are_read_as_one_stream(live: Live):
     assert copy == [7]
 
 
-@story(worlds=("virtual", "virtual daemons"))
+@cluster_test(worlds=("virtual", "virtual daemons"))
 async def test_the_stream_ends_with_its_process(live: Live):
-    """It does not go on with the next one in silence."""
+    """It does not silently continue with the next process."""
     node, *_ = await live.start()
     events = node.events()
     async with node.join("g") as group:
@@ -48,7 +48,8 @@ async def test_the_stream_ends_with_its_process(live: Live):
         await anext(events)
 
 
-@story(worlds=("virtual", "virtual daemons"))
+@pytest.mark.slow
+@cluster_test(worlds=("virtual", "virtual daemons"))
 async def test_services_are_dispatched_in_one_order_even_while_one_loads(live: Live):
     """An order sees exactly the price that was sent before it, at a member that joins under load, too."""
 

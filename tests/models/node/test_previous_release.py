@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from models.node.a663a14 import shop
-from support.node_clusters import Live, Log, Member, story, until
+from support.node_clusters import Live, Log, Member, cluster_test, until
 from support.paths import ROOT
 from vsync.node.local import PYTHON, LocalCluster
 from vsync.node.peers import Peers
@@ -32,6 +32,7 @@ def test_its_journal_replays():
     assert replay(lambda node: shop.sell(node, logged=False), FILES / "shop.journal.gz") == (200, 8)
 
 
+@pytest.mark.sockets
 def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
     """The state is in memory only, so each release has to give it to the other."""
     command = ["git", "archive", "a663a14", "src"]
@@ -72,20 +73,20 @@ def mixed(monkeypatch):
 
 
 @pytest.mark.usefixtures("mixed")
-@story()
-async def test_a_whole_state_comes_although_its_connection_breaks(live: Live):
+@cluster_test()
+async def test_a_whole_state_arrives_although_its_connection_breaks(live: Live):
     """The joiner asks for the rest."""
     one, two, _ = await live.start()
     a = Member(one, log=Log(["x" * 5_000_000]))
     await until(lambda: a.size)
     await two.ready()
-    site, blocks = live.lives(2).driver.site, []
+    site, blocks = live.supervisor(2).driver.site, []
     received = site.bulk_received
 
     def breaking(block):
         blocks.append(block.number)
         if len(blocks) == 3:
-            live.lives(2).peers.close()
+            live.supervisor(2).peers.close()
         return received(block)
 
     site.bulk_received = breaking
@@ -96,11 +97,11 @@ async def test_a_whole_state_comes_although_its_connection_breaks(live: Live):
 
 
 @pytest.mark.usefixtures("mixed")
-@story(worlds=("virtual",), trace="", unread_bytes_max=100_000)
+@cluster_test(worlds=("virtual",), trace="", unread_bytes_max=100_000)
 async def test_a_sender_that_knows_no_backpressure_is_slowed_down_all_the_same(live: Live):
     """The site of the slow reader stops acknowledging."""
     a, b = await live.members(2)
-    live.lives(1).duties.flow.update = lambda: None
+    live.supervisor(1).services.flow.update = lambda: None
     b.react = lambda group, event: asyncio.Event().wait()
 
     async def flood():
@@ -114,7 +115,7 @@ async def test_a_sender_that_knows_no_backpressure_is_slowed_down_all_the_same(l
 
 
 @pytest.mark.usefixtures("mixed")
-@story(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
+@cluster_test(worlds=("virtual", "virtual daemons"), trace="", unread_bytes_max=100_000)
 async def test_what_waits_behind_a_whole_state_is_bounded(live: Live):
     """The joiner is excluded when too much has come meanwhile."""
     a, b = await live.members(2)

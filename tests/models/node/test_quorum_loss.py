@@ -1,4 +1,4 @@
-"""Nodes that have lost their majority: with directories they go on by themselves; without, when an operator says so."""
+"""Nodes that have lost their majority recover by themselves with data directories, and otherwise by force-quorum."""
 
 from __future__ import annotations
 
@@ -8,13 +8,12 @@ import sqlite3
 import pytest
 
 import vsync
-from models.node.test_node import VIRTUAL, counting
-from support.node_clusters import Live, Member, story, until
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting, until
 from vsync.engines.agreement import _judge_protocol
 from vsync.errors import InputError
-from vsync.node.force_quorum import loss_at
-from vsync.node.memory import Memory
+from vsync.node.force_quorum import find_quorum_loss
 from vsync.node.network import Network
+from vsync.node.persistent_state import PersistentState
 from vsync.node.settings import settings_of
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
@@ -35,15 +34,16 @@ async def lose(live: Live, survivor: Member, *numbers: int) -> None:
     await until(lambda: not any(node.status()["ready"] for node in live.nodes.values()))
 
 
-@story(remember=True)
-async def test_two_of_three_restart_and_the_third_goes_on(live: Live) -> None:
+@cluster_test(remember=True)
+async def test_two_of_three_restart_and_the_third_continues(live: Live) -> None:
     """They get its state, with what it has multicast meanwhile."""
     *_, c = await live.members()
     await lose(live, c, 1, 2)
     await come_back(live, c, 1, 2)
 
 
-@story(5, remember=True, worlds=VIRTUAL)
+@pytest.mark.slow
+@cluster_test(5, remember=True, worlds=VIRTUAL)
 async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
     """Two of five are too few; three are enough. The four fall silent together, so no view is proposed between."""
     a, *_ = await live.members()
@@ -58,8 +58,8 @@ async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
     await until(lambda: a.size == 1, seconds=1)
 
 
-@story(remember=True, worlds=VIRTUAL)
-async def test_of_two_that_ask_one_witness_one_goes_on(live: Live) -> None:
+@cluster_test(remember=True, worlds=VIRTUAL)
+async def test_of_two_that_ask_the_same_witness_one_continues(live: Live) -> None:
     """They do not reach each other. All fall silent at once, so no view with both is proposed in between."""
     a, b, _ = await live.members()
     live.wires.delay_seconds = 0.04, 0.04
@@ -72,9 +72,10 @@ async def test_of_two_that_ask_one_witness_one_goes_on(live: Live) -> None:
     await until(lambda: {a.size, b.size} == {1, 3}, seconds=4)  # the witness first waits out its promises
 
 
-@story(remember=True, worlds=VIRTUAL)
-async def test_who_was_excluded_is_no_survivor(live: Live) -> None:
-    """The memories of the others show it a later view. All begin anew; the setting `new` founds nothing before."""
+@pytest.mark.slow
+@cluster_test(remember=True, worlds=VIRTUAL)
+async def test_an_excluded_node_is_not_a_survivor(live: Live) -> None:
+    """The stored votes of the others show it a later view. All bootstrap again, and ``new`` does not do so earlier."""
     *_, c = await live.members()
     live.cut(3)
     for number in (1, 2):
@@ -94,7 +95,7 @@ async def test_who_was_excluded_is_no_survivor(live: Live) -> None:
 def all_but_one(times: int):
     """All nodes but one crash, also while they are coming back."""
 
-    async def strike(cluster) -> None:
+    async def inject(cluster) -> None:
         chance = cluster.chance
         victims = chance.sample(cluster.numbers, len(cluster.numbers) - 1)
         await cluster.ready()
@@ -107,18 +108,21 @@ def all_but_one(times: int):
             await asyncio.sleep(chance.choice((0.05, 0.3, 0.5)) * chance.random())
         await cluster.ready()
 
-    return strike
+    return inject
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_one_node_carries_the_state_through_crashes_of_all_others(seed: int) -> None:
-    """The cluster is founded once."""
+    """The cluster is bootstrapped only once."""
     logs = {}
     run = simulate(counting(logs), nodes=2 + seed % 4, seed=seed, faults=all_but_one(8), seconds=20, directories=True)
     assert len(run.traces) == 1
     assert all(log == logs[1] for log in logs.values())
 
 
+@pytest.mark.java
+@pytest.mark.slow
 def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     """It rejects a witness that has forgotten its promise; and it says when a log is missing."""
 
@@ -140,45 +144,47 @@ def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     assert "none came of 2.1" in _judge_protocol([tmp_path / "c"], None, None, 1)[0][1]
 
 
-@story(5)
-async def test_an_operator_lets_those_go_on_who_are_left(live: Live) -> None:
-    """Nodes that have come back without a memory are admitted then."""
+@pytest.mark.slow
+@cluster_test(5)
+async def test_an_operator_forces_quorum_for_the_survivors(live: Live) -> None:
+    """Nodes that have come back without a data directory are then admitted."""
     network = Plug(live.wires, "operator") if live.wires else Network()
     *_, e = await live.members()
     with pytest.raises(InputError, match="is ready"):
-        await loss_at(live.addresses[4], network)
+        await find_quorum_loss(live.addresses[4], network)
     await lose(live, e, 1, 2, 3)
     coming = asyncio.create_task(come_back(live, e, 1, 2, 3))
     await asyncio.sleep(12 if live.wires else 0.5)
-    loss = await loss_at(live.addresses[4], network)
+    loss = await find_quorum_loss(live.addresses[4], network)
     assert loss.left == live.addresses[3:]
-    assert await loss.write_off(network)
+    assert await loss.force_quorum(network)
     await coming
 
 
-@story(worlds=VIRTUAL)
-async def test_nodes_that_are_seen_to_run_are_not_written_off(live: Live) -> None:
-    """The operator reaches them; or they are back before he has said yes."""
+@cluster_test(worlds=VIRTUAL)
+async def test_quorum_is_not_forced_against_nodes_that_are_seen_to_run(live: Live) -> None:
+    """Either the operator reaches them, or they are back before the operator confirms."""
     await live.members()
     network = Plug(live.wires, "operator")
     live.cut(1)
     live.cut(2)
     await asyncio.sleep(2)
-    with pytest.raises(InputError, match="a site runs"):
-        await loss_at(live.addresses[0], network)
+    with pytest.raises(InputError, match="still running"):
+        await find_quorum_loss(live.addresses[0], network)
     live.wires.cut |= {("operator", address) for address in live.addresses[1:]}
-    loss = await loss_at(live.addresses[0], network)
+    loss = await find_quorum_loss(live.addresses[0], network)
     live.wires.cut.clear()
     await asyncio.sleep(3)
-    with pytest.raises(InputError, match="does not miss"):
-        await loss.write_off(network)
+    with pytest.raises(InputError, match="has changed"):
+        await loss.force_quorum(network)
 
 
-@story(remember=True, worlds=VIRTUAL, errors=["the node stops"])
+@pytest.mark.slow
+@cluster_test(remember=True, worlds=VIRTUAL, errors=["stopping the node"])
 async def test_a_node_that_cannot_store_its_vote_does_not_give_it(live: Live) -> None:
     """It stops, and says why."""
     a, *_ = await live.members()
-    live.lives(2).memory._database._connection.execute("PRAGMA query_only = ON")
+    live.supervisor(2).storage._database._connection.execute("PRAGMA query_only = ON")
     live.crash(3)
     await asyncio.sleep(5)
     assert live.nodes[1].status()["view"] == 1
@@ -188,22 +194,22 @@ async def test_a_node_that_cannot_store_its_vote_does_not_give_it(live: Live) ->
     await until(lambda: a.size == 1)
 
 
-def test_a_directory_that_is_not_this_node_s_is_refused(tmp_path) -> None:
-    """It is in use; of another node; of a later release; damaged."""
+def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
+    """It is in use, belongs to another node, comes from a later release, or is damaged."""
     cluster = ["127.0.0.1:1", "127.0.0.1:2"]
 
-    def memory(address: str) -> Memory:
-        return Memory(settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {}))
+    def storage(address: str) -> PersistentState:
+        return PersistentState(settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {}))
 
-    def is_refused(said: str) -> None:
-        other = memory(cluster[1])
-        with pytest.raises(InputError, match=said):
+    def is_refused(message: str) -> None:
+        other = storage(cluster[1])
+        with pytest.raises(InputError, match=message):
             other.open()
         other.close()
 
-    first = memory(cluster[0])
+    first = storage(cluster[0])
     first.open()
-    first.keep_life("x")
+    first.store_attempt("x")
     is_refused("each process its own")
     first.close()
     is_refused("another address")
@@ -212,16 +218,16 @@ def test_a_directory_that_is_not_this_node_s_is_refused(tmp_path) -> None:
     sql.close()
     is_refused("upgrade")
     (tmp_path / "memory.sqlite").write_bytes(b"x" * 5000)
-    is_refused("move the file away")
+    is_refused("is damaged; keep the file")
 
 
-@story(worlds=VIRTUAL)
+@cluster_test(worlds=VIRTUAL)
 async def test_a_node_stays_out_while_it_does_not_reach_a_member(live: Live) -> None:
-    """It would be admitted and excluded again and again, and hold up the others each time."""
+    """Otherwise it would be admitted and excluded repeatedly, and block the others each time."""
     a, *_ = await live.members()
     _, two, three = live.addresses
     live.cuts |= {(two, three), (three, two)}
     await asyncio.sleep(20)
-    assert (a.size, live.lives(1).counts["views"]) == (2, 2)
+    assert (a.size, live.supervisor(1).counts["views"]) == (2, 2)
     live.cuts.clear()
     await until(lambda: len(live.nodes[1].status()["sites"]) == 3, seconds=6)

@@ -1,4 +1,4 @@
-"""State transfer never endangers the state: streams, slow routines, and donors that fail."""
+"""State transfer never endangers the state: streams, slow saves and loads, and donors that fail."""
 
 import asyncio
 import contextlib
@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 import vsync
-from support.node_clusters import Live, Log, Member, story, until
+from support.node_clusters import Live, Log, Member, cluster_test, until
 from vsync import tools
 from vsync.errors import InputError
 from vsync.node.client import state as client_state
@@ -48,6 +48,7 @@ def slowly(pause):
     return state
 
 
+@pytest.mark.slow
 @given(st.lists(st.binary(max_size=300) | st.sampled_from([b"", b"\\"]), max_size=8), st.booleans())
 def test_chunks_arrive_as_they_were_saved(chunks, in_a_service):
     """However pieces cut them, and even if they look like the marks between the states of a service."""
@@ -68,9 +69,9 @@ def test_chunks_arrive_as_they_were_saved(chunks, in_a_service):
         assert simulate(main, nodes=1).results[1] == chunks
 
 
-@story()
+@cluster_test()
 async def test_only_the_donor_saves_and_it_stays_within_the_window(live: Live):
-    """The joiner is slow. Other groups of both processes go on meanwhile, and the node says what it lacks."""
+    """The joiner is slow. Other groups of both processes continue meanwhile, and the status names the missing state."""
     one, two, three = await live.start()
     a = Member(one, log=Chunked(bytes([k]) * PIECE_BYTES for k in range(3 * WINDOW)))
     await until(lambda: a.size)
@@ -83,17 +84,17 @@ async def test_only_the_donor_saves_and_it_stays_within_the_window(live: Live):
     await others[0].group.abcast(1)
     await until(lambda: others[0].log == others[1].log == [1])
     assert not c.size
-    status = live.lives(3).status()
+    status = live.supervisor(3).status()
     assert (status["ready"], status["has_majority"], status["lacks_states"]) == (False, True, ["g"])
     while not c.size:
         assert a.log.saved <= c.log.loaded + WINDOW + 3
         await asyncio.sleep(0.01)
     assert c.log == a.log
     assert b.log.saved == 0
-    await until(lambda: live.lives(3).status()["ready"])
+    await until(lambda: live.supervisor(3).status()["ready"])
 
 
-@story(worlds=BOTH)
+@cluster_test(worlds=BOTH)
 async def test_save_and_load_may_be_async(live: Live):
     """The donor gets no event until it has saved, and a read that is cancelled meanwhile loses none."""
 
@@ -150,7 +151,8 @@ def test_a_joiner_asks_again_when_a_save_has_failed(error, streams):
     assert not errors
 
 
-@story(worlds=BOTH, unread_seconds_max=3)
+@pytest.mark.slow
+@cluster_test(worlds=BOTH, unread_seconds_max=3)
 async def test_a_save_that_trickles_does_not_hang(live: Live):
     """All its chunks fit into one piece, and another member has the state, too."""
 
@@ -167,8 +169,8 @@ async def test_a_save_that_trickles_does_not_hang(live: Live):
     assert not any(each.task.done() for each in members)
 
 
-@story(worlds=BOTH)
-async def test_the_next_member_gives_the_state_when_the_donor_fails_midway(live: Live):
+@cluster_test(worlds=BOTH)
+async def test_the_next_member_donates_the_state_when_the_donor_fails_midway(live: Live):
     """The joiner begins again, and keeps nothing of the first attempt."""
     one, two, three = await live.start()
     a = Member(one, log=Chunked(bytes([k]) * PIECE_BYTES for k in range(3 * WINDOW)))
@@ -183,7 +185,7 @@ async def test_the_next_member_gives_the_state_when_the_donor_fails_midway(live:
     assert c.log.loaded > len(c.log)
 
 
-@story(worlds=BOTH)
+@cluster_test(worlds=BOTH)
 async def test_a_part_of_a_lost_state_is_never_taken_for_a_state(live: Live):
     """The only holder fails while the joiner loads."""
     one, two, _ = await live.start()
@@ -197,7 +199,7 @@ async def test_a_part_of_a_lost_state_is_never_taken_for_a_state(live: Live):
     assert not await two.lookup("g")
 
 
-@story(worlds=BOTH)
+@cluster_test(worlds=BOTH)
 async def test_a_donor_that_leaves_finishes_what_it_has_begun(live: Live):
     """It is the last holder."""
     one, two, _ = await live.start()
@@ -210,8 +212,8 @@ async def test_a_donor_that_leaves_finishes_what_it_has_begun(live: Live):
     assert b.log == a.log
 
 
-def with_slow_routines(faults, save=0, load=0, **options):
-    """Run members whose routines block for so long; return their states at the end, and how often `main` has begun."""
+def with_slow_transfers(faults, save=0, load=0, **options):
+    """Run members whose save and load block this long. Return their final states, and how often `main` began."""
     logs, starts = {}, count()
 
     class Slow(Log):
@@ -245,6 +247,7 @@ def with_slow_routines(faults, save=0, load=0, **options):
     return list(seen.values()), next(starts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("daemons", [False, True])
 def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
     """Two of three crash. Its save may take much longer than anybody waits for a reader."""
@@ -257,11 +260,12 @@ def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
         cluster.crash(2, 3)
         cluster.start(2)
 
-    assert with_slow_routines(restart_two, save=5, daemons=daemons) == ([["precious"]] * 3, 5)
-    slowest = with_slow_routines(restart_one_of_two, save=20, daemons=daemons, unread_seconds_max=3)
+    assert with_slow_transfers(restart_two, save=5, daemons=daemons) == ([["precious"]] * 3, 5)
+    slowest = with_slow_transfers(restart_one_of_two, save=20, daemons=daemons, unread_seconds_max=3)
     assert slowest == ([["precious"]] * 3, 4)
 
 
+@pytest.mark.slow
 def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
     """Otherwise each join would cause the next."""
 
@@ -269,14 +273,15 @@ def test_neither_donor_nor_joiner_is_excluded_for_blocking_its_node():
         cluster.crash(5)
         cluster.start(5)
 
-    assert with_slow_routines(restart_one, save=5, load=5, nodes=5) == ([["precious"]] * 5, 6)
+    assert with_slow_transfers(restart_one, save=5, load=5, nodes=5) == ([["precious"]] * 5, 6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["power", "cut", "evicted"])
 def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
-    """Its host accepts no connection, so it is not merely slow; or it hangs, and an operator gives it up."""
+    """Either its host accepts no connection, so it is not merely slow, or it hangs and an operator evicts it."""
 
-    async def strike(cluster):
+    async def inject(cluster):
         cluster.crash(2, 3)
         cluster.start(2, 3)
         await asyncio.sleep(4)
@@ -298,10 +303,10 @@ def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
         assert len(cluster.nodes[2].status()["sites"]) == 2
         assert cluster.nodes[2].status()["ready"]
 
-    with_slow_routines(strike, save=5, nodes=3)
+    with_slow_transfers(inject, save=5, nodes=3)
 
 
-@story(worlds=("real",), remember=True)
+@cluster_test(worlds=("real",), remember=True)
 async def test_a_large_item_is_streamed_logged_and_reloaded(live: Live):
     """Its checkpoint is large enough for the log to use a thread."""
 
@@ -332,6 +337,7 @@ async def test_a_large_item_is_streamed_logged_and_reloaded(live: Live):
         await asyncio.gather(*tasks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_a_successor_whose_state_is_lost_sees_no_place_of_its_own(seed):
     """All members crash after its join, and before the state has come."""

@@ -1,4 +1,4 @@
-"""An application that is attached to the daemon of its machine. It connects anew for each of its processes.
+"""The access to the daemon of this host. The application opens a new connection for each of its processes.
 
 Paper: Birman and Joseph 1987, section 4.
 """
@@ -15,7 +15,7 @@ from vsync.errors import InputError
 from vsync.node import calls
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.log import Log
-from vsync.node.network import Network, in_words
+from vsync.node.network import Network, describe_error
 from vsync.node.peers import REDIAL_SECONDS
 from vsync.node.unix import UnixConnection, UnixNetwork
 from vsync.node.waiters import Waiters
@@ -23,13 +23,13 @@ from vsync.protocols.lease import DRIFT
 from vsync.types import Address
 
 OPEN_SECONDS = 5
-"""How long an application waits for a daemon that is started at the same time."""
-LOOK_SECONDS: Final = 0.01
-HUNG_UP: Final = "the daemon has hung up: it has stopped, or has excluded this process; see its log"
+"""How long an application waits for a daemon that is starting at the same time."""
+POLL_SECONDS: Final = 0.01
+DISCONNECTED: Final = "the daemon closed the connection: it has stopped, or has excluded this process; see its log"
 SILENT_SECONDS: Final = 2
-"""A daemon is asked once a second how it is; after so long without an answer, it is not taken to be ready."""
+"""A daemon is asked for its status once a second. After this long without an answer, it counts as not ready."""
 RENEW_SECONDS: Final = 0.1
-"""How often a process asks for the lease of its daemon, while it watches that."""
+"""How often a process asks about its daemon's lease while it watches it."""
 
 
 class Attached:
@@ -40,10 +40,10 @@ class Attached:
         self._network = network or UnixNetwork()
         self._line: SocketLine | None = None
         self._is_open = False
-        self._trouble = ""
+        self._error = ""
 
     def about(self) -> calls.About:
-        """What the daemon has said last: it is asked once a second.  Errors: ``Refused`` before it has been reached."""
+        """Return the daemon's last report, up to a second old. Raise ``Refused`` before the first connection."""
         if self._line is None or (about := self._line.about) is None:
             raise Refused(NOT_OPEN)
         is_gone = self._line.ended or self._line.is_silent()
@@ -51,36 +51,36 @@ class Attached:
         return replace(about, status=about.status | gone)
 
     async def open(self) -> None:
-        """Connect.  Errors: ``InputError`` if there is no daemon."""
+        """Connect, or raise ``InputError`` if there is no daemon."""
         self._is_open = True
         try:
             async with asyncio.timeout(OPEN_SECONDS):
                 await self._connect()
         except TimeoutError:
             self._is_open = False
-            reason = self._trouble or "it does not answer"
-            raise InputError(f"expected a daemon at {self._path}, but: {reason}: start one with `vsync node`") from None
+            reason = self._error or "it does not answer"
+            raise InputError(f"no daemon at {self._path} ({reason}): start one with `vsync node`") from None
 
-    async def start(self, hearer: calls.NoticeListener) -> calls.Line:
-        """Wait until the daemon is there, and has started a process."""
+    async def start(self, listener: calls.NoticeListener) -> calls.Line:
+        """Wait until the daemon is reachable and has started a process."""
         while True:
             line = self._line if self._line and not self._line.ended else await self._connect()
-            if await line.serves(hearer):
+            if await line.wait_until_started(listener):
                 return line
 
     def another(self) -> calls.Access:
-        """The access for a further connection."""
+        """Return the access for another connection."""
         return Attached(self._path, self._network)
 
     async def stay_while_needed(self) -> None:
-        """The daemon stays."""
+        """Return at once: the daemon keeps running anyway."""
 
     async def close(self) -> None:
-        """Hang up."""
+        """Disconnect."""
         self.abort()
 
     def abort(self) -> None:
-        """Hang up."""
+        """Disconnect."""
         self._is_open = False
         if self._line:
             self._line.fail("the node is closed")
@@ -91,30 +91,30 @@ class Attached:
             line = SocketLine(version)
             try:
                 await self._network.dial(self._path, line.connection)
-                if await line.opens() and self._is_open:
-                    self._line, self._trouble = line, ""
+                if await line.handshake() and self._is_open:
+                    self._line, self._error = line, ""
                     return line
-                trouble = line.ended
+                failure = line.ended
             except OSError as error:
-                trouble = in_words(error)
+                failure = describe_error(error)
             finally:
                 if self._line is not line:
                     line.connection.close()
-            version = 1 if version > 1 and "version 1" in trouble else calls.VERSION
+            version = 1 if version > 1 and "version 1" in failure else calls.VERSION
             if version == 1:  # a daemon of an older release has refused the newer one
                 continue
-            if trouble != self._trouble and self._line:
-                Log(self._path).warning("no daemon", reason=trouble)
-            self._trouble = trouble
+            if failure != self._error and self._line:
+                Log(self._path).warning("no daemon", reason=failure)
+            self._error = failure
             await asyncio.sleep(REDIAL_SECONDS)
         raise Refused(NOT_OPEN)
 
 
 class SocketLine:
-    """The connection of one process. It is always read: what the application has not read waits in its streams.
+    """The connection of one process. It is always read; unread events wait in the process's streams.
 
-    A daemon that is stopped cannot say that its lease has ended. So while somebody watches the lease, the process keeps
-    asking how long that lasts, and counts from its question on its own clock.
+    A paused daemon cannot report that its lease has expired. So while the lease is watched, the process keeps asking
+    how long it lasts, and counts on its own clock from the moment of asking.
     """
 
     def __init__(self, version: int) -> None:
@@ -122,39 +122,39 @@ class SocketLine:
         self.about: calls.About | None = None
         self.ended = ""
         self.connection = UnixConnection(self._received, calls.Notice)
-        self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or HUNG_UP))
-        self._hearer: calls.NoticeListener | None = None
+        self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or DISCONNECTED))
+        self._listener: calls.NoticeListener | None = None
         self._early: list[calls.Notice] = []
         self._congested: tuple[Address, ...] = ()
-        self._will_look = False
+        self._will_poll = False
         self._is_watched = self._is_checked = self._has_expired = False
         self._daemon_has_lease = True
-        self._renewals: deque[float] = deque()  # when each question was asked that has no answer yet
+        self._renewals: deque[float] = deque()  # when each unanswered renewal was sent
         self._answered = 0
         self._renewing: asyncio.TimerHandle | None = None
         self._lease_ends = self._checked_at = self._grace_ends = 0.0
         self._waiters = Waiters()
         self._loop = asyncio.get_running_loop()
-        self._about_came = self._loop.time()
+        self._about_at = self._loop.time()
 
-    async def opens(self) -> bool:
-        """Whether the other end answers as a daemon does."""
-        self.take(calls.Open(self.version))
+    async def handshake(self) -> bool:
+        """Send ``Open``, and return whether a daemon has answered."""
+        self.submit(calls.Open(self.version))
         await self._waiters.until(lambda: self.about or self.ended)
         self.connection.allow_states()
-        self._loop.call_later(1, self._second_over)
+        self._loop.call_later(1, self._tick)
         return not self.ended
 
-    async def serves(self, hearer: calls.NoticeListener) -> bool:
-        """Wait until the process has started, and let this one hear all from then on; false if it has ended."""
+    async def wait_until_started(self, listener: calls.NoticeListener) -> bool:
+        """Wait until the process has started, and send its notices to the listener. Return false if it has ended."""
         await self._waiters.until(lambda: self._early or self.ended)
         if not self.ended:
-            self._hearer = hearer
+            self._listener = listener
             while self._early:
-                hearer.told(self._early.pop(0))
+                listener.notify(self._early.pop(0))
         return not self.ended
 
-    def take(self, call: calls.Call, *, at_once: bool = False) -> None:
+    def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
         """Send a call."""
         self.connection.send_soon(call)
         if at_once:
@@ -168,17 +168,17 @@ class SocketLine:
         return self._daemon_has_lease and not self._has_expired
 
     def is_silent(self) -> bool:
-        """Whether the daemon's answer is overdue."""
-        return self._loop.time() - self._about_came > SILENT_SECONDS
+        """Return whether the daemon's status report is overdue."""
+        return self._loop.time() - self._about_at > SILENT_SECONDS
 
     def check_lease(self) -> None:
-        """Look at the lease, and keep renewing it from now on: the application is likely to ask again."""
+        """Check the lease, and keep renewing it from now on, since the application is likely to ask again."""
         self._is_checked = True
         self.watch_lease(True)
         self._check_lease(allows_grace=False)
 
     def watch_lease(self, is_watched: bool) -> None:
-        """Begin or stop renewing. Until the first answer, the lease of a daemon that works lasts for a moment."""
+        """Start or stop renewing. Until the first answer, a responsive daemon is assumed to hold a short lease."""
         is_watched |= self._is_checked
         if is_watched and not self._is_watched and not self.is_silent():
             self._lease_ends = max(self._lease_ends, self._loop.time() + 5 * RENEW_SECONDS)
@@ -194,48 +194,48 @@ class SocketLine:
             self.ended = reason
             self.connection.close()
             self._waiters.wake()
-            if self._hearer:
-                self._hearer.told(calls.Excluded(reason))
+            if self._listener:
+                self._listener.notify(calls.Excluded(reason))
 
     def _received(self, connection: object, notice: calls.Notice) -> None:
         if type(notice) is calls.About:
-            self.about, self._about_came = notice, self._loop.time()
+            self.about, self._about_at = notice, self._loop.time()
         elif type(notice) is calls.Excluded:
             self.fail(notice.reason)
         elif type(notice) is calls.Lease:
             self._answered += 1
             self._lease_ends = self._renewals.popleft() + notice.seconds * (1 - DRIFT)
             self._check_lease()
-        elif type(notice) is calls.Majority and self._hearer:
+        elif type(notice) is calls.Majority and self._listener:
             self._daemon_has_lease = notice.heard
-            self._hearer.told(calls.Majority(notice.heard and not self._has_expired))
-        elif self._hearer:
-            self._hearer.told(notice)
-            if not self._will_look:
-                self._will_look = True
-                self._loop.call_soon(self._look, self._hearer)
+            self._listener.notify(calls.Majority(notice.heard and not self._has_expired))
+        elif self._listener:
+            self._listener.notify(notice)
+            if not self._will_poll:
+                self._will_poll = True
+                self._loop.call_soon(self._poll_congestion, self._listener)
         else:
             self._daemon_has_lease = notice.heard if type(notice) is calls.Majority else self._daemon_has_lease
             self._early.append(notice)
         self._waiters.wake()
 
-    def _look(self, hearer: calls.NoticeListener) -> None:
+    def _poll_congestion(self, listener: calls.NoticeListener) -> None:
         """Tell the daemon when the application falls behind, and when it has caught up."""
-        before, self._congested = self._congested, tuple(hearer.congested())
+        before, self._congested = self._congested, tuple(listener.congested())
         if before != self._congested:
-            self.take(self._reading(), at_once=True)
-        self._will_look = bool(self._congested) and not self.ended
-        if self._will_look:
-            self._loop.call_later(LOOK_SECONDS, self._look, hearer)
+            self.submit(self._reading(), at_once=True)
+        self._will_poll = bool(self._congested) and not self.ended
+        if self._will_poll:
+            self._loop.call_later(POLL_SECONDS, self._poll_congestion, listener)
 
     def _reading(self) -> calls.Reading:
-        unread = self._hearer.unread() if self._hearer else 0
+        unread = self._listener.unread() if self._listener else 0
         return calls.Reading(unread, bool(self._congested), self._congested if self.version > 1 else None)
 
     def _ask_for_lease(self) -> int:
-        """Ask, and return the number of the question."""
+        """Send ``Renew``, and return its sequence number."""
         self._renewals.append(self._loop.time())
-        self.take(calls.Renew())
+        self.submit(calls.Renew())
         return self._answered + len(self._renewals)
 
     def _renew(self) -> None:
@@ -248,18 +248,18 @@ class SocketLine:
             self._renewing = self._loop.call_later(left if 0 < left < RENEW_SECONDS else RENEW_SECONDS, self._renew)
 
     def _check_lease(self, *, allows_grace: bool = True) -> None:
-        """A process whose own loop was blocked could not renew. It asks first: a daemon tells of each loss anyway."""
+        """Report an expired lease. If this loop was blocked, renew first: the daemon reports real losses anyway."""
         now = self._loop.time()
         if allows_grace and now - self._checked_at > 3 * RENEW_SECONDS and not self._has_expired:
             self._grace_ends = now + RENEW_SECONDS / 2
         self._checked_at = now
         has_expired = self._is_watched and now >= max(self._lease_ends, self._grace_ends)
-        if has_expired != self._has_expired and self._hearer and not self.ended:
+        if has_expired != self._has_expired and self._listener and not self.ended:
             self._has_expired = has_expired
-            self._hearer.told(calls.Majority(self._daemon_has_lease and not has_expired))
+            self._listener.notify(calls.Majority(self._daemon_has_lease and not has_expired))
 
-    def _second_over(self) -> None:
+    def _tick(self) -> None:
         if not self.ended:
-            self.take(self._reading())
-            self.take(calls.Status())
-            self._loop.call_later(1, self._second_over)
+            self.submit(self._reading())
+            self.submit(calls.Status())
+            self._loop.call_later(1, self._tick)

@@ -74,7 +74,7 @@ class Group(Generic[T]):
     @property
     def brought_state(self) -> bool:
         """Whether this member kept its own state: it created the group, or all members that had the state are gone."""
-        return self._membership.is_anew
+        return self._membership.brought_state
 
     @property
     def behind(self) -> int:
@@ -192,7 +192,7 @@ class Group(Generic[T]):
         Raises:
             Excluded: This member has failed.
         """
-        self._process.must_run()
+        self._process.raise_if_ended()
         if not self._membership.is_over:
             self._membership.is_leaving = True
             await self._process.ask(calls.Leave(self.name, reads_on=True))
@@ -200,10 +200,10 @@ class Group(Generic[T]):
     @property
     def _event_count(self) -> int:
         """The number of events that have arrived, read or not."""
-        return self._membership.came
+        return self._membership.event_count
 
     def _require_member(self) -> None:
-        self._process.must_run()
+        self._process.raise_if_ended()
         if self._membership.is_leaving:
             raise Refused(f"this process has left {self.name!r}: join the group again")
 

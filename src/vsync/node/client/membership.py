@@ -1,7 +1,7 @@
-"""A membership: the events of one group, and what follows from those that were read.
+"""A membership: the events of one group, and the view and configuration that follow from those that were read.
 
-The state for a joiner is saved when the reader comes to that point of the stream: then the application has applied all
-events before the join, and none after it. It gets no further event until ``save`` has ended.
+The state for a joiner is saved when the reader reaches that point of the stream. The application has then applied all
+events before the join and none after it, and it gets no further event until ``save`` has finished.
 
 Spec: StateTransfer (the snapshot at a view).
 Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 3.8.
@@ -22,18 +22,18 @@ from vsync.node.events import Configured, Event, View
 from vsync.types import Address
 
 Work = Callable[[Callable[[], None]], Coroutine[Any, Any, None]]
-"""Work between two events. It calls its argument after each step, or it is taken to hang."""
+"""Work between two events. It must call its argument after each step, or it is considered hung."""
 
 
-class _Interjection(NamedTuple):
-    turn: asyncio.Future[None]
+class _Barrier(NamedTuple):
+    reached: asyncio.Future[None]
     done: asyncio.Future[None]
 
 
 class Membership(Stream[Event]):
-    """What the process ``me`` has of a group. ``owed`` counts the states that joiners wait for.
+    """The membership of the process ``me`` in a group.
 
-    ``is_anew`` says that no member gives it a state.
+    ``saves_owed`` counts the states that joiners are waiting for. ``brought_state`` is true if no member sends it one.
     """
 
     def __init__(self, joined: calls.Joined, me: Address, line: calls.Line) -> None:
@@ -42,32 +42,32 @@ class Membership(Stream[Event]):
         self.address = joined.address
         self.lineage = joined.lineage
         self.configuration = dict(joined.configuration)
-        self.is_anew = joined.state is None and joined.donor is None
+        self.brought_state = joined.state is None and joined.donor is None
         self.state: Transferable | None = None
         self.view: View | None = None
-        self.owed = 0
+        self.saves_owed = 0
         self.is_leaving = self.takes_turns = self._is_working = False
-        self._given = joined.state
+        self._initial_state = joined.state
         self._receiver = Receiver(joined.group, line, self.note_progress) if joined.donor else None
         self._senders: dict[tuple[int, Address], Sender] = {}  # by view and joiner
         self._donating: dict[asyncio.Task[None], None] = {}
-        self._steps = self._steps_before = 0  # of its work with states: now, and a second ago
+        self._steps = self._steps_before = 0  # progress of saving and loading: now, and a second ago
         self._me = me
         self._line = line
 
-    def told(self, notice: calls.Notice, place: int) -> None:
-        """Take a notice about the group."""
+    def notify(self, notice: calls.Notice, position: int) -> None:
+        """Handle a notice about the group."""
         match notice:
             case calls.View(_, number, members):
                 view = View(members, members.index(self._me), number)
                 self.view = self.view or view
-                self.put(view, place)
+                self.put(view, position)
             case calls.Configured(_, key, value):
-                self.put(Configured(key, value), place)
+                self.put(Configured(key, value), position)
             case calls.Save(_, number, joiners):
-                self.owed += 1
+                self.saves_owed += 1
                 self._senders |= {(number, each): Sender(self.name, number, each, self._line) for each in joiners}
-                self.put(notice, place)
+                self.put(notice, position)
             case calls.Demand(_, number, joiner, pieces) if (number, joiner) in self._senders:
                 self.note_progress()
                 self._senders[number, joiner].demanded(notice)
@@ -79,6 +79,8 @@ class Membership(Stream[Event]):
             case calls.Left():
                 self.end()
 
+    is_anew = property(lambda self: self.brought_state)  # TRANSITIONAL
+
     def end(self, failure: str = "") -> None:
         if failure:
             self.abandon()
@@ -86,30 +88,30 @@ class Membership(Stream[Event]):
 
     @property
     def is_waited_for(self) -> bool:
-        """Whether others wait until it has saved or loaded a state, or has done the work of ``interject``."""
-        return self.owed > 0 or self._is_working
+        """Whether others are waiting for it to save or load a state, or to finish ``run_between_events``."""
+        return self.saves_owed > 0 or self._is_working
 
     @property
-    def is_in_a_routine(self) -> bool:
-        """Whether such work has begun, so that it is not the reader's fault if nothing is read."""
+    def is_busy_with_state(self) -> bool:
+        """Whether such work is running, so that the reader is not to blame if nothing is read."""
         return self._is_working or self._busy is not None
 
     def note_progress(self) -> None:
-        """Note that such work has got a step farther."""
+        """Note that such work has made progress."""
         self._steps += 1
 
     def is_progressing(self) -> bool:
-        """Whether such work has got farther since the last call, or waits for the other end of a stream."""
+        """Return whether such work has progressed since the last call, or waits for the other end of a stream."""
         before, self._steps_before = self._steps_before, self._steps
         ends: list[Sender | Receiver] = [*self._senders.values(), *([self._receiver] if self._receiver else [])]
         return before != self._steps or any(each.is_waiting for each in ends)
 
     async def load(self, state: Transferable | None) -> None:
-        """Keep this state, beginning with what an older member gives.
+        """Load what an older member sends into this state, and keep it for later joiners.
 
-        Errors: ``TransferFailed``; whatever the state's ``load`` raises.
+        Raises ``TransferFailed``, or whatever the state's ``load`` raises.
         """
-        given, self._given, self._is_working = self._given, None, True
+        given, self._initial_state, self._is_working = self._initial_state, None, True
         if state is not None and self._receiver:
             await self._receiver.load(state)
         elif state is not None and given is not None:
@@ -117,19 +119,19 @@ class Membership(Stream[Event]):
         self.state, self._receiver, self._is_working = state, None, False
 
     async def finish_donations(self, idle_seconds_max: float) -> None:
-        """Wait until the joiners have the states that are saved or being saved, as long as those move."""
+        """Wait until the outgoing state transfers are complete, as long as they make progress."""
         while self._donating:
             steps = self._steps
             done, _ = await asyncio.wait(self._donating, timeout=idle_seconds_max)
             if not done and steps == self._steps:
                 return
 
-    async def interject(self, work: Work, place: int) -> None:
-        """Do some work when the reader has come to this place; it gets no event until that has ended."""
-        turn, done = self._loop.create_future(), self._loop.create_future()
-        self.put(_Interjection(turn, done), place)
+    async def run_between_events(self, work: Work, position: int) -> None:
+        """Run ``work`` when the reader reaches this position. The reader gets no event until it has finished."""
+        reached, done = self._loop.create_future(), self._loop.create_future()
+        self.put(_Barrier(reached, done), position)
         try:
-            await turn
+            await reached
             self._is_working = True
             await work(self.note_progress)
         finally:
@@ -137,34 +139,34 @@ class Membership(Stream[Event]):
             done.cancel()
 
     def abandon(self) -> None:
-        """Give and take no more states."""
+        """Stop sending and receiving states."""
         self.state = None
         for task in self._donating:
             task.cancel()
         if self._receiver:
             self._receiver.received(None)
 
-    def _reached(self, item: Any) -> Event | None:
+    def _to_event(self, item: Any) -> Event | None:
         if isinstance(item, calls.Save):
             if self.state is not None:
                 self._busy = self._start(self._save(self.state, item))
             return None
-        if isinstance(item, _Interjection):
-            if not item.turn.done():
-                item.turn.set_result(None)
+        if isinstance(item, _Barrier):
+            if not item.reached.done():
+                item.reached.set_result(None)
                 self._busy = item.done
             return None
         if isinstance(item, View):
             self.view = item
         else:
             self.configuration[item.key] = item.value
-        return super()._reached(item)
+        return super()._to_event(item)
 
     async def _save(self, state: Transferable, save: calls.Save) -> None:
-        """Do what needs the state to stand still; the rest goes on beside the next events."""
+        """Do the part of a transfer that needs an unchanging state. The rest runs concurrently with later events."""
         whole: bytes | None = None
         confirm, joiners = state.confirmation(), deque(save.joiners)
-        if not joiners:  # if this fails, the state stays owed: only an exclusion lets the joiner ask another
+        if not joiners:  # if this fails, the save stays owed, and only an exclusion lets the joiner ask another member
             self._start(self._hand_over(confirm, save.view, await state.save_whole()))
         try:
             while joiners:
@@ -177,20 +179,20 @@ class Membership(Stream[Event]):
                         self._start(sender.finish(confirm, whole))
                 joiners.popleft()
         finally:
-            self.owed -= 1
+            self.saves_owed -= 1
             for joiner in joiners:
                 if sender := self._senders.get((save.view, joiner)):
                     sender.fail()
 
     async def _hand_over(self, confirm: Confirm, view: int, data: bytes) -> None:
         await confirm()
-        self._line.take(calls.State(self.name, view, data))
+        self._line.submit(calls.State(self.name, view, data))
 
     def _start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         def ended(task: asyncio.Task[None]) -> None:
             del self._donating[task]
             with contextlib.suppress(asyncio.CancelledError):
-                task.exception()  # that of ``save`` goes to the reader; a failed ``confirm`` ends the membership
+                task.exception()  # an error of ``save`` goes to the reader; a failed ``confirm`` ends the membership
 
         task = asyncio.create_task(work)
         self._donating[task] = None

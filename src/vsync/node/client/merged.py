@@ -1,4 +1,4 @@
-"""The events of all groups of a process as one stream, in the order in which its site has delivered them.
+"""The events of all groups of a process as one stream, in the order in which its site delivered them.
 
 Paper: Birman and Joseph 1987, section 3.4.
 """
@@ -13,18 +13,18 @@ from typing import Any, Self
 from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
-from vsync.node.client.stream import TURN_SECONDS, Stream, first_of
+from vsync.node.client.stream import YIELD_AFTER_SECONDS, Stream, first_of
 from vsync.node.events import OWN, Event
 
 
 class MergedEvents:
-    """What ``Node.events`` gives. It stays with the process of its first read. Cancelled, a read loses nothing."""
+    """The iterator of ``Node.events``. It is bound to the process of its first read; cancelling loses no event."""
 
     def __init__(self, running: Callable[[], Awaitable[Process]], messages: Any) -> None:
         self._running = running
         self._messages = messages
         self._process: Process | None = None
-        self._turn_ends = 0.0
+        self._yield_at = 0.0
 
     def __aiter__(self) -> Self:
         return self
@@ -32,13 +32,13 @@ class MergedEvents:
     async def __anext__(self) -> tuple[Group | None, Event]:
         if (process := self._process) is None:
             process = self._process = await self._running()
-            process.inbox.expect(self._messages)
+            process.inbox.decode_as(self._messages)
         loop = asyncio.get_running_loop()
-        if loop.time() > self._turn_ends:
+        if loop.time() > self._yield_at:
             await asyncio.sleep(0)
-            self._turn_ends = loop.time() + TURN_SECONDS
+            self._yield_at = loop.time() + YIELD_AFTER_SECONDS
         while True:
-            process.must_run()
+            process.raise_if_ended()
             if (stream := _next_stream(process)) is None:
                 await process.until(lambda: _next_stream(process))
                 continue
@@ -48,7 +48,7 @@ class MergedEvents:
 
 
 def _next_stream(process: Process) -> Stream[Any] | None:
-    """The stream with the earliest item; None if there is no item, or its group is still being joined."""
+    """Return the stream with the earliest item; None if there is no item, or its group is still being joined."""
     streams: list[Stream[Any]] = [process.inbox]
     streams += [
         each
@@ -56,4 +56,4 @@ def _next_stream(process: Process) -> Stream[Any] | None:
         if (each in process.groups or name in process.joining) and not each.takes_turns and not name.startswith(OWN)
     ]
     first = first_of(streams)
-    return first if first.place < math.inf and (first is process.inbox or first in process.groups) else None
+    return first if first.position < math.inf and (first is process.inbox or first in process.groups) else None

@@ -1,9 +1,10 @@
-"""The outbox: what an application multicasts in one turn of the loop, in a row and alike, goes in one parcel.
+"""The outbox: consecutive multicasts with the same route in one event-loop iteration are sent as one batch.
 
-For the site, a parcel is one message. So a body costs little more than its encoding. An application that has
-multicast a single body in its last turn will probably do so again: its next one does not wait for the end of the turn.
+The site treats a batch as one message, so a further body costs little more than its encoding. The bodies of a batch are
+delivered together and in order, or not at all.
 
-The bodies of a parcel are delivered together and in their order, or not at all.
+An application that sent a single body in its last iteration will probably do so again. To keep latency low, its next
+body is sent at once instead of at the end of the iteration.
 """
 
 from __future__ import annotations
@@ -14,17 +15,17 @@ from typing import Final
 
 from vsync.messages import Primitive
 from vsync.node import calls
-from vsync.node.bodies import BODY_BYTES_MAX, UNENCODABLE, encoded, parcel_of
-from vsync.node.client.stream import TURN_SECONDS, clock
+from vsync.node.bodies import BODY_BYTES_MAX, UNENCODABLE, batch_of, encoded
+from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
 from vsync.node.events import Refused
 from vsync.types import Address
 
-PARCEL: Final = -1
-"""The id of each call with a parcel: they are answered in their order."""
-PARCEL_BYTES: Final = 250_000
-BODY_BYTES: Final = 32
-"""What a body counts besides its bytes."""
-UNANSWERED_BYTES_MAX: Final = 1 << 17
+BATCH_ID: Final = -1
+"""The id of every call that carries a batch. These calls are answered in order."""
+BATCH_BYTES_MAX: Final = 250_000
+BODY_OVERHEAD_BYTES: Final = 32
+"""What a body counts towards these limits besides its own bytes."""
+UNACKNOWLEDGED_BYTES_MAX: Final = 1 << 17
 
 Route = tuple[tuple[Address, ...], Primitive]
 
@@ -48,75 +49,78 @@ def too_large(data: bytes) -> Refused:
 
 
 class Outbox:
-    """The open parcel, and those that the site has not taken yet. ``parcels`` counts all that were begun."""
+    """The open batch, and the batches that the site has not accepted yet. ``batches`` counts all that were begun."""
 
     def __init__(self, line: calls.Line) -> None:
-        self.parcels = 0
-        self.expects_more = False  # whether the open parcel waits for one more turn
-        self._turn_ends = 0.0  # when the application has to let the site work
+        self.batches = 0
+        self.expects_more = False  # whether the open batch waits for one more event-loop iteration
+        self._yield_at = 0.0  # when the application has to yield to the event loop
         self._line = line
         self._route: Route | None = None
         self._bodies: list[bytes] = []
-        self._size = self._unanswered_bytes = 0
-        self._unanswered: deque[int] = deque()
+        self._size = self._unacknowledged_bytes = 0
+        self._unacknowledged: deque[int] = deque()
         self._loop = asyncio.get_running_loop()
         self._time = clock()
         self._will_send = False
-        self._in_turn = 0  # how many bodies have gone in this turn
-        self._was_alone = False  # whether that was one in the last turn with any
+        self._sent_in_iteration = 0  # how many bodies were sent in this iteration
+        self._last_was_single = False  # whether the last iteration with multicasts had exactly one
 
-    def has_room(self) -> bool:
-        """Whether a parcel may be begun."""
-        return self._unanswered_bytes < UNANSWERED_BYTES_MAX
+    def has_capacity(self) -> bool:
+        """Return whether another batch may be begun."""
+        return self._unacknowledged_bytes < UNACKNOWLEDGED_BYTES_MAX
 
-    def has_had_its_turn(self) -> bool:
-        """Whether the application has multicast for long, and has not let the loop go on."""
-        return self._will_send and self._time() >= self._turn_ends
+    def should_yield(self) -> bool:
+        """Return whether the application has been multicasting for too long without yielding to the event loop."""
+        return self._will_send and self._time() >= self._yield_at
 
     def try_append(self, route: Route, data: bytes) -> bool:
         """Add an encoded body to the open batch, and return whether that was possible."""
-        size = self._size + len(data) + BODY_BYTES
-        if size <= PARCEL_BYTES and route == self._route and self._time() < self._turn_ends:
+        size = self._size + len(data) + BODY_OVERHEAD_BYTES
+        if size <= BATCH_BYTES_MAX and route == self._route and self._time() < self._yield_at:
             self._size = size
             self._bodies.append(data)
             return True
         return False
 
-    def begin(self, route: Route, data: bytes, *, may_go_alone: bool = False) -> None:
-        """Begin the next parcel. It goes at the end of this turn; or now, if it may, and no company is expected."""
+    def begin(self, route: Route, data: bytes, *, may_send_now: bool = False) -> None:
+        """Begin the next batch. It is sent at the end of this iteration, or now if allowed and no more is expected."""
         if self._route:
             self.send()
-        self.parcels += 1
-        self._route, self._bodies, self._size = route, [data], len(data) + BODY_BYTES
+        self.batches += 1
+        self._route, self._bodies, self._size = route, [data], len(data) + BODY_OVERHEAD_BYTES
         if not self._will_send:
-            self._will_send, self._turn_ends = True, self._time() + TURN_SECONDS
-            self._loop.call_soon(self._turn_over)
-            if may_go_alone and self._was_alone and not self.expects_more:
+            self._will_send, self._yield_at = True, self._time() + YIELD_AFTER_SECONDS
+            self._loop.call_soon(self._end_iteration)
+            if may_send_now and self._last_was_single and not self.expects_more:
                 self.send(at_once=True)
 
     def send(self, *, at_once: bool = False) -> None:
-        """Hand the open parcel to the site, if there is one."""
+        """Pass the open batch to the site, if there is one."""
         if self._route:
-            call = calls.Multicast(*self._route, parcel_of(self._bodies), id=PARCEL)
-            self._in_turn += len(self._bodies)
+            call = calls.Multicast(*self._route, batch_of(self._bodies), id=BATCH_ID)
+            self._sent_in_iteration += len(self._bodies)
             self._route, self._bodies = None, []
-            self._unanswered.append(self._size)
-            self._unanswered_bytes += self._size
-            self._line.take(call, at_once=at_once)
+            self._unacknowledged.append(self._size)
+            self._unacknowledged_bytes += self._size
+            self._line.submit(call, at_once=at_once)
 
-    def taken(self) -> None:
-        """Note that the site has taken the oldest parcel."""
-        self._unanswered_bytes -= self._unanswered.popleft()
+    def acknowledge(self) -> None:
+        """Note that the site has accepted the oldest batch."""
+        self._unacknowledged_bytes -= self._unacknowledged.popleft()
 
     def drop(self) -> None:
-        """Forget the open parcel: the process has failed."""
+        """Discard the open batch, because the process has failed."""
         self._route = None
 
-    def _turn_over(self) -> None:
+    def _end_iteration(self) -> None:
         waits, self.expects_more = self.expects_more, False
-        if waits and not self.has_had_its_turn():
-            self._loop.call_soon(self._turn_over)
+        if waits and not self.should_yield():
+            self._loop.call_soon(self._end_iteration)
             return
         self._will_send = False
         self.send(at_once=True)
-        self._was_alone, self._in_turn = self._in_turn == 1, 0
+        self._last_was_single, self._sent_in_iteration = self._sent_in_iteration == 1, 0
+
+
+PARCEL = BATCH_ID  # TEMPORARY

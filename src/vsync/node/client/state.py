@@ -1,7 +1,7 @@
-"""The state of a group in a process: how it is saved and loaded, and the two ends of its stream.
+"""The state of a group within a process: saving, loading, and the two ends of its stream.
 
-Chunks of any size are cut and packed into pieces of about ``PIECE_BYTES``. Both ends let the event loop run after each
-piece, and hold no more of the state than the window of the stream and one chunk.
+Chunks of any size are split and packed into pieces of about ``PIECE_BYTES``. Both ends yield to the event loop after
+each piece, and hold no more of the state than the stream's window and one chunk.
 
 Spec: StateStream.
 Paper: Birman and Joseph 1987, section 3.8.
@@ -20,14 +20,14 @@ from typing import Any, Final, TypeVar
 
 from vsync.errors import VsyncError
 from vsync.node import calls
-from vsync.node.client.stream import TURN_SECONDS, clock
+from vsync.node.client.stream import YIELD_AFTER_SECONDS, clock
 from vsync.node.events import Refused, State
 from vsync.node.transfers import PIECE_BYTES
 from vsync.node.waiters import Waiters
 from vsync.types import Address
 
 CHUNK_BYTES: Final = 32
-"""What a chunk counts besides its bytes."""
+"""What a chunk counts towards the size of a piece besides its own bytes."""
 
 T = TypeVar("T")
 Chunks = AsyncGenerator[bytes, None]
@@ -39,10 +39,10 @@ class TransferFailed(VsyncError):
 
 
 class Transferable:
-    """A state in the two forms in which it travels: whole, and, if it ``has_chunks``, as a stream of chunks.
+    """Adapts an application's ``State`` to both forms of transfer: whole, and in chunks if it ``has_chunks``.
 
-    This one stands for an application's ``State``. ``is_partial`` is true while a load has begun and not ended.
-    The groups whose states ``take_turns`` are read in one order within their process.
+    ``is_partial`` is true while a load has begun and not finished. Within a process, the groups whose state
+    ``takes_turns`` are read in one order.
     """
 
     takes_turns = False
@@ -54,13 +54,13 @@ class Transferable:
         self._name = name
 
     async def save_whole(self) -> bytes:
-        """The state as bytes; chunks are joined.  Errors: ``TypeError`` if ``save`` gives something else."""
+        """Return the state as bytes, joining any chunks. Raise ``TypeError`` if ``save`` returns something else."""
         if self.has_chunks:
-            return await joined(self.save_chunks())
+            return await concatenated(self.save_chunks())
         return as_bytes(await resolved(self._state.save()), f"save() of the state of {self._name!r}")
 
     async def save_chunks(self) -> Chunks:
-        """The state as chunks. It must not change until the last one is taken."""
+        """Yield the state as chunks. It must not change until the last one has been taken."""
         if not self.has_chunks:
             yield await self.save_whole()
             return
@@ -69,20 +69,22 @@ class Transferable:
                 yield as_bytes(chunk, f"save() of the state of {self._name!r}")
 
     async def load_whole(self, data: bytes) -> None:
-        """Load these bytes; a state that has chunks gets them as one."""
+        """Load these bytes. A state that expects chunks gets them as one chunk."""
         await (self.load_chunks(paced([data])) if self.has_chunks else resolved(self._state.load(data)))
 
     async def load_chunks(self, chunks: AsyncIterator[bytes]) -> None:
-        """Load these chunks; a state that has none gets them joined."""
-        await (fed(self._state.load, chunks) if self.has_chunks else self.load_whole(await joined(chunks)))
+        """Load these chunks. A state that expects bytes gets them joined."""
+        await (
+            feed_chunks(self._state.load, chunks) if self.has_chunks else self.load_whole(await concatenated(chunks))
+        )
 
     def confirmation(self) -> Confirm:
-        """What waits until the state as it is now is known to be right. A joiner gets its last piece after that."""
+        """Return a function that waits until the current state is known to be valid. The last piece waits for it."""
         return partial(resolved, None)
 
 
 def transferable(state: State, name: str) -> Transferable:
-    """How the state of this group travels.  Errors: ``Refused`` if it is no state."""
+    """Return the adapter for a group's state. Raise ``Refused`` if the object lacks ``save`` or ``load``."""
     if isinstance(own := getattr(state, "transferable", None), Transferable):
         return own
     if not all(callable(getattr(state, method, None)) for method in ("save", "load")):
@@ -91,17 +93,17 @@ def transferable(state: State, name: str) -> Transferable:
 
 
 async def resolved(result: Any) -> Any:
-    """The result of a routine that may be ``async``."""
+    """Return the result of a function that may be ``async``, awaiting it if necessary."""
     return await result if inspect.isawaitable(result) else result
 
 
-async def fed(load: Callable[[Any], object], chunks: AsyncIterator[bytes]) -> None:
-    """Give a routine chunks: an ``async`` one gets them as they come, a plain one as a list."""
+async def feed_chunks(load: Callable[[Any], object], chunks: AsyncIterator[bytes]) -> None:
+    """Call ``load`` with chunks: an ``async`` function gets the iterator, and a plain one a list."""
     await resolved(load(chunks if inspect.iscoroutinefunction(load) else [chunk async for chunk in chunks]))
 
 
-async def joined(chunks: AsyncIterator[bytes]) -> bytes:
-    """All chunks as one, without holding them twice."""
+async def concatenated(chunks: AsyncIterator[bytes]) -> bytes:
+    """Join all chunks without holding them in memory twice."""
     data = io.BytesIO(await anext(chunks, b""))  # a single chunk is not copied
     data.seek(0, io.SEEK_END)
     async for chunk in chunks:
@@ -109,8 +111,8 @@ async def joined(chunks: AsyncIterator[bytes]) -> bytes:
     return data.getvalue()
 
 
-def at_once(work: Coroutine[Any, Any, T]) -> T:
-    """Run a save or a load to its end within this call.  Errors: ``Refused`` if it waits for something."""
+def run_synchronously(work: Coroutine[Any, Any, T]) -> T:
+    """Run a save or a load to completion without the event loop. Raise ``Refused`` if it waits for something."""
     with contextlib.closing(work):
         try:
             while work.send(None) is None:
@@ -118,41 +120,41 @@ def at_once(work: Coroutine[Any, Any, T]) -> T:
         except StopIteration as stop:
             result: T = stop.value
             return result
-    raise Refused("this state waits in an async routine, so a plain call cannot save or load it")
+    raise Refused("this state awaits something in save() or load(), so it cannot be saved or loaded synchronously")
 
 
 async def paced(items: Iterable[Any] | AsyncIterable[Any]) -> AsyncGenerator[Any, None]:
-    """The items of a plain or an async iterable. The event loop runs in between, however long they take to handle."""
+    """Yield the items of a plain or an async iterable, and let the event loop run between them now and then."""
     if isinstance(items, AsyncIterable):
         async for item in items:
             yield item
         return
-    time, turn_ends = _timer()
+    time, yield_at = _time_slice()
     for item in items:
         yield item
-        if time() > turn_ends:
+        if time() > yield_at:
             await asyncio.sleep(0)
-            turn_ends = time() + TURN_SECONDS
+            yield_at = time() + YIELD_AFTER_SECONDS
 
 
 def as_bytes(data: object, source: str) -> bytes:
-    """Bytes that no later change of the state alters.  Errors: ``TypeError``."""
+    """Return the data as immutable bytes, or raise ``TypeError``."""
     if not isinstance(data, bytes | bytearray | memoryview):
-        raise TypeError(f"{source} gave a {type(data).__name__}: it must return bytes, or yield chunks of bytes")
+        raise TypeError(f"{source} returned a {type(data).__name__}: it must return bytes, or yield chunks of bytes")
     return bytes(data)
 
 
-def _timer() -> tuple[Callable[[], float], float]:
-    """The clock, and the end of this turn; without an event loop, a turn that never ends."""
+def _time_slice() -> tuple[Callable[[], float], float]:
+    """Return the clock, and the time at which to yield. Without an event loop, that time never comes."""
     try:
         time = clock()
     except RuntimeError:
         return float, 1
-    return time, time() + TURN_SECONDS
+    return time, time() + YIELD_AFTER_SECONDS
 
 
 class Sender:
-    """The donor's end of the stream for one joiner. Once that is over, whatever is written is dropped."""
+    """The donor's end of the stream for one joiner. Once the stream is over, writes are dropped."""
 
     def __init__(self, group: str, view: int, joiner: Address, line: calls.Line) -> None:
         self.is_over = self.is_waiting = False
@@ -161,39 +163,39 @@ class Sender:
         self._demand: calls.Demand | None = None
         self._sent = 0
         self._packed: list[bytes] = []
-        self._room = PIECE_BYTES
+        self._free_bytes = PIECE_BYTES
         self._is_whole = False
         self._waiters = Waiters()
 
     def demanded(self, demand: calls.Demand) -> None:
-        """Take the joiner's next demand."""
+        """Handle the joiner's next demand."""
         self._demand, self.is_over = demand, not demand.pieces
         self._waiters.wake()
 
     async def wants_chunks(self) -> bool:
-        """Wait for the joiner, and return whether it still waits and can load chunks."""
+        """Wait for the joiner, and return whether it is still waiting and can load chunks."""
         await self._until(lambda: self._demand)
         return self._demand is not None and self._demand.chunks and not self.is_over
 
     async def write(self, chunks: Chunks, on_chunk: Callable[[], None]) -> None:
-        """Send these chunks, but for the last piece."""
-        time, turn_ends = _timer()
+        """Send these chunks, except for the last piece."""
+        time, yield_at = _time_slice()
         async with contextlib.aclosing(chunks):
             async for chunk in chunks:
                 on_chunk()
-                if len(chunk) <= self._room:
+                if len(chunk) <= self._free_bytes:
                     self._packed.append(chunk)
-                    self._room -= len(chunk) + CHUNK_BYTES
+                    self._free_bytes -= len(chunk) + CHUNK_BYTES
                 else:
                     await self._cut(chunk)
                 if self.is_over:
                     return
-                if time() > turn_ends:
+                if time() > yield_at:
                     await asyncio.sleep(0)
-                    turn_ends = time() + TURN_SECONDS
+                    yield_at = time() + YIELD_AFTER_SECONDS
 
     async def finish(self, confirm: Confirm, whole: bytes | None = None) -> None:
-        """Send the ``whole`` state, if it is given; then the last piece. Return when the joiner's node has it all."""
+        """Send the ``whole`` state if given, and then the last piece. Return when the joiner's node has everything."""
         if whole is not None:
             self._is_whole = True
             await self._cut(whole)
@@ -203,32 +205,32 @@ class Sender:
 
     def fail(self) -> None:
         """End the stream before its last piece."""
-        self._line.take(calls.Give(*self._key, None))
+        self._line.submit(calls.Give(*self._key, None))
 
     async def _cut(self, chunk: bytes) -> None:
         rest = memoryview(chunk)
-        while len(rest) > self._room and not self.is_over:
-            room = max(self._room, 0)
-            self._packed.append(bytes(rest[:room]))
-            rest = rest[room:]
+        while len(rest) > self._free_bytes and not self.is_over:
+            free = max(self._free_bytes, 0)
+            self._packed.append(bytes(rest[:free]))
+            rest = rest[free:]
             await self._send(continues=True)
         if not self.is_over:
             self._packed.append(bytes(rest))
-            self._room -= len(rest) + CHUNK_BYTES
+            self._free_bytes -= len(rest) + CHUNK_BYTES
 
     async def _send(self, *, continues: bool = False, last: bool = False) -> None:
         await self._until(lambda: self._demand and self._sent < self._demand.pieces)
         piece = calls.Piece(self._packed, continues, last, self._is_whole)
-        self._packed, self._room = [], PIECE_BYTES
+        self._packed, self._free_bytes = [], PIECE_BYTES
         if not self.is_over:
             self._sent += 1
-            self._line.take(calls.Give(*self._key, piece))
+            self._line.submit(calls.Give(*self._key, piece))
             await asyncio.sleep(0)
 
-    async def _until(self, is_so: Callable[[], object]) -> None:
+    async def _until(self, condition: Callable[[], object]) -> None:
         self.is_waiting = True
         try:
-            await self._waiters.until(lambda: self.is_over or is_so())
+            await self._waiters.until(lambda: self.is_over or condition())
         finally:
             self.is_waiting = False
 
@@ -248,7 +250,7 @@ class Receiver:
         self._waiters = Waiters()
 
     def received(self, piece: calls.Piece | None) -> None:
-        """Take the next piece; None says that the stream has failed."""
+        """Accept the next piece. None means that the stream has failed."""
         if piece is None:
             self._has_failed = True
             if self._interruption and not self._interruption.expired():
@@ -258,7 +260,7 @@ class Receiver:
         self._waiters.wake()
 
     async def load(self, state: Transferable) -> None:
-        """Load the stream into a state.  Errors: ``TransferFailed``; whatever the state's ``load`` raises."""
+        """Load the stream into a state. Raise ``TransferFailed``, or whatever the state's ``load`` raises."""
         await self._wait_for_piece()
         async with contextlib.aclosing(self._chunks()) as chunks:
             try:
@@ -281,7 +283,7 @@ class Receiver:
         if not self._is_complete:
             raise TransferFailed
         state.is_partial = False
-        self._line.take(calls.Loaded(self._group, self._loaded, complete=True))
+        self._line.submit(calls.Loaded(self._group, self._loaded, complete=True))
 
     async def _chunks(self) -> Chunks:
         begun: io.BytesIO | None = None  # a chunk that continues in the next piece
@@ -299,7 +301,7 @@ class Receiver:
                 yield chunk
             self._loaded, self._is_complete = self._loaded + 1, piece.last
             if not piece.last:
-                self._line.take(calls.Loaded(self._group, self._loaded))
+                self._line.submit(calls.Loaded(self._group, self._loaded))
                 await asyncio.sleep(0)
 
     async def _wait_for_piece(self) -> None:
@@ -310,3 +312,7 @@ class Receiver:
             self.is_waiting = False
         if self._has_failed:
             raise TransferFailed
+
+
+at_once = run_synchronously  # TRANSITIONAL
+fed = feed_chunks  # TRANSITIONAL

@@ -1,7 +1,7 @@
-"""A stream: events that wait for the application, in their order, until it reads them with ``async for``.
+"""A stream: a queue of events that the application reads with ``async for``.
 
-Each item has its place among all that came to the process. Streams that share an ``Order`` are read in that order, each
-by a task of its own.
+Each item has a position in the delivery order of its process. Streams that share an ``Order`` are read in that order,
+each by its own task.
 """
 
 from __future__ import annotations
@@ -19,140 +19,140 @@ from vsync.node.bodies import EVENT_BYTES, UNREADABLE, bodies_in, count_of, deco
 from vsync.node.calls import Messages
 from vsync.node.events import Excluded, Message, Unreadable
 
-TURN_SECONDS: Final = 0.01
-"""How long a task that always finds something to do keeps the loop from the site."""
+YIELD_AFTER_SECONDS: Final = 0.01
+"""How long a task that always has work may run before it yields to the event loop, and so to the site."""
 
 E = TypeVar("E")
 S = TypeVar("S", bound="Stream[Any]")
 
 
 def clock() -> Callable[[], float]:
-    """The time of the loop; it is asked for each message, so that of a real loop without a call in between."""
+    """Return the loop's clock. It is read for each message, so a real loop gives ``time.monotonic`` directly."""
     loop = asyncio.get_running_loop()
     return time.monotonic if type(loop).time is asyncio.BaseEventLoop.time else loop.time
 
 
 class Order:
-    """Streams whose readers take turns: an event is handed out when all earlier ones of all of them are handled."""
+    """Streams whose readers take turns: an event is handed out once all earlier ones in any of them are handled."""
 
     def __init__(self) -> None:
         self.streams: list[Stream[Any]] = []
 
     def add(self, stream: Stream[Any]) -> None:
-        """Let a stream take its turns."""
+        """Add a stream to the order."""
         self.streams.append(stream)
         stream.order = self
 
     def remove(self, stream: Stream[Any]) -> None:
-        """Wait for a stream no more."""
+        """Stop waiting for a stream."""
         if stream.order is self:
             self.streams.remove(stream)
             stream.order = None
             self.advance()
 
     def is_next(self, stream: Stream[Any]) -> bool:
-        """Whether it is the turn of this stream."""
+        """Return whether this stream has the earliest item."""
         return len(self.streams) == 1 or first_of(self.streams) is stream
 
     def advance(self) -> None:
-        """Wake the reader whose turn it is."""
-        if self.streams and (first := first_of(self.streams)).place < math.inf:
+        """Wake the reader of the earliest item."""
+        if self.streams and (first := first_of(self.streams)).position < math.inf:
             first.wake()
 
 
 def first_of(streams: list[S]) -> S:
-    """The stream that has the earliest item."""
-    return min(streams, key=attrgetter("place"))
+    """Return the stream that has the earliest item."""
+    return min(streams, key=attrgetter("position"))
 
 
 class Stream(Generic[E]):
-    """Events for one reader. A parcel is decoded, with bodies of the type ``messages``, when the reader comes to it."""
+    """The events for one reader. A batch is decoded as the type ``messages`` when the reader reaches it."""
 
     def __init__(self, messages: Any = Any) -> None:
         self.unread_bytes = 0
         self.is_over = False
         self._failure = ""
         self.order: Order | None = None
-        self._items: deque[tuple[Any, int, int, int]] = deque()  # each with its events, their bytes, and its place
-        self._place = 0  # of the item that the reader is at, if it is at one
-        self._busy: asyncio.Future[None] | None = None  # work for that item, which has to end before the next event
-        self._opened: list[Any] = []  # what is left of a parcel, the next event last
-        self.came = self._taken = 0  # how many events were put, and taken out of the items
+        self._items: deque[tuple[Any, int, int, int]] = deque()  # each with its event count, size and position
+        self._position = 0  # of the item that the reader is at, if it is at one
+        self._busy: asyncio.Future[None] | None = None  # work for that item, which must finish before the next event
+        self._decoded: list[Any] = []  # the rest of the current batch, in reverse order
+        self.event_count = self._taken = 0  # how many events were added, and taken from the items
         self._read_before = self._idle_seconds = 0
         self._loop = asyncio.get_running_loop()
         self._waiting: list[asyncio.Future[None]] = []  # one for each task that waits for an event
         self._time = clock()
-        self._turn_ends = 0.0
-        self.expect(messages)
+        self._yield_at = 0.0
+        self.decode_as(messages)
 
     @property
     def behind(self) -> int:
-        """How many events have not been read."""
-        return self.came - self._taken + len(self._opened)
+        """The number of unread events."""
+        return self.event_count - self._taken + len(self._decoded)
 
     @property
     def reader(self) -> object:
-        """The task that reads; if that has ended, the one that has opened the stream."""
+        """The task that reads; if that has finished, the one that opened the stream."""
         return self._opener if self._reader is None or self._reader.done() else self._reader
 
     @property
-    def place(self) -> float:
-        """The place of the first item that is not handled; infinite if there is none."""
-        return self._place or (self._items[0][3] if self._items else math.inf)
+    def position(self) -> float:
+        """The position of the first item that has not been handled; infinite if there is none."""
+        return self._position or (self._items[0][3] if self._items else math.inf)
 
-    def expect(self, messages: Any) -> None:
-        """Open the stream for this task, and decode bodies as this type from now on."""
+    def decode_as(self, messages: Any) -> None:
+        """Open the stream for the current task, and decode bodies as this type from now on."""
         self._reader = self._opener = asyncio.current_task()
         self._decode, self._decode_all = decoder_of(messages), decoder_of(list[messages])
 
-    def put(self, item: Any, place: int) -> None:
-        """Add a batch of messages or another event; ``place`` is its position in the delivery order of the process."""
+    def put(self, item: Any, position: int) -> None:
+        """Add a batch or another event, at this position in the delivery order of the process."""
         count, size = 1, EVENT_BYTES
         if type(item) is Messages:
             count = count_of(item.bodies)
             size = count * EVENT_BYTES + len(item.bodies)
-        self._items.append((item, count, size, place))
-        self.came += count
+        self._items.append((item, count, size, position))
+        self.event_count += count
         self.unread_bytes += size
         if self._waiting:
             self.wake()
 
-    def second_over(self, *, holds_up: bool) -> int:
-        """For how many seconds in a row the stream has held others up, and nothing was read."""
-        before, self._read_before = self._read_before, self.came - self.behind
-        self._idle_seconds = self._idle_seconds + 1 if holds_up and before == self._read_before else 0
+    def tick(self, *, is_blocking: bool) -> int:
+        """Return for how many consecutive seconds the stream has blocked others while nothing was read."""
+        before, self._read_before = self._read_before, self.event_count - self.behind
+        self._idle_seconds = self._idle_seconds + 1 if is_blocking and before == self._read_before else 0
         return self._idle_seconds
 
     def end(self, failure: str = "") -> None:
-        """Let the stream end behind its events; or, with a failure, at once."""
+        """End the stream after its queued events; or, with a failure, at once."""
         self.is_over, self._failure = True, self._failure or failure
         self.wake()
         if failure:
             self._items.clear()
-            self._opened.clear()
-            self.unread_bytes, self._taken, self._busy, self._place = 0, self.came, None, 0
+            self._decoded.clear()
+            self.unread_bytes, self._taken, self._busy, self._position = 0, self.event_count, None, 0
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> E:
-        """The next event. If this is cancelled, none is lost.  Errors: ``Excluded``."""
-        if not self._opened or self._time() > self._turn_ends:
-            await self._open()
-        event: E = self._opened.pop()
+        """Return the next event, or raise ``Excluded``. Cancelling this loses no event."""
+        if not self._decoded or self._time() > self._yield_at:
+            await self._fill()
+        event: E = self._decoded.pop()
         return event
 
-    async def _open(self) -> None:
-        """Wait until there is an event; let others run if they have had to wait."""
-        if (self._opened or self._items) and self._time() > self._turn_ends:
+    async def _fill(self) -> None:
+        """Wait until an event is decoded, and yield to the event loop if the reader has run for too long."""
+        if (self._decoded or self._items) and self._time() > self._yield_at:
             self._reader = asyncio.current_task()
             await asyncio.sleep(0)
-            self._turn_ends = self._time() + TURN_SECONDS
-        while not self._opened:
+            self._yield_at = self._time() + YIELD_AFTER_SECONDS
+        while not self._decoded:
             if self._busy:
                 await self._finish_work(self._busy)
                 continue
-            self._place = 0
+            self._position = 0
             if self._items and (self.order is None or self.order.is_next(self)):
                 self._take(*self._items.popleft())
                 continue
@@ -167,22 +167,22 @@ class Stream(Generic[E]):
                     await woken
                 finally:
                     self._waiting.remove(woken)
-                self._turn_ends = self._time() + TURN_SECONDS
+                self._yield_at = self._time() + YIELD_AFTER_SECONDS
 
     async def next_if_ready(self) -> E | None:
-        """Go one step, for a reader of several streams: return the next event, or None if that step gave none."""
+        """Take one step for a reader of several streams. Return the next event, or None if the step gave none."""
         self._reader = asyncio.current_task(self._loop)
         if self._busy:
             await self._finish_work(self._busy)
-        elif not self._opened:
+        elif not self._decoded:
             self._take(*self._items.popleft())
-        event: E | None = self._opened.pop() if self._opened else None
-        if not self._opened and not self._busy:
-            self._place = 0
+        event: E | None = self._decoded.pop() if self._decoded else None
+        if not self._decoded and not self._busy:
+            self._position = 0
         return event
 
     async def _finish_work(self, work: asyncio.Future[None]) -> None:
-        """Wait for the work on an item, and raise its error. A reader that is cancelled leaves it running."""
+        """Wait for the work on an item, and raise its error. Cancelling the reader does not cancel the work."""
         self._reader = asyncio.current_task(self._loop)
         await asyncio.wait([work])
         if self._busy is work:
@@ -191,32 +191,32 @@ class Stream(Generic[E]):
                 work.result()
 
     def wake(self) -> None:
-        """Let the readers look again."""
+        """Wake the tasks that wait for an event."""
         for woken in self._waiting:
             if not woken.done():
                 woken.set_result(None)
 
-    def _take(self, item: Any, count: int, size: int, place: int) -> None:
-        self._place = place
+    def _take(self, item: Any, count: int, size: int, position: int) -> None:
+        self._position = position
         self._taken += count
         self.unread_bytes -= size
         if type(item) is not Messages:
-            if (event := self._reached(item)) is not None:
-                self._opened.append(event)
+            if (event := self._to_event(item)) is not None:
+                self._decoded.append(event)
             return
         try:
-            self._opened = list(map(Message, self._decode_all(item.bodies), repeat(item.sender)))
+            self._decoded = list(map(Message, self._decode_all(item.bodies), repeat(item.sender)))
         except UNREADABLE:
-            self._opened = [self._message(data, item) for data in bodies_in(item.bodies)]
-        self._opened.reverse()
+            self._decoded = [self._message(data, item) for data in bodies_in(item.bodies)]
+        self._decoded.reverse()
 
-    def _message(self, data: bytes, parcel: Messages) -> Message | Unreadable:
+    def _message(self, data: bytes, batch: Messages) -> Message | Unreadable:
         try:
-            return Message(self._decode(data), parcel.sender)
+            return Message(self._decode(data), batch.sender)
         except UNREADABLE as error:
-            return Unreadable(str(error), parcel.sender)
+            return Unreadable(str(error), batch.sender)
 
-    def _reached(self, item: Any) -> E | None:
-        """The event for something other than a parcel that the reader has come to; None if it is not for him."""
+    def _to_event(self, item: Any) -> E | None:
+        """Return the event for an item other than a batch; None if the item is not for the reader."""
         event: E = item
         return event

@@ -1,6 +1,6 @@
-"""Lives: a node finds its cluster, runs a site there, and begins a new life whenever that site has ended.
+"""The supervisor: a node finds its cluster, runs a site in it, and starts a new site whenever that one has ended.
 
-A node also learns of failures sooner than by silence: when nobody listens at the address of a site any more.
+It also detects some failures faster than a timeout would: when the port of a site refuses connections.
 
 Spec: Discovery (Restart).
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
@@ -19,18 +19,18 @@ from msgspec.structs import replace
 from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import RemoteProtocolError
-from vsync.messages import JoinRequest, Propounded
-from vsync.node import bulk
+from vsync.messages import JoinRequest, ViewProposal
+from vsync.node import bulk, readiness
 from vsync.node.database import StorageError
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Client, Driver
-from vsync.node.duties import Duties
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.frames import (
     Bulk,
     Datagrams,
     Evict,
     Fetch,
+    ForceQuorum,
     Frame,
     Hello,
     LeaseFrame,
@@ -38,29 +38,27 @@ from vsync.node.frames import (
     Status,
     Summons,
     Testimony,
-    WriteOff,
 )
 from vsync.node.leases import has_ended, lease_ms_of
 from vsync.node.log import Log
-from vsync.node.memory import Memory
 from vsync.node.network import Clock, Connection, Network
 from vsync.node.peers import REDIAL_SECONDS, Peers
+from vsync.node.persistent_state import PersistentState
+from vsync.node.quorum_recovery import QuorumRecovery, remembered, testify
 from vsync.node.recorder import Recorder
-from vsync.node.rescue import Rescue, remembered, testify
 from vsync.node.settings import Settings
+from vsync.node.site_services import SiteServices
 from vsync.node.watermarks import Watermarks
 from vsync.protocols.lease import promise_ms
-from vsync.protocols.witness import votes_of
 from vsync.site import Site
-from vsync.types import SITE_MAX
 from vsync.wire.codec import decode
 
-PATIENCE_SECONDS: Final = 5
-"""How long a life waits for the other founders, or for its first view, before a new one tries."""
+JOIN_TIMEOUT_SECONDS: Final = 5
+"""How long an attempt waits for the bootstrap to complete, or for its first view, before the node tries again."""
 
 
 class SiteSupervisor:
-    """The present life of a node, and what outlasts it. ``status`` answers whoever asks how the node is."""
+    """The current site of a node, and all that survives its end. ``status`` answers status requests."""
 
     def __init__(self, settings: Settings, network: Network, status: Callable[[], dict[str, Any]]) -> None:
         self.settings = settings
@@ -69,14 +67,14 @@ class SiteSupervisor:
         self.status = status
         self.log = Log(settings.address)
         self.counts: Counter[str] = Counter()
-        self.discovery = self._new_life(new=settings.new)
+        self.discovery = self._new_attempt(new=settings.new)
         self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
-        self.memory = Memory(settings)
-        self.watermarks = Watermarks(self.memory, self.peers)
+        self.storage = PersistentState(settings)
+        self.watermarks = Watermarks(self.storage, self.peers)
         self.driver: Driver | None = None
-        self.duties: Duties | None = None
-        self.rescue: Rescue | None = None
-        self.failure = ""  # why the node has closed by itself
+        self.services: SiteServices | None = None
+        self.recovery: QuorumRecovery | None = None
+        self.failure = ""  # why the node has shut itself down, if it has
         self._on_failure: Callable[[], None] = self.close
         self._testimonies: Recorder | None = None
         self.is_open = False
@@ -85,19 +83,19 @@ class SiteSupervisor:
         self._waited_seconds = 0
         self._waits_for = self._stays_for = ""
         self._is_done = False
-        self._idle_since = 0.0  # since when no site has run here that could have granted a lease
+        self._idle_since = 0.0  # since when this node has had no site that could grant a lease
 
-    def recall(self) -> None:
-        """Read the memory. A node that has been a site is not new, whatever it is told.  Errors: ``StorageError``."""
-        self.memory.open()
-        self.watermarks.adopt(self.memory.kept.watermarks)
-        self.discovery.life = self.memory.kept.life or self.discovery.life
-        self.discovery.new &= not self.memory.kept.system
-        self.memory.keep_life(self.discovery.life)
-        self.peers.tell(self._hello())
+    def load_state(self) -> None:
+        """Read the persistent state. A node that has been a site before ignores the setting ``new``."""
+        self.storage.open()
+        self.watermarks.adopt(self.storage.stored.watermarks)
+        self.discovery.attempt = self.storage.stored.attempt or self.discovery.attempt
+        self.discovery.new &= not self.storage.stored.system
+        self.storage.store_attempt(self.discovery.attempt)
+        self.peers.announce(self._hello())
 
     def open(self, on_failure: Callable[[], None]) -> None:
-        """Begin to look for the other nodes. ``on_failure`` closes the node, if it cannot store what it must."""
+        """Start dialling the other nodes. ``on_failure`` closes the node if its data directory fails."""
         self.is_open, self._on_failure = True, on_failure
         self._idle_since = asyncio.get_running_loop().time()
         for number in self.peers.others:
@@ -105,94 +103,86 @@ class SiteSupervisor:
         self.reconsider()
 
     def clients(self) -> list[Client]:
-        """The processes of the present site."""
+        """Return the processes of the current site."""
         return list(self.driver.clients.values()) if self.driver else []
 
     async def closed(self) -> None:
-        """Wait until all that ``close`` has ended is over."""
+        """Wait until the tasks that ``close`` has cancelled have finished."""
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     def close(self) -> None:
-        """End the site, and all connections."""
+        """End the site, and close all connections."""
         self.is_open = False
         self._changed.set()
         if self.driver:
             self.driver.end(self.failure or "the node is closed")
         if self._testimonies:
             self._testimonies.close()
-        self.memory.close()
+        self.storage.close()
         self.peers.close()
         for task in self._tasks:
             task.cancel()
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-        """Do something beside all else, until the node is closed."""
+        """Run a background task until the node is closed."""
         task = asyncio.create_task(work)
         self._tasks[task] = None
         task.add_done_callback(self._tasks.pop)
         return task
 
-    async def ready(self) -> Duties:
+    async def ready(self) -> SiteServices:
         """Wait for a site that knows the groups and has had a lease.
 
-        Errors: ``Refused`` unless the node is open; ``StorageError``.
+        Raises ``Refused`` if the node is not open, and ``StorageError`` if it has stopped for that reason.
         """
         while self.is_open:
             driver = self.driver
-            if self.duties and driver and not driver.ended and driver.site.groups.informed and driver.was_active:
-                return self.duties
+            if self.services and driver and not driver.ended and driver.site.has_directory() and driver.was_active:
+                return self.services
             self._changed.clear()
             await self._changed.wait()
         raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
 
     async def stay_while_needed(self) -> None:
-        """Say that this node is done, and wait while those that are not would be no majority on their own."""
+        """Announce that this node is done, and wait while the nodes that are not would lack a majority without it."""
         self._is_done = True
         self.reconsider()
         while self._needed_by():
             await asyncio.sleep(REDIAL_SECONDS)
 
     def waits_for(self) -> str:
-        """Why the node cannot work, in words; empty if it can."""
-        if self.driver and self.driver.site.groups.informed:
-            lost = "more than half of its view; if they are lost, or have no directories, see `vsync go-on`"
-            late = "a lease from more than half of its view; if round trips are that slow, raise lease_seconds"
-            return "" if self.driver.check_activity() else late if self.driver.has_majority else lost
-        if self.discovery.system:
-            return "its first view"
-        if running := [self.peers.others[number] for number, hello in self.peers.heard.items() if hello.system]:
-            needs = f"a majority there, connections with all of their view, and under {SITE_MAX} views"
-            return f"admission by {', '.join(sorted(running))}; that needs {needs}"
-        absent = [address for number, address in self.peers.others.items() if number not in self.peers.heard]
-        return f"{', '.join(absent) or 'the other nodes'} to found the cluster with"
+        """Return why the node cannot work, with the remedy; empty if it can."""
+        return readiness.waits_for(self.settings, self.peers, self.discovery, self.driver)
 
-    def second_over(self) -> None:
-        """Give up a life that has waited for too long, and say what the node waits for."""
-        self.peers.second_over()
-        if self.duties:
-            self.duties.second_over()
-        is_on_its_way = self.discovery.system and not (self.driver and self.driver.site.views.known)
-        self._waited_seconds = self._waited_seconds + 1 if is_on_its_way else 0
-        if self._waited_seconds > PATIENCE_SECONDS:
-            self._begin_anew("it has got no view")
+    def tick(self) -> None:
+        """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
+        self.peers.tick()
+        if self.services:
+            self.services.tick()
+        is_joining = self.discovery.system and not (self.driver and self.driver.site.agreed_view())
+        self._waited_seconds = self._waited_seconds + 1 if is_joining else 0
+        if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
+            self._restart_site(f"it was not admitted to a view within {JOIN_TIMEOUT_SECONDS} s")
         self.reconsider()
+        if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
+            self.peers.send(number, Status())
         before, self._waits_for = self._waits_for, self.waits_for()
         if self._waits_for and self._waits_for != before:
             self.log.warning("not ready", waits_for=self._waits_for)
         before, self._stays_for = self._stays_for, self._needed_by() if self._is_done else ""
         if self._stays_for and self._stays_for != before:
-            self.log.warning("done, but stays for the majority", of=self._stays_for)
+            self.log.warning("finished, but staying for the majority", of=self._stays_for)
 
     # -- For the peers and the driver -----------------------------------------------------------
 
     def reconsider(self) -> None:
-        """Do what has become possible by what the nodes say of themselves, or by a new view."""
+        """Take the steps that new announcements of other nodes, or a new view, have made possible."""
         if not self.is_open:
             return
         if self.driver and self.driver.ended:
             self.counts["exclusions"] += 1
-            self.peers.doubt()
-            self._begin_anew(self.driver.ended)
+            self.peers.mark_overdue()
+            self._restart_site(self.driver.ended)
         with self._storing():
             for hello in self.peers.heard.values():
                 self.watermarks.adopt(hello.watermarks)
@@ -202,62 +192,62 @@ class SiteSupervisor:
         if self.driver:
             self._admit(self.driver)
         with self._storing():
-            self.memory.keep_life("" if self.discovery.system else self.discovery.life)
+            self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
         self.review()
-        if self.rescue:
-            self.rescue.go_on()
+        if self.recovery:
+            self.recovery.advance()
         self._changed.set()
 
     def review(self) -> None:
-        """Tell the other nodes how this one is now, and let the site act on what they have said."""
+        """Announce the current state of this node, and let the site act on the others' announcements."""
         if self.is_open:
-            self.peers.tell(self._hello())
-            if self.duties:
-                self.duties.review()
+            self.peers.announce(self._hello())
+            if self.services:
+                self.services.review()
 
     def raise_watermark(self, name: str, value: int) -> None:
-        """Store a watermark, if it is greater than the present one, and announce it."""
+        """Store a watermark if it is greater than the current one, and announce it."""
         with self._storing():
             self.watermarks.adopt({name: value})
             self.review()
 
     def lease_frame_received(self, frame: LeaseFrame) -> None:
-        """Hand the site what another node says about leases."""
-        if self.duties:
-            self.duties.leases.received(frame)
+        """Pass a lease frame from another node to the site."""
+        if self.services:
+            self.services.leases.received(frame)
 
     def withholds_acknowledgements(self) -> bool:
-        """Whether the site has to slow down nodes of an older release."""
-        return self.duties is not None and self.duties.flow.withholds_acknowledgements()
+        """Return whether the site has to slow down nodes of an older release."""
+        return self.services is not None and self.services.flow.withholds_acknowledgements()
 
-    def nobody_listens(self, number: int) -> None:
+    def connection_refused(self, number: int) -> None:
         """Suspect the site of this node, if there is one in the view."""
-        if (driver := self.driver) and not driver.ended and (view := driver.site.views.view):
+        if (driver := self.driver) and not driver.ended and (view := driver.site.agreed_view()):
             for site in view.sites:
                 if site.site == number:
                     driver.do(driver.site.suspect(site, driver.now_ms()))
 
     def datagrams_received(self, hello: Hello, datagrams: list[bytes]) -> None:
-        """Hand the site what a site of its own system has sent."""
+        """Pass datagrams to the site, if they come from a site of the same system."""
         if self.driver and hello.system == self.discovery.system:
             self.driver.datagrams_received(datagrams)
 
-    def asked(self, connection: Connection, frame: Frame) -> None:
-        """Serve a connection that brings a question, an order or a state."""
+    def serve(self, connection: Connection, frame: Frame) -> None:
+        """Serve a request, an operator's command or a state transfer that arrives on a connection."""
         if isinstance(frame, Status):
             connection.send(Status(self.status()))
-        elif isinstance(frame, WriteOff):
-            refusal = self.rescue.write_off(frame.sites) if self.rescue else "it has no site"
+        elif isinstance(frame, ForceQuorum):
+            refusal = self.recovery.force_quorum(frame.sites) if self.recovery else "it is not in a cluster"
             connection.send(replace(frame, refusal=refusal))
         elif isinstance(frame, Testimony):
-            if self.rescue:
-                self.rescue.testified(frame)
+            if self.recovery:
+                self.recovery.testified(frame)
         elif isinstance(frame, Summons):
             self._testify(frame)
         elif isinstance(frame, Bulk) and self.driver and frame.system == self.discovery.system:
-            bulk.take(connection, frame, self.driver)
-        elif isinstance(frame, Fetch) and self.duties:
-            self.duties.fetched(connection, frame)
+            bulk.receive_blocks(connection, frame, self.driver)
+        elif isinstance(frame, Fetch) and self.services:
+            self.services.fetched(connection, frame)
         elif isinstance(frame, Evict):
             connection.send(replace(frame, refusal=self._evict(frame)))
         elif isinstance(frame, RaiseWatermark):
@@ -265,42 +255,42 @@ class SiteSupervisor:
                 self.raise_watermark(frame.name, frame.value)
             connection.send(replace(frame, refusal=refusal))
         else:
-            raise RemoteProtocolError(f"expected no {type(frame).__name__} here")
+            raise RemoteProtocolError(f"unexpected {type(frame).__name__} frame")
 
     def send(self, number: int, datagrams: list[bytes]) -> None:
         """Send datagrams of the site."""
         self.peers.send(number, Datagrams(datagrams))
 
     def has_stored(self, site: Site) -> bool:
-        """Store what the site has promised; return whether that has worked."""
+        """Store the votes of the site, and return whether that has succeeded."""
         with self._storing():
-            self.memory.keep_site(self.discovery.system, site.who.incarnation, votes_of(site.views))
+            self.storage.store_site(self.discovery.system, site.who.incarnation, site.votes())
         return self.is_open
 
     def open_bulk(self, effect: OpenBulk) -> None:
-        """Send a state, as long as this site and that of the joiner are there."""
+        """Send a state, as long as both this site and the joiner's are in the view."""
         driver, address = self.driver, self.settings.nodes[effect.to.site]
 
         def is_needed() -> bool:
-            return driver is not None and not driver.ended and not driver.site.views.is_outsider(effect.to)
+            return driver is not None and not driver.ended and not driver.site.is_outsider(effect.to)
 
-        self.start(bulk.give(effect, self.discovery.system, address, self.network, is_needed))
+        self.start(bulk.send_blocks(effect, self.discovery.system, address, self.network, is_needed))
 
     # -- Helpers --------------------------------------------------------------------------------
 
     @contextlib.contextmanager
     def _storing(self) -> Iterator[None]:
-        """A node that cannot store a promise must not make it: it stops."""
+        """Stop the node if the block cannot write: it must not send a vote that it has not stored."""
         try:
             yield
         except StorageError as error:
             if self.is_open:
                 self.failure = str(error)
-                self.log.error("the node stops", reason=self.failure)
+                self.log.error("stopping the node", reason=self.failure)
                 self._on_failure()
 
     def _hello(self) -> Hello:
-        ended = remembered(self.memory, self.discovery.site)
+        ended = remembered(self.storage, self.discovery.site)
         unreached = () if self.discovery.system else self.peers.unreached()
         hello = replace(
             self.discovery.hello(),
@@ -310,21 +300,21 @@ class SiteSupervisor:
             lease_ms=self.settings.lease_ms,
             watermarks=self.watermarks.values,
         )
-        return self.duties.described(hello) if self.duties else hello
+        return self.services.extend_hello(hello) if self.services else hello
 
-    def _evict(self, order: Evict) -> str:
-        """Exclude a process of this node, or stop sparing the silent site of another; else return why not."""
-        if self.duties and self.duties.holders.give_up(order.process.at):
+    def _evict(self, request: Evict) -> str:
+        """Exclude a local process, or stop sparing another node's silent site. Otherwise return why not."""
+        if self.services and self.services.holders.stop_sparing(request.process.at):
             return ""
-        client = self.driver.clients.get(order.process) if self.driver else None
+        client = self.driver.clients.get(request.process) if self.driver else None
         if client is None:
-            return f"it has no process {order.process}"
+            return f"it has no process {request.process}"
         client.fail("an operator has evicted it")
         return ""
 
     def _may_testify(self, summons: Summons) -> bool:
         """Whether the leases that an earlier site of this node may have granted allow this vote.  Spec: Lease."""
-        if not isinstance(message := decode(summons.data), Propounded):
+        if not isinstance(message := decode(summons.data), ViewProposal):
             return True
         idle_ms = (asyncio.get_running_loop().time() - self._idle_since) * 1000
         return all(
@@ -338,55 +328,57 @@ class SiteSupervisor:
         def record(step: ActionTaken) -> None:
             self._testimonies = self._testimonies or (self._recorder(summons.system) if self.settings.steps else None)
             if self._testimonies:
-                self._testimonies.stepped(step)
+                self._testimonies.record_step(step)
                 self._testimonies.write()
 
-        ended = remembered(self.memory, self.discovery.site)
+        ended = remembered(self.storage, self.discovery.site)
         if ended and ended.system == summons.system and summons.witness in ended.sites and self._may_testify(summons):
             with self._storing():
-                self.peers.send(summons.site.site, testify(self.memory, summons, record))
+                self.peers.send(summons.site.site, testify(self.storage, summons, record))
 
     def _recorder(self, system: str) -> Recorder | None:
         return Recorder(self.settings, system, self.log, self.network.clock) if self.settings.trace else None
 
-    def _new_life(self, *, new: bool) -> DiscoveryMachine:
+    def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
         settings = self.settings
         return DiscoveryMachine(settings.digest, len(settings.cluster), settings.number, self.network.name(), new=new)
 
     def _needed_by(self) -> str:
-        """The nodes of the view that are not done, if they are no majority of it."""
+        """Return the nodes of the view that are not done, unless they are a majority on their own."""
         driver, heard = self.driver, self.peers.heard
-        if not driver or driver.ended or not driver.has_majority or not (view := driver.site.views.view):
+        if not driver or driver.ended or not driver.has_majority or not (view := driver.site.agreed_view()):
             return ""
         busy = [self.peers.others[s.site] for s in view.sites if s.site in heard and not heard[s.site].done]
         return "" if 2 * len(busy) > len(view.sites) else ", ".join(busy)
 
-    def _begin_anew(self, reason: str) -> None:
-        self.log.warning("begins anew", reason=reason)
+    def _restart_site(self, reason: str) -> None:
+        self.log.warning("rejoining the cluster", reason=reason)
         if self.driver:
             self.driver.end(reason)
             self._idle_since = asyncio.get_running_loop().time()
-        if self.duties:
-            self.duties.holders.close()
-        self.driver, self.discovery, self._waited_seconds = None, self._new_life(new=False), 0
-        self.rescue = self.duties = None
+        if self.services:
+            self.services.holders.close()
+        self.driver, self.discovery, self._waited_seconds = None, self._new_attempt(new=False), 0
+        self.recovery = self.services = None
 
     def _begin_site(self) -> None:
-        found = self.discovery
-        if found.site is None:
+        discovery = self.discovery
+        if discovery.site is None:
             return
         if self._testimonies:
             self._testimonies.close()
             self._testimonies = None
-        self.driver = driver = Driver(found.site, found.founding, self, self._recorder(found.system))
-        self.duties = Duties(driver, found.system, self)
-        self.rescue = Rescue(driver, found.system, self.peers)
+        self.driver = driver = Driver(discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system))
+        self.services = SiteServices(driver, discovery.system, self)
+        self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
         self.has_stored(driver.site)
-        self.log.info("founds" if found.founding else "joins", site=found.site, system=found.system)
-        driver.do(driver.site.found(driver.now_ms()) if found.founding else driver.site.join(found.sites))
+        self.log.info(
+            "bootstrapping" if discovery.bootstrap_view else "joining", site=discovery.site, system=discovery.system
+        )
+        driver.do(driver.site.found(driver.now_ms()) if discovery.bootstrap_view else driver.site.join(discovery.sites))
 
     def _admit(self, driver: Driver) -> None:
-        if view := driver.site.views.view:
-            self.discovery.grant(self.peers.heard_lately(), view, driver.site.views.suspects)
+        if view := driver.site.agreed_view():
+            self.discovery.grant(self.peers.heard_lately(), view, driver.site.suspects())
             for site in self.discovery.given_up(self.peers.heard, view):
                 driver.do(driver.site.received(site, JoinRequest(), driver.now_ms()))

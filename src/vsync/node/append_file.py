@@ -1,4 +1,4 @@
-"""A tape: a new file to which a node adds what it records. If it cannot be written, the log says so, and it ends."""
+"""An append-only file for traces and journals. If a write fails, the error is logged and recording stops."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ def new_file(path: Path, mode: int) -> BinaryIO:
     raise AssertionError("there is no last number")
 
 
-class Tape:
-    """``what`` is its name in the log. Only its owner may read one that is ``private``."""
+class AppendFile:
+    """A new file at or next to ``path``. ``what`` names it in the log; only its owner may read a ``private`` one."""
 
     def __init__(self, path: Path, what: str, log: Log, *, private: bool = False) -> None:
         self.unwritten: list[bytes] = []
@@ -32,7 +32,7 @@ class Tape:
         self._file: BinaryIO | None = None
 
     def write(self) -> None:
-        """Hand what is unwritten to the operating system."""
+        """Pass the ``unwritten`` data to the operating system."""
         data = b"".join(self.unwritten)
         self.unwritten.clear()
         try:
@@ -41,10 +41,12 @@ class Tape:
                 data = data[self._file.write(data) :]
         except OSError as error:
             self._has_ended = True
-            self._log.error(f"the {self._what} ends here; the node goes on", file=self._path, reason=error.strerror)
+            self._log.error(
+                f"cannot write the {self._what}; continuing without it", file=self._path, reason=error.strerror
+            )
 
     def close(self) -> None:
-        """Write the rest."""
+        """Write the remaining data, and close the file."""
         self.write()
         self._has_ended = True
         if self._file:

@@ -1,0 +1,372 @@
+"""The memberships of one process at its site, each from the call to join until it has left and owes no state.
+
+A joiner that gets no usable state leaves again and is refused. It never learns that it was a member.
+
+The sites' own state transfer carries only a marker: the oldest member that keeps the state names itself as the donor,
+and the others answer "ask again", so they need not save. The state itself follows as a stream
+(``vsync.node.transfers``). Only while a node with wire version 4 is in the view do all members save, and pass the whole
+state to their sites.
+
+Spec: Groups (AskToJoin, Leave), StateTransfer (the snapshot at a view), StateStream.
+Paper: Birman and Joseph 1987, sections 3.2 and 3.8.
+"""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Iterator
+from functools import partial
+from itertools import count
+from typing import Final
+
+from attrs import Factory, define
+from msgspec.structs import replace
+
+from vsync import effects
+from vsync.errors import LocalProtocolError
+from vsync.node import calls
+from vsync.node.driver import Told
+from vsync.node.events import LOBBY, state_lost
+from vsync.node.frames import Fetch
+from vsync.node.notices import Notices, Slot
+from vsync.node.site_services import SiteServices
+from vsync.node.transfers import Download, Uploads
+from vsync.protocols.groups import NO_SUCH_GROUP, WRONG_CREDENTIALS
+from vsync.types import Address, Group, View
+
+#: The first block of a member's transfer. It says: the state follows; the address of a donor that streams it follows;
+#: this member keeps no state; this member will not save, so the joiner must ask again.
+HAS_STATE: Final = b"state"
+STREAMS: Final = b"stream"
+KEEPS_NONE: Final = b"none"
+ASK_AGAIN: Final = b"leaving"
+
+RETRY_SECONDS: Final = 4
+"""How long a joiner that has to retry still counts as waiting for the state."""
+
+CAUSES: Final[dict[str, calls.Cause]] = {NO_SUCH_GROUP: "no group", WRONG_CREDENTIALS: "credentials"}
+
+
+@define
+class MemberRecord:
+    """One membership. Once it ``is_given_up``, the process gets no more notices about it."""
+
+    join: calls.Join
+    address: Address | None = None  # of the group, known from the first view on
+    given: tuple[bytes, ...] = ()  # the blocks that an older member transferred at the join
+    origin: int = 0  # the view in which the state was last lost and replaced, if any
+    owed: dict[int, tuple[bytes, ...]] = Factory(dict)  # by view: the states that joiners wait for, once they are saved
+    answers: list[calls.Notice] = Factory(list)  # sent once it has left; not empty if it is leaving
+    saves: list[calls.Save] = Factory(list)  # sent once it has joined
+    download: Download | None = None
+    slot: Slot | None = None  # reserved for the answer while the node collects a state that the process cannot stream
+    has_state: bool = False
+    is_given_up: bool = False
+    is_leaving: bool = False
+    has_left: bool = False
+
+
+class Memberships:
+    """The memberships of the process ``me``, by group name. If it ``can_stream``, states go in pieces."""
+
+    def __init__(self, services: SiteServices, me: Address, notices: Notices, *, can_stream: bool) -> None:
+        self.services = services
+        self.driver = services.driver
+        self.site = services.driver.site
+        self.me = me
+        self.notices = notices
+        self.emit = notices.emit
+        self.can_stream = can_stream
+        self.uploads = Uploads(me, services.uploads, notices.emit if can_stream else lambda demand: None)
+        self._retrying: dict[str, int] = {}  # by group: the seconds for which a retry of the join is expected
+        self.has_work = False  # whether ``advance`` may have something to do
+        self._records: dict[str, MemberRecord] = {}
+        self._groups: dict[Address, Group] = {}  # each group as it was when the process was added
+
+    def is_given_up(self, name: str) -> bool:
+        """Return whether the process is leaving this group."""
+        return name in self._records and self._records[name].is_given_up and bool(self._records[name].answers)
+
+    def owes_a_state(self) -> bool:
+        """Return whether a joiner is waiting for a state from the process."""
+        return self.uploads.are_owed() or any(
+            record.owed and not record.is_given_up for record in self._records.values()
+        )
+
+    def addresses(self) -> list[Address]:
+        """Return the groups that the process is in."""
+        return [record.address for record in self._records.values() if record.address and not record.has_left]
+
+    def awaited(self) -> list[str]:
+        """Return the groups whose state the process has requested and not loaded, or that it waits to restart."""
+        waiting = {name.removeprefix(LOBBY): None for name in self._records if name.startswith(LOBBY)}
+        waiting |= {name: None for name, record in self._records.items() if record.join.state and not record.has_state}
+        return [*(waiting | self._retrying)]
+
+    def leaving(self) -> list[Address]:
+        """Return the groups that the process has asked to leave and has not left yet."""
+        return [
+            record.address
+            for record in self._records.values()
+            if record.address and record.is_leaving and not record.has_left
+        ]
+
+    def name_of(self, group: Address) -> str:
+        """Return the name of one of the groups."""
+        return self._groups[group].name if group in self._groups else str(group)
+
+    # -- Calls ----------------------------------------------------------------------------------
+
+    def join(self, call: calls.Join) -> None:
+        """Ask the site to join a group, or raise ``LocalProtocolError``."""
+        if call.group in self._records:
+            raise LocalProtocolError(f"cannot join {call.group!r}: this process is a member already")
+        asked = self.site.join_group(self.me, call.group, call.credentials, create=call.create, with_state=call.state)
+        self._records[call.group] = MemberRecord(call)
+        self._retrying.pop(call.group, None)
+        self.driver.needs_review |= call.state
+        self.driver.do(asked)
+
+    def will_leave(self, call: calls.Leave) -> None:
+        """Note that nobody reads a group's events any more, while the call to leave is still queued."""
+        if not call.reads_on and (record := self._records.get(call.group)):
+            self._give_up(record)
+
+    def leave(self, call: calls.Leave) -> None:
+        """Leave a group, once the join has completed."""
+        if record := self._records.get(call.group):
+            self.will_leave(call)
+            record.answers.append(calls.Done(call.id))
+            self._advance(record)
+        else:
+            self.emit(calls.Done(call.id))
+
+    def saved(self, call: calls.State) -> None:
+        """Accept a whole state, if a joiner is waiting for it."""
+        if (record := self._records.get(call.group)) and call.view in record.owed:
+            record.owed[call.view], self.has_work = (HAS_STATE, call.data), True
+        self.uploads.give_whole(call)
+
+    def loaded(self, call: calls.Loaded) -> None:
+        """Note how much of a state the process has loaded."""
+        if (record := self._records.get(call.group)) and record.download:
+            record.download.loaded(call.pieces)
+            record.has_state |= call.complete
+            self.driver.needs_review |= call.complete
+
+    def close(self) -> None:
+        """Close all streams, because the process has ended."""
+        for record in self._records.values():
+            self._end_streams(record)
+
+    def tick(self) -> None:
+        """Tell joiners to ask again if they wait for a state that will never be saved. Called once a second."""
+        self._retrying = {name: seconds - 1 for name, seconds in self._retrying.items() if seconds}
+        for record in [record for record in self._records.values() if record.is_given_up and record.owed]:
+            record.owed = {view: blocks or (ASK_AGAIN,) for view, blocks in record.owed.items()}
+            self._schedule()
+
+    def advance(self) -> None:
+        """Pass on states, leave groups and answer calls, as far as that is due."""
+        self.has_work = False
+        for record in list(self._records.values()):
+            self._advance(record)
+
+    # -- From the site --------------------------------------------------------------------------
+
+    def note_groups(self) -> None:
+        """Remember each group as it is when the process is added. Later changes reach the process as events."""
+        for group in self.site.groups_of(self.me):
+            self._groups.setdefault(group.address, group)
+        self.uploads.drop_departed(self.site.group_named)
+
+    def handle(self, effect: Told) -> bool:
+        """Handle an effect of the site, and return whether it concerned a membership."""
+        match effect:
+            case effects.InstallView(view=view, group=Address() as group):
+                self._installed(group, view)
+            case effects.Reconfigure(group=group, key=key, value=value):
+                self._forward(calls.Configured(self.name_of(group), key, value))
+            case effects.TakeState(group=group, view=number):
+                self._asked_for_state(self._in(group), group, number)
+            case effects.GiveState(group=group, blocks=blocks, origin=origin):
+                self._in(group).given, self._in(group).origin = blocks, origin
+            case effects.StateLost(group=group, origin=origin):
+                self._in(group).origin = origin
+            case effects.Leave(group=group):
+                self._in(group).has_left = True
+                self._forward(calls.Left(self.name_of(group)))
+                self._groups.pop(group, None)
+                self.note_groups()
+                self._schedule()
+            case effects.Refuse(name=name, reason=reason) if name in self._records and not self._records[name].address:
+                record = self._records[name]
+                self.emit(calls.Refusal(record.join.id, f"cannot join {name!r}: {reason}", CAUSES.get(reason, "")))
+                self._answer(self._records.pop(name))
+                self.driver.needs_review = True
+            case _:
+                return False
+        return True
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _in(self, group: Address) -> MemberRecord:
+        return self._records[self.name_of(group)]
+
+    def _forward(self, notice: calls.View | calls.Configured | calls.Save | calls.Left) -> None:
+        if not self._records[notice.group].is_given_up:
+            self.emit(notice)
+
+    def _schedule(self) -> None:
+        """Have ``advance`` called later: the site must not be called while its effects are being carried out."""
+        self.has_work = True
+        self.driver.attend(self.driver.clients[self.me])
+
+    def _give_up(self, record: MemberRecord) -> None:
+        """Stop sending the process notices about a group, and close its streams."""
+        record.is_given_up = True
+        self._end_streams(record)
+        if slot := record.slot:
+            record.slot = None
+            record.answers.insert(0, _ask_again(record.join, ""))
+            self.notices.cancel(slot, record.join.group)
+
+    def _end_streams(self, record: MemberRecord) -> None:
+        self.uploads.withdraw(record.join.group)
+        if record.download:
+            record.download.close()
+
+    def _asked_for_state(self, record: MemberRecord, group: Address, view: int) -> None:
+        name, joiners = record.join.group, self.site.first_asked_by(self.me, group, view)
+        if not record.join.state:
+            record.owed[view] = (KEEPS_NONE,)
+        elif not self.services.may_stream():
+            record.owed[view] = ()
+            record.saves.append(calls.Save(name, view))
+        elif joiners and not record.is_given_up:
+            record.owed[view] = (STREAMS, str(self.me).encode())
+            record.saves.append(calls.Save(name, view, joiners if self.can_stream else ()))
+            self.uploads.offer(name, view, joiners)
+        else:
+            record.owed[view] = (ASK_AGAIN,)
+        if record.address:
+            self._ask_to_save(record)
+        self._schedule()
+
+    def _ask_to_save(self, record: MemberRecord) -> None:
+        while record.saves:
+            self._forward(save := record.saves.pop(0))
+            self.uploads.report_departed(save)
+
+    def _installed(self, group: Address, view: View) -> None:
+        name = self.name_of(group)
+        record = self._records.get(name)
+        if record is None or record.has_left:  # a member has added the process
+            before, record = record, MemberRecord(calls.Join(name))
+            self._records[name] = record
+            if before:
+                record.owed = {number: blocks or (ASK_AGAIN,) for number, blocks in before.owed.items()}
+                self._answer(before)
+        if record.address is None:
+            record.address = group
+            self._has_joined(record, group, view)
+            self._schedule()
+        self._forward(calls.View(name, view.id, view.members))
+
+    def _has_joined(self, record: MemberRecord, group: Address, view: View) -> None:
+        """Answer the call to join. If the state is lost, the oldest joiner keeps its own."""
+        given, record.given, join, name = record.given, (), record.join, record.join.group
+        is_lost = record.origin >= view.id  # lost at or after this join
+        lineage = f"{group}/{record.origin}"
+        if given == (KEEPS_NONE,):
+            reason = f"cannot join {name!r} with a state: its creator keeps no state; pass state= there too"
+            refusal = calls.Refusal(join.id, reason)
+        elif is_lost and not join.create:
+            refusal = calls.Refusal(join.id, state_lost(name), "lost")
+        elif given == (ASK_AGAIN,) or record.is_given_up:
+            refusal = _ask_again(join, lineage)
+            if join.state and not record.is_given_up:
+                self._retrying[name] = RETRY_SECONDS
+        else:
+            if is_lost:
+                self.driver.host.log.warning(
+                    "group state lost; continuing with a new state", group=name, view=record.origin
+                )
+            configuration = dict(self._groups[group].configuration) if group in self._groups else {}
+            joined = calls.Joined(join.id, name, group, configuration, None, lineage=lineage)
+            if given[:1] == (STREAMS,):
+                self._fetch(record, joined, view.id, Address.parse(given[1].decode()))
+            else:
+                record.has_state = self.driver.needs_review = True
+                self.emit(replace(joined, state=given[1]) if given else joined)
+            self._ask_to_save(record)  # for those who joined in the same view
+            return
+        self._give_up(record)
+        record.answers.insert(0, refusal)
+
+    def _fetch(self, record: MemberRecord, joined: calls.Joined, view: int, donor: Address) -> None:
+        """Start the stream. If the process cannot load pieces, collect them and hold back all later notices."""
+        if self.can_stream:
+            self.emit(replace(joined, donor=donor))
+        else:
+            record.slot = self.notices.reserve()
+        chunks = record.join.chunks and self.can_stream
+        fetch = Fetch(self.services.system, joined.group, view, donor, self.me, chunks)
+        take = self._pass_on if self.can_stream else partial(self._collect, joined, io.BytesIO(), count(1))
+        record.download = Download(fetch, self.services, partial(take, record))
+        self.services.start(record.download.run())
+
+    def _pass_on(self, record: MemberRecord, piece: calls.Piece | None) -> None:
+        self.emit(calls.Received(record.join.group, piece))
+        if piece is None:
+            self._has_to_retry(record)
+            record.answers.append(calls.Done(0))
+
+    def _collect(
+        self,
+        joined: calls.Joined,
+        data: io.BytesIO,
+        pieces: Iterator[int],
+        record: MemberRecord,
+        piece: calls.Piece | None,
+    ) -> None:
+        if piece is None:
+            self._has_to_retry(record)
+            return
+        data.writelines(piece.chunks)
+        self.loaded(calls.Loaded(joined.group, next(pieces), piece.last))
+        if piece.last and (slot := record.slot):
+            record.slot = None
+            self.notices.fill(slot, replace(joined, state=data.getvalue()))
+            data.close()
+            self._schedule()
+
+    def _has_to_retry(self, record: MemberRecord) -> None:
+        self.driver.host.log.warning("state transfer failed; retrying", group=record.join.group)
+        self._retrying[record.join.group] = RETRY_SECONDS
+        self._give_up(record)
+        self._schedule()
+
+    def _advance(self, record: MemberRecord) -> None:
+        site, me, group = self.site, self.me, record.address
+        if group is None or me not in self.driver.clients:
+            return
+        for view in [view for view, blocks in record.owed.items() if blocks]:
+            self.driver.do(site.state_taken(me, group, view, record.owed.pop(view)))
+        if record.answers and not record.is_leaving and not record.has_left and me in self.driver.clients:
+            record.is_leaving = True
+            self.driver.do(site.leave_group(me, group))
+        if record.has_left:
+            if record.is_given_up and self._records.get(record.join.group) is record:
+                del self._records[record.join.group]
+                self.driver.needs_review |= not record.has_state
+                self.driver.do(site.state_withheld(me, group) if record.owed else ())
+            self._answer(record)
+
+    def _answer(self, record: MemberRecord) -> None:
+        while record.answers:
+            self.emit(record.answers.pop(0))
+
+
+def _ask_again(join: calls.Join, lineage: str) -> calls.Refusal:
+    return calls.Refusal(join.id, f"the donor for {join.group!r} has left or failed: join again", "again", lineage)

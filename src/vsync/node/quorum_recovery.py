@@ -1,0 +1,134 @@
+"""Quorum recovery: a site that has lost its majority continues with the votes of witnesses, or on an operator's order.
+
+A *witness* is the stored vote of a site that has ended. Each node announces the witnesses that it has. Witnesses have
+no links: a request and its answer are frames, and the request is repeated until the answer arrives.
+
+Spec: SiteViews (Summon, Testify, Overrule).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+from functools import partial
+from typing import Final
+
+from vsync.actions import ActionTaken
+from vsync.effects import SendToSite
+from vsync.errors import RemoteProtocolError
+from vsync.messages import Refusal, ViewsMessage
+from vsync.node.driver import EXCLUDED, Driver
+from vsync.node.frames import Remembered, Summons, Testimony
+from vsync.node.peers import Peers
+from vsync.node.persistent_state import PersistentState
+from vsync.protocols.site_views import EVICTED, WITNESSES, WitnessMachine
+from vsync.types import Address, SiteView
+from vsync.wire.codec import decode, encode
+
+RETRY_SECONDS: Final = 0.1
+BACKOFF_SECONDS: Final = 0.5
+"""How long a site that was outbid backs off, for each older site. Otherwise two could outbid each other forever."""
+FORCE_SECONDS: Final = 10
+"""How long an operator's order to force quorum stays in effect."""
+
+
+def remembered(storage: PersistentState, running: Address | None) -> Remembered | None:
+    """Return what a node announces about its ended sites."""
+    ended = {k: votes for k, votes in storage.stored.votes.items() if not running or k != running.incarnation}
+    last = max((votes.known[-1] for votes in ended.values() if votes.known), default=None)
+    sites = tuple(Address.of_site(storage.stored.number, k) for k in ended)
+    return Remembered(storage.stored.system, sites, last) if ended else None
+
+
+def testify(storage: PersistentState, summons: Summons, record: Callable[[ActionTaken], None]) -> Testimony:
+    """Let a witness answer. Raise ``RemoteProtocolError``, or ``StorageError`` if its vote cannot be stored."""
+    witness = WitnessMachine(summons.witness, storage.stored.votes[summons.witness.incarnation])
+    step, answer = witness.summoned(summons.site, decode(summons.data))
+    assert isinstance(step, ActionTaken)
+    assert isinstance(answer, SendToSite)
+    record(step)
+    storage.store_witness(summons.witness.incarnation, witness.votes)
+    return Testimony(summons.system, summons.site, summons.witness, encode(answer.payload))
+
+
+class QuorumRecovery:
+    """The quorum recovery of one site."""
+
+    def __init__(self, driver: Driver, system: str, peers: Peers) -> None:
+        self.driver = driver
+        self.site = driver.site
+        self.system = system
+        self.peers = peers
+        self._evicted: frozenset[Address] = frozenset()
+        self._forced_until = self._backoff_ends = 0.0
+        self._loop = asyncio.get_running_loop()
+        self._retry: asyncio.TimerHandle | None = None
+
+    def force_quorum(self, sites: Collection[Address]) -> str:
+        """Continue without these sites. Return the reason for refusing, if the operator's information is outdated."""
+        view = self.site.agreed_view()
+        if view is None or not set(sites).intersection(view.sites):
+            return ""  # another surviving node has done it already
+        if self.driver.has_majority or set(self.site.suspects()) != set(sites):
+            return "the set of nodes that it cannot reach has changed"
+        left = {site.site for site in view.sites if site not in sites}
+        joining = self.site.joining_sites()
+        lost = {*sites, *(site for site in joining if site.site not in left)}  # the next view may still have them
+        self._evicted, self._forced_until = frozenset(lost), self._loop.time() + FORCE_SECONDS
+        self.advance()
+        return ""
+
+    def testified(self, testimony: Testimony) -> None:
+        """Handle the answer of a witness, or raise ``RemoteProtocolError``."""
+        if not isinstance(answer := decode(testimony.data), ViewsMessage):
+            raise RemoteProtocolError(f"a witness answered with a {type(answer).__name__}")
+        site = self.site
+        if (testimony.system, testimony.site) == (self.system, site.who) and testimony.witness in site.witnesses():
+            if isinstance(answer, Refusal) and (view := site.agreed_view()):
+                self._backoff_ends = self._loop.time() + BACKOFF_SECONDS * view.sites.index(site.who)
+            before = site.votes_version()
+            self.driver.step(lambda: self.driver.do(self.site.testified(testimony.witness, answer)))
+            if before != site.votes_version():
+                self.advance()
+
+    def advance(self) -> None:
+        """Take the steps that are possible, and retry shortly while there are witnesses or an operator's order."""
+        if self._retry:
+            self._retry.cancel()
+        if self._loop.time() > self._forced_until:
+            self._evicted = frozenset()
+        announced = [hello.remembered for hello in self.peers.heard.values()]
+        remembering = [each for each in announced if each and each.system == self.system]
+        view = self.site.agreed_view()
+        if view and not self.driver.ended and (remembering or self._evicted or self.site.evicted()):
+            self._retry = self._loop.call_later(RETRY_SECONDS, self.advance)
+            self.driver.step(partial(self._count_on, view, remembering))
+            self._summon()
+
+    def _count_on(self, view: SiteView, remembering: list[Remembered]) -> None:
+        driver, site = self.driver, self.site
+        witnesses = frozenset(each for node in remembering for each in node.sites if each in view.sites)
+        for each in sorted(witnesses):
+            driver.do(site.suspect(each, driver.now_ms()))
+        if driver.has_majority:
+            driver.do(site.count_on(()))
+        elif any(each.view and each.view.id > view.id and site.who not in each.view.sites for each in remembering):
+            driver.end(EXCLUDED)
+        else:
+            self._report("counting the stored votes of restarted nodes", WITNESSES, witnesses - site.witnesses())
+            self._report("forcing quorum", EVICTED, self._evicted - site.evicted())
+            driver.do(site.count_on(witnesses, self._evicted))
+
+    def _summon(self) -> None:
+        """Send the requests to the witnesses, after the site has stored its own vote."""
+        effects = [] if self.driver.ended or self._loop.time() < self._backoff_ends else self.site.summon()
+        self.driver.step(lambda: self.driver.do([each for each in effects if isinstance(each, ActionTaken)]))
+        for each in effects:
+            if isinstance(each, SendToSite):
+                self.peers.send(each.to.site, Summons(self.system, self.site.who, each.to, encode(each.payload)))
+
+    def _report(self, event: str, label: str, sites: frozenset[Address]) -> None:
+        if sites:
+            self.driver.host.log.warning(event, sites=sites)
+            if self.driver.recorder:
+                self.driver.recorder.marked(self.site.who, label, sorted(sites))

@@ -1,0 +1,95 @@
+"""Why a node is not ready: the one cause that applies, and its remedy, as text that follows "waits for".
+
+A node that seeks admission cannot see the view of the running cluster. It asks a running node for its status, and
+derives the cause from the answer.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from vsync.node.discovery import DiscoveryMachine
+from vsync.node.driver import Driver
+from vsync.node.peers import Peers
+from vsync.node.settings import Settings
+from vsync.types import SITE_MAX, Address
+
+
+def waits_for(settings: Settings, peers: Peers, discovery: DiscoveryMachine, driver: Driver | None) -> str:
+    """Return what the node waits for; empty if it can serve its processes."""
+    if driver and driver.site.has_directory():
+        if driver.check_activity():
+            return ""
+        if driver.has_majority:
+            return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
+        view = driver.site.agreed_view()
+        sites = view.sites if view else ()
+        cause = _no_majority(sites, driver.site.suspects(), discovery.system, settings.address, settings, peers)
+        return f"more than half of its view: {cause}"
+    if discovery.system:
+        return "its first view"
+    if (number := running_node(peers)) is not None:
+        address = peers.others[number]
+        cause = _not_admitted(peers.statuses.get(number), address, settings, peers)
+        return f"admission by {address}{cause}"
+    if absent := [address for number, address in peers.others.items() if number not in peers.heard]:
+        return f"{_listed(absent)} to bootstrap the cluster: all nodes must be running and connected"
+    return "the other nodes to bootstrap the cluster"
+
+
+def running_node(peers: Peers) -> int | None:
+    """Return the number of a connected node that belongs to a cluster; the one with the latest view, if several do."""
+    running = [hello for hello in peers.heard.values() if hello.system]
+    return min(running, key=lambda hello: (-hello.view, hello.number)).number if running else None
+
+
+def _not_admitted(status: Mapping[str, Any] | None, address: str, settings: Settings, peers: Peers) -> str:
+    """Return the clause that says why the node with this status admits nobody; empty if nothing prevents it."""
+    if not status or not status["sites"]:
+        return ""
+    if status["view"] >= SITE_MAX:
+        return f", whose cluster has used all {SITE_MAX} view numbers: stop all nodes, then start them again"
+    sites = [Address.parse(site) for site in status["sites"]]
+    seeking = {settings.number, *(number for number, hello in peers.heard.items() if not hello.system)}
+    missing = [site for site in sites if site.site in seeking or status["sites"][str(site)] in status["suspected"]]
+    if 2 * len(missing) >= len(sites):
+        return (
+            f", which has lost its majority: {_no_majority(sites, missing, status['system'], address, settings, peers)}"
+        )
+    if unreached := [site.site for site in sites if site not in missing and site.site in peers.unreached()]:
+        names = _listed([peers.others[number] for number in unreached])
+        return f", which requires a connection with every member: check the network between this node and {names}"
+    return ""
+
+
+def _no_majority(
+    sites: Collection[Address],
+    missing: Collection[Address],
+    system: str,
+    survivor: str,
+    settings: Settings,
+    peers: Peers,
+) -> str:
+    """Return why the ``missing`` sites leave a view without a majority, and how to restore it at the ``survivor``."""
+    hellos = {settings.number: peers.hello, **peers.heard}
+    witnesses, forgotten, unreachable = [], [], []
+    for site in missing:
+        hello, address = hellos.get(site.site), settings.nodes[site.site]
+        if hello is None or (hello.system, hello.incarnation) == (system, site.incarnation):
+            unreachable.append(address)
+        elif hello.remembered and hello.remembered.system == system and site in hello.remembered.sites:
+            witnesses.append(address)
+        else:
+            forgotten.append(address)
+    force = f"run `vsync force-quorum {survivor}`"
+    if 2 * (len(sites) - len(forgotten)) <= len(sites):
+        return f"{_listed(forgotten)} restarted without a data directory and cannot vote; to continue, {force}"
+    if 2 * (len(sites) - len(forgotten) - len(unreachable)) <= len(sites):
+        remedy = f"reconnect them, or restart them with their data directories; if they are lost for good, {force}"
+        return f"{_listed(unreachable)} cannot be reached; {remedy}"
+    return f"{_listed(witnesses)} restarted and can vote; if this lasts, start all other nodes, or {force}"
+
+
+def _listed(addresses: Collection[str]) -> str:
+    return ", ".join(sorted(addresses))

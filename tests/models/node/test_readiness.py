@@ -1,0 +1,92 @@
+"""A node that is not ready names the one cause that applies, and the remedy."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from support.node_clusters import EMBEDDED, VIRTUAL, Live, Member, cluster_test, until
+from vsync.errors import InputError
+from vsync.node import discovery, readiness
+from vsync.node.force_quorum import find_quorum_loss
+
+
+@cluster_test(worlds=EMBEDDED)
+async def test_a_majority_bootstraps_a_cluster_only_if_it_is_new(live: Live) -> None:
+    """The third node joins later."""
+    one, _ = await live.start(1, 2)
+    await asyncio.sleep(0.6)
+    assert one.status()["waits_for"].startswith(f"{live.addresses[2]} to bootstrap the cluster: all nodes must")
+    live.crash(1, 2)
+    members = [Member(node) for node in await live.start(1, 2, new=True)]
+    await until(lambda: members[0].size == 2)
+    members.append(Member(*await live.start(3)))
+    await until(lambda: all(each.size == 3 for each in members))
+
+
+def waits_for(live: Live, number: int) -> str:
+    return live.nodes[number].status()["waits_for"]
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_nodes_that_restarted_without_data_directories_name_the_command_that_helps(live: Live) -> None:
+    """Two of three stop in order, one after the other, and start again. All three give the same remedy."""
+    await live.members()
+    one, two, three = live.addresses
+    for number in (1, 2):
+        await live.nodes.pop(number).__aexit__(None, None, None)
+        await asyncio.sleep(5)
+    assert waits_for(live, 3).startswith(f"more than half of its view: {two} cannot be reached; reconnect")
+    await live.start(1, 2)
+    await asyncio.sleep(3)
+    cause = f"{two} restarted without a data directory and cannot vote; to continue, run `vsync force-quorum {three}`"
+    assert waits_for(live, 3) == f"more than half of its view: {cause}"
+    assert waits_for(live, 1) == waits_for(live, 2) == f"admission by {three}, which has lost its majority: {cause}"
+    network = live.plug("an operator")
+    with pytest.raises(InputError, match=f"force-quorum {three}"):
+        await find_quorum_loss(one, network)
+    assert await (await find_quorum_loss(three, network)).force_quorum(network)
+    await until(lambda: not any(waits_for(live, number) for number in live.nodes))
+
+
+@cluster_test(5, worlds=VIRTUAL, remember=True)
+async def test_a_restarted_node_names_the_nodes_whose_votes_are_missing(live: Live) -> None:
+    """Its own stored vote counts, but two of five are too few."""
+    await live.members(1)
+    live.cut(1)
+    live.crash(2, 3, 4, 5)
+    await asyncio.sleep(2)
+    live.cuts.clear()
+    await live.start(2)
+    await asyncio.sleep(8)
+    cause = f": {', '.join(live.addresses[2:])} cannot be reached; reconnect them, or restart them with their data"
+    assert cause in waits_for(live, 1)
+    assert cause in waits_for(live, 2)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_node_names_the_member_that_it_cannot_reach(live: Live) -> None:
+    """The cluster has a majority, so there is no word of forcing one."""
+    await live.members(1)
+    one, two, three = live.addresses
+    live.crash(3)
+    await asyncio.sleep(3)
+    live.cuts |= {(two, three), (three, two)}
+    await live.start(3)
+    await asyncio.sleep(3)
+    remedy = f"check the network between this node and {two}"
+    assert waits_for(live, 3) == f"admission by {one}, which requires a connection with every member: {remedy}"
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_node_says_that_the_cluster_has_used_all_view_numbers(live: Live) -> None:
+    """The limit is lowered to the view that excludes the node."""
+    for module in (discovery, readiness):
+        live.patch.setattr(module, "SITE_MAX", 2)
+    await live.members(1)
+    live.crash(3)
+    await asyncio.sleep(3)
+    await live.start(3)
+    await asyncio.sleep(3)
+    assert waits_for(live, 3).endswith("has used all 2 view numbers: stop all nodes, then start them again")
