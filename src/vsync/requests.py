@@ -18,6 +18,7 @@ from typing import TypeVar, get_type_hints
 import msgspec
 from attrs import field, frozen
 
+from vsync.compat import keep_old_names
 from vsync.errors import LocalProtocolError
 from vsync.messages import Configure, EnrolProcess, LeaveGroup, Primitive
 from vsync.symbol_table import SymbolTable
@@ -26,7 +27,7 @@ from vsync.types import Address, Travels
 
 @frozen(kw_only=True)
 class Joining:
-    """Join the group of this name; with ``create``, found it if there is none."""
+    """Join the group of this name; with ``create``, create it if there is none."""
 
     process: Address
     name: str
@@ -37,7 +38,7 @@ class Joining:
 
 @frozen(kw_only=True)
 class Creating:
-    """Found a group."""
+    """Create a group."""
 
     process: Address
     name: str
@@ -45,18 +46,13 @@ class Creating:
 
 
 class Multicasting(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Multicast a message; ``cached`` has the numbers of the group views that the process knows.
-
-    ``further`` are messages that follow it, and travel with it; they have ``further_bytes`` when they are encoded.
-    """
+    """Multicast a message; ``cached`` has the numbers of the group views that the process knows."""
 
     process: Address
     to: tuple[Address, ...]
     kind: Primitive
     payload: SymbolTable
     cached: tuple[tuple[Address, int], ...]
-    further: tuple[SymbolTable, ...] = ()
-    further_bytes: int = 0
 
 
 @frozen(kw_only=True)
@@ -151,3 +147,6 @@ def _itself(kind: type, value: object) -> object:
     if type(value) is kind and getattr(value, "names_something", True):
         return value
     raise TypeError(f"Expected `{kind.__name__}`, got `{type(value).__name__}`")
+
+
+keep_old_names(__name__)

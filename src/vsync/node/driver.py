@@ -1,16 +1,15 @@
 """The driver: runs one site in an event loop. It gives the site its inputs and the time, and carries out its effects.
 
-What the application asks for in one turn of the loop goes out together at its end. No code of the application runs
-inside a step: events go to queues, and who waits is woken afterwards.
+The site does its work in *steps*: when a datagram arrives, a timer fires, or a process has calls to make. No code of
+the application runs inside a step: events go to queues, and their readers are woken afterwards.
 
-What the site has promised is stored before anything is sent.
+The site's votes are stored, and its trace is written, before any datagram that follows from them is sent.
 
-A site acknowledges deliveries as late as it may while it holds little and nobody flushes: these packets would get in
-the way of lone messages.
+While a site holds few messages and nobody waits in ``flush``, it acknowledges deliveries as late as it may: those
+packets would add to the latency of single messages.
 
 The site is *active* while it holds a lease (``vsync.node.leases``). Only then does it serve its processes.
 
-It is the environment of ``LinkedSite``.
 Paper: Birman and Joseph 1987, sections 3.7 and 4.
 """
 
@@ -44,32 +43,32 @@ from vsync.node.log import Log
 from vsync.node.recorder import Recorder
 from vsync.node.waiters import Waiters
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
-from vsync.protocols.company import GATHER
 from vsync.protocols.failure_detector import Pace
 from vsync.site import Site
+from vsync.site.batching import BATCH_TIMER
 from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, SiteView
-from vsync.wire.link_format import HEADER_BYTES
 
-EXCLUDED: Final = "the other nodes have gone on without this one: it was cut off, or too slow"
+EXCLUDED: Final = "the other nodes have excluded this one: it was partitioned, or too slow"
 
 LIGHT_MESSAGES_MAX: Final = UNSTABLE_MAX // 4
 LIGHT_BYTES_MAX: Final = 1 << 16
-"""While a site holds so few messages, and so little has come, senders do not wait for its acknowledgement."""
+"""While a site holds so few messages, and has received so little, senders do not wait for its acknowledgement."""
 
 Told = ToProcess | TakeState | GiveState | StateLost
 
 
 class Client(Protocol):
-    """What attends to a process of the site."""
+    """What stands in for a process at the site."""
 
     address: Address
-    hearer: NoticeListener
+    listener: NoticeListener
+    hearer: NoticeListener  # TRANSITIONAL
     calls: deque[Call]
 
-    def go_on(self) -> bool: ...
+    def process_calls(self) -> bool: ...
 
-    def told(self, effect: Told) -> None: ...
+    def handle(self, effect: Told) -> None: ...
 
     def groups_changed(self) -> None: ...
 
@@ -83,13 +82,15 @@ class Client(Protocol):
 
     def fail(self, reason: str) -> None: ...
 
-    def second_over(self) -> None: ...
+    def tick(self) -> None: ...
+
+    def second_over(self) -> None: ...  # TRANSITIONAL
 
     def end(self, reason: str) -> None: ...
 
 
 class Host(Protocol):
-    """What the site runs on."""
+    """The node on which the site runs."""
 
     log: Log
     counts: Counter[str]
@@ -125,37 +126,35 @@ class Driver:
         self._loop = asyncio.get_running_loop()
         self._now_ms = 0
         self._waited_ms = self._came_bytes = 0  # since the last acknowledgement of deliveries
-        self._unsent: dict[int, list[bytes]] = {}
+        self._datagrams: list[SendDatagram] = []  # of the present input, in the order of their links
         self._busy: dict[Client, None] = {}
-        self._revision = self.site.groups.revision
+        self._revision = self.site.directory_revision()
         self._stored: object = None
-        self._gathers = self._will_step = self._is_stepping = False
+        self._awaits_more = self._is_step_scheduled = self._is_stepping = False
 
     @property
     def has_majority(self) -> bool:
-        """Whether the site is in a view, and trusts more than half of it."""
-        views = self.site.views
-        return bool(views.known) and 2 * len(views.suspects) < len(views.current.sites)
+        """Whether the site is in a view, and suspects less than half of it."""
+        return self.site.has_majority()
 
     def has_to_send(self) -> bool:
-        """Whether a request waits, or a site that is trusted has not got all that is meant for it."""
-        if self.ended or not self.has_majority:
+        """Whether a request is queued, or an unsuspected site has not acknowledged all that was sent to it."""
+        if self.ended or not self.has_majority or not (view := self.site.agreed_view()):
             return False
-        views = self.site.views
-        trusted = [site for site in views.current.sites if site not in views.suspects]
-        return bool(self._busy or self.site.groups.requests) or any(map(self.linked.under_way, trusted))
+        trusted = set(view.sites).difference(self.site.suspects())
+        return bool(self._busy or self.site.queued_requests()) or any(map(self.linked.has_in_flight, trusted))
 
     def now_ms(self) -> int:
-        """The time by the loop's clock, which nobody sets."""
+        """The time by the loop's monotonic clock."""
         if (now_ms := int(self._loop.time() * 1000)) > self._now_ms:
             self._now_ms = now_ms
         return self._now_ms
 
     def do(self, effects: Iterable[SiteEffect]) -> None:
-        """Carry out what the site has returned; its packets go out at the end of this turn of the loop."""
+        """Carry out what a call of the site has returned."""
         if (now_ms := self.now_ms()) >= self.lease_ends_ms:
             self.check_activity()
-        self._carry_out(self.linked.outgoing(effects, now_ms, more=True))
+        self._carry_out(self.linked.outgoing(effects, now_ms))
         if not self._is_stepping:
             self._step_soon()
 
@@ -166,12 +165,12 @@ class Driver:
             now_ms = self._now_ms
             for data in datagrams:
                 self._came_bytes += len(data)
-                self._carry_out(self.linked.datagram_received(data, now_ms, more=True))
+                self._carry_out(self.linked.datagram_received(data, now_ms))
 
         self.step(take)
 
     def attend(self, client: Client, *, at_once: bool = False) -> None:
-        """Let a client go on in the next step, and in later ones until it has nothing left to do."""
+        """Let a client make its calls in the next step, and in later ones until it has none left."""
         self._busy[client] = None
         if at_once and not self._is_stepping:
             self.step()
@@ -191,7 +190,7 @@ class Driver:
         return is_active
 
     def step(self, take: Callable[[], object] | None = None) -> None:
-        """Take an input, and send what follows. A site that cannot do that stops: the others can cope with a crash."""
+        """Take an input and the calls of the clients. On an error the site stops: the others can cope with a crash."""
         if self.ended:
             return
         self._is_stepping = True
@@ -203,23 +202,21 @@ class Driver:
             if self._busy:
                 busy, self._busy = self._busy, {}
                 for client in busy:
-                    if client.go_on():
+                    if client.process_calls():
                         self._busy[client] = None
-            if self._gathers and not self.ended:
-                self._gathers = False
-                self._carry_out(self.linked.timer_fired(GATHER, self._now_ms))
-            if self.linked.due:
-                self._carry_out(self.linked.outgoing((), self._now_ms))
+            if self._awaits_more and not self.ended:
+                self._awaits_more = False
+                self._carry_out(self.linked.timer_fired(BATCH_TIMER, self._now_ms))
         except Exception as error:
-            cause = "another node has broken the protocol" if isinstance(error, RemoteProtocolError) else "vsync failed"
+            cause = (
+                "another node has violated the protocol" if isinstance(error, RemoteProtocolError) else "vsync failed"
+            )
             self.host.log.error(cause, traceback=traceback.format_exc())
-            self._unsent.clear()
+            self._datagrams.clear()
             self.end(f"{cause}: {error!r}")
         self._is_stepping = False
-        self._send()
-        views = self.site.views
-        is_changing = views.wanted or views.postponed or views.excludable or views.spared
-        if (self.needs_review or is_changing or not self.is_active) and not self.ended:
+        self._store()
+        if (self.needs_review or not self.is_active or self.site.is_changing_view()) and not self.ended:
             self.needs_review = False
             self.host.review()
         self.waiters.wake()
@@ -238,57 +235,67 @@ class Driver:
     # -- Helpers --------------------------------------------------------------------------------
 
     def _step_soon(self) -> None:
-        if not self._will_step:
-            self._will_step = True
-            self._loop.call_soon(self.step, self._nothing)
+        if not self._is_step_scheduled:
+            self._is_step_scheduled = True
+            self._loop.call_soon(self.step, self._clear_step_scheduled)
 
-    def _nothing(self) -> None:
-        self._will_step = False
+    def _clear_step_scheduled(self) -> None:
+        self._is_step_scheduled = False
 
-    def _send(self) -> None:
-        if self.recorder:
-            self.recorder.write()
-        unsent, self._unsent = self._unsent, {}
-        views = self.site.views
-        if (votes := (views.view, views.promised, views.accepted, views.ceased)) != self._stored:
-            self._stored, self.needs_review = votes, True
-            if not self.host.has_stored(self.site):
-                return
-        for number, datagrams in unsent.items():
-            self.host.counts["datagrams"] += len(datagrams)
-            self.host.send(number, datagrams)
-
-    def _carry_out(self, effects: Iterable[LinkedEffect]) -> None:
+    def _carry_out(self, effects: list[LinkedEffect]) -> None:
+        """Carry out the effects of one input. A client may give the site another input meanwhile."""
         if self.ended:
             return
-        if self._revision != self.site.groups.revision:
-            self._revision = self.site.groups.revision
+        if self._revision != (revision := self.site.directory_revision()):
+            self._revision = revision
             for each in self.clients.values():
                 each.groups_changed()
+        others = []
         for effect in effects:
+            if type(effect) is SendDatagram:
+                self._datagrams.append(effect)
+            else:
+                others.append(effect)
+        for effect in others:
             if type(effect) is ForProcess:
                 if client := self.clients.get(effect.process):
                     if self.recorder:
-                        self.recorder.told(effect.process, effect.effect)
-                    client.told(effect.effect)
-            elif type(effect) is SendDatagram:
-                unsent = self._unsent.setdefault(effect.to.site, [])
-                if unsent and len(unsent[-1]) == HEADER_BYTES:
-                    unsent.pop()  # a mere acknowledgement: the next datagram has a later one
-                unsent.append(effect.data)
+                        self.recorder.record(effect.process, effect.effect)
+                    client.handle(effect.effect)
             elif type(effect) is SetTimerFor:
                 self._set_timer(effect.timer.timer, effect.timer.min_ms)
             else:
                 self._carry_out_rare(effect)
+        if self._datagrams:
+            self._send()
+
+    def _send(self) -> None:
+        datagrams, self._datagrams = self._datagrams, []
+        if self._store():
+            self.host.counts["datagrams"] += len(datagrams)
+            for datagram in datagrams:
+                self.host.send(datagram.to.site, [datagram.data])
+
+    def _store(self) -> bool:
+        """Write the trace, and store the site's votes if they have changed; return whether that has succeeded."""
+        if self.recorder:
+            self.recorder.write()
+        if (votes := self.site.votes_version()) == self._stored:
+            return True
+        self.needs_review = True
+        if not self.host.has_stored(self.site):
+            return False
+        self._stored = votes
+        return True
 
     def _carry_out_rare(self, effect: LinkedEffect) -> None:
         match effect:
             case TakeState() | GiveState() | StateLost() if effect.process in self.clients:
-                self.clients[effect.process].told(effect)
-            case Notify(ticket=ticket) if (owner := self.site.monitors.owners.get(ticket)) in self.clients:
-                self.clients[owner].told(effect)
+                self.clients[effect.process].handle(effect)
+            case Notify(ticket=ticket) if (owner := self.site.monitor_owner(ticket)) in self.clients:
+                self.clients[owner].handle(effect)
             case ActionTaken() if self.recorder:
-                self.recorder.stepped(effect)
+                self.recorder.record_step(effect)
             case OpenBulk():
                 self.host.open_bulk(effect)
             case RecordSiteView(view=view):
@@ -299,8 +306,8 @@ class Driver:
                 self.end(EXCLUDED)
 
     def _set_timer(self, timer: str, in_ms: int) -> None:
-        if timer == GATHER:
-            self._gathers = True  # no company comes after this turn of the loop
+        if timer == BATCH_TIMER:
+            self._awaits_more = True  # all calls that are coming are made in this step
         else:
             due_ms = self._now_ms + in_ms
             self._loop.call_at(due_ms / 1000, self.step, lambda: self._fire(timer, due_ms))
@@ -313,7 +320,6 @@ class Driver:
                 self._set_timer(timer, ACKNOWLEDGE_MS[0])
                 return
             self._waited_ms = self._came_bytes = 0
-            self.site.flush_calls.is_waited_for = bool(self.site.flush_calls.asked)  # it may be about the next one
         self._carry_out(self.linked.timer_fired(timer, self._now_ms))
 
     def _may_wait(self) -> bool:
@@ -321,6 +327,6 @@ class Driver:
         return (
             self._waited_ms < ACKNOWLEDGE_MS[1]
             and self._came_bytes <= LIGHT_BYTES_MAX
-            and len(self.site.multicasts.received) <= LIGHT_MESSAGES_MAX
-            and not self.site.flush_calls.is_waited_for
+            and self.site.unstable_messages() <= LIGHT_MESSAGES_MAX
+            and not self.site.is_acknowledgement_awaited()
         )

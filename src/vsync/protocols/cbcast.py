@@ -1,12 +1,14 @@
 """CBCAST: a multicast that is delivered after everything that may have caused it, and otherwise at once.
 
 Each message carries a vector: for each rank, how many multicasts its sender had delivered. A receiver holds the message
-back until it has delivered as many. Multicasting is asynchronous: the sender delivers its own message at once and goes
-on. Members tell each other what they have delivered. What all members have delivered is stable and is forgotten;
+back until it has delivered as many. Multicasting is asynchronous: the sender delivers its own message at once and
+continues. Members tell each other what they have delivered. What all members have delivered is stable and is forgotten;
 ``flush`` waits for that.
 
 A change of view waits for no missing cause. The flush protocol below has brought to all survivors whatever any of them
 had. A cause that is still missing then is missing everywhere, and no survivor delivers the message.
+
+Sites do not run this protocol, which knows only one group. They run ``cbcast_lists``. Read this one first.
 
 Spec: Cbcast (over Flush).
 Paper: Birman and Joseph 1987, sections 3.1 and 3.4; Birman, Schiper, Stephenson 1991.
@@ -66,7 +68,7 @@ class CbcastMachine:
         During a change of view the message waits for the new view, and so does its delivery here.
         """
         self.outgoing.append(payload)
-        return self._settle()
+        return self._take_due_actions()
 
     def flush(self, ticket: int) -> list[ProcessEffect]:
         """Ask for a ``CompleteFlush`` as soon as all multicasts so far are delivered everywhere.
@@ -74,17 +76,14 @@ class CbcastMachine:
         Paper: Birman and Joseph 1987, section 3.4.
         """
         self.flush_tickets.append((ticket, self.sent + len(self.outgoing)))
-        return self._settle()
+        return self._take_due_actions()
 
     def told(self, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
         """Take the next view of the group from the site; ``continuing`` are its members that were in the last one."""
-        return self.below.forward(view, continuing) + self._settle()
+        return self.below.forward(view, continuing) + self._take_due_actions()
 
     def packet_received(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        """Take a packet from process q.
-
-        Errors: ``RemoteProtocolError`` for a packet that no correct process sends.
-        """
+        """Take a packet from process q. Raises ``RemoteProtocolError`` for one that no correct process sends."""
         self.below.check(q, packet)
         if self.below.from_excluded(q, packet):
             return self.below.discard(q)
@@ -97,14 +96,14 @@ class CbcastMachine:
                 effects = self.below.receive_ready(q, k)
             case Acknowledgement(view=k, time=time):
                 effects = self.receive_acknowledgement(q, k, time)
-        return effects + self._settle()
+        return effects + self._take_due_actions()
 
     def timer_fired(self, timer: str) -> list[ProcessEffect]:
         """React to a timer that has fired; a stale one is ignored."""
         if timer != ACKNOWLEDGE or not self.timer_set:
             return []
         self.timer_set = False
-        return self.acknowledge() + self._settle() if self._may_acknowledge() else self._settle()
+        return self.acknowledge() + self._take_due_actions() if self._may_acknowledge() else self._take_due_actions()
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -185,7 +184,7 @@ class CbcastMachine:
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _settle(self) -> list[ProcessEffect]:
+    def _take_due_actions(self) -> list[ProcessEffect]:
         """Take every action that is due, until none is left."""
         effects: list[ProcessEffect] = []
         while (taken := self._next_action()) is not None:

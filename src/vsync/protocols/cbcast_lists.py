@@ -2,15 +2,17 @@
 
 Each multicast goes to some members of the view. It names its direct predecessors and where they may not have been
 delivered yet. A destination delivers the message when it has delivered those that were sent to it. A multicast also
-carries the messages that are not stable yet, if its destinations may lack them: so no message outlives its causes.
+carries the unstable messages that its destinations may lack, so that no message survives a crash without its causes.
 
 A member names and carries only messages that it holds because they are not stable, so both are bounded. It begins no
-further multicast while ``UNSTABLE_MAX`` of its own, or ``UNSTABLE_BYTES_MAX``, are not known to be stable. A
-destination may get the same carried message more than once; over links, its content comes only once
-(``vsync.site.linked_site``).
+further multicast while ``UNSTABLE_MAX`` of its own, or ``UNSTABLE_BYTES_MAX``, are not known to be stable.
 
-In a small view, each member tells all others what it has delivered. In a large one, it tells only the sender; and that
-a message is stable goes the ways that its copies went. So who never held a message does no work for it.
+In a small view, each member tells all others what it has delivered. In a large one, it tells only the sender, and the
+news that a message is stable follows the routes that its copies took. So a member does no work for a message that it
+never held.
+
+Every decision here scans all held messages, as its formula does. Sites run the same class with an index for those
+scans: ``vsync.site.indexed_multicast``.
 
 Spec: CbcastLists (over Flush).
 Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singhal 1997.
@@ -19,13 +21,15 @@ Paper: Birman and Joseph 1987, sections 3.1, 3.2 and 3.4; Prakash, Raynal, Singh
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from operator import attrgetter
-from typing import Any, ClassVar
+from typing import Any
 
-from msgspec import Struct
+from attrs import frozen
+from msgspec.structs import replace
 
 from vsync.actions import action
+from vsync.compat import keep_old_names
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, SetTimer
 from vsync.errors import InputError
 from vsync.messages import (
@@ -41,38 +45,28 @@ from vsync.messages import (
     Stability,
     Stamp,
 )
-from vsync.protocols.context import Context, Predecessors
-from vsync.protocols.context import behind as behind
-from vsync.protocols.context import beyond as beyond
-from vsync.protocols.context import merged as merged
 from vsync.protocols.flush import FlushMachine
-from vsync.protocols.held import Held
-from vsync.protocols.lent import Lent
 from vsync.types import Address, MessageId, View
 from vsync.wire.sizes import weight
 
-Handlers = dict[type, Callable[[Any, Address, Any], list[ProcessEffect]]]
-"""For each class of packets, the action that a machine takes when one comes from a member."""
+Predecessors = frozenset[Predecessor]
 
 ACKNOWLEDGE = "acknowledge"
 ACKNOWLEDGE_MS = (10, 40)  # after a delivery
 ACKNOWLEDGE_SITES = 8  # a view with more members is large.  Spec: CbcastLists!Few
 KINDS = ("cbcast",)
 
-#: How many of its own multicasts a member may have that are not stable yet, and how many bytes; it begins no further
-#: one until some are. This bounds what each member holds of every other one in a view, however slow a member is, and so
-#: what a flush has to carry.
+#: How many unstable multicasts of its own a member may have, and how many bytes. This bounds what each member holds of
+#: every other one, however slow a member is, and so what a flush has to carry.
 UNSTABLE_MAX = 64
 UNSTABLE_BYTES_MAX = 1 << 21
 
-#: For how many lists of destinations a member keeps their order in mind.
-ROUTES_MAX = 1 << 8
-
-#: The bytes of smaller messages are not counted: UNSTABLE_MAX of them are few.
-COUNTED_BYTES_MIN = 1 << 10
+_ACKNOWLEDGE_LATER = SetTimer(timer=ACKNOWLEDGE, min_ms=ACKNOWLEDGE_MS[0], max_ms=ACKNOWLEDGE_MS[1])
+_ID = attrgetter("id")
 
 
-class Request(Struct, frozen=True, kw_only=True, gc=False):
+@frozen(kw_only=True)
+class Request:
     """A multicast that waits to begin: its content, its destinations (None for the whole view), its kind."""
 
     payload: Content
@@ -80,197 +74,268 @@ class Request(Struct, frozen=True, kw_only=True, gc=False):
     kind: Primitive
 
 
-_ACKNOWLEDGE_LATER = SetTimer(timer=ACKNOWLEDGE, min_ms=ACKNOWLEDGE_MS[0], max_ms=ACKNOWLEDGE_MS[1])
-_ID = attrgetter("id")
-_NOTHING: dict[Address, int] = {}
-
-
 def in_order(messages: Iterable[Message]) -> list[Message]:
-    """Messages in the order of their identifiers."""
-    found = list(messages)
-    if len(found) > 1:
-        found.sort(key=_ID)
-    return found
+    """The messages, sorted by identifier."""
+    return sorted(messages, key=_ID)
+
+
+def covered(context: Iterable[Predecessor], to: frozenset[Address]) -> list[Predecessor]:
+    """The context without these destinations, where a later message stands in for it.  Spec: CbcastLists!Covered."""
+    return [Predecessor(id=y.id, to=y.to - to, number=y.number) for y in context]
+
+
+def beyond(context: Iterable[Predecessor], to: frozenset[Address]) -> Predecessors:
+    """What is left of the context then.  Spec: CbcastLists!Beyond."""
+    return frozenset(x for x in covered(context, to) if x.to)
+
+
+def predecessor(m: Message) -> Predecessor:
+    """The entry by which later messages wait for m.  Spec: CbcastLists!Predecessor."""
+    return Predecessor(id=m.id, to=m.to, number=m.stamp.number)
+
+
+def behind(context: Iterable[Predecessor], m: Message) -> Predecessors:
+    """The context after a message has been added to it.  Spec: CbcastLists!Behind."""
+    return beyond(context, m.to) | {predecessor(m)}
+
+
+def told_by(m: Message) -> list[Predecessor]:
+    """What a message says about itself and its causes to whoever delivers it.  Spec: CbcastLists!ToldBy."""
+    return [*covered(m.stamp.after, m.to), predecessor(m)]
+
+
+def merged(one: Iterable[Predecessor], other: Iterable[Predecessor]) -> Predecessors:
+    """Both contexts, without the destinations that either of them knows as covered.  Spec: CbcastLists!Merged."""
+    both: dict[MessageId, Predecessor] = {}
+    for x in (*one, *other):
+        y = both.get(x.id, x)
+        both[x.id] = Predecessor(id=x.id, to=x.to & y.to, number=max(x.number, y.number))
+    return frozenset(x for x in both.values() if x.to)
 
 
 class CbcastListsMachine(FlushMachine):
     """One member of the views, which multicasts to destination lists in causal order.
 
-    Inputs: ``multicast``, ``flush``, ``packet_received``, ``told``, ``timer_fired``. Each returns its effects, to be
-    carried out in that order. The attributes bear the names of the TLA+ variables.
+    The inputs are ``multicast``, ``flush``, ``packet_received``, ``told`` and ``timer_fired``. Each returns its
+    effects, to be carried out in order. The attributes bear the names of the TLA+ variables.
+
+    Args:
+        who: The address of the member.
+        recording: Whether each action adds a record of itself to its effects.
     """
 
     kinds: tuple[str, ...] = KINDS
-    handlers: ClassVar[Handlers] = {
-        Data: lambda self, q, packet: self.receive(q, packet.message, packet.carried),
-        Flush: lambda self, q, packet: self.receive_flush(q, packet.view, packet.unstable),
-        Ready: lambda self, q, packet: self.receive_ready(q, packet.view),
-        Delivered: lambda self, q, packet: self.receive_acknowledgement(q, packet.view, packet.time),
-        Stability: lambda self, q, packet: self.receive_stability(q, packet.view, packet.number, packet.stable),
-    }
 
     __slots__ = (
-        "_bytes", "_context", "_routes", "_stable", "closing", "epoch", "flush_tickets", "heard", "large", "lent",
-        "outgoing", "sent", "time", "timer_set",
+        "closing", "context", "epoch", "flush_tickets", "heard", "large", "lent", "outgoing", "reached", "sent", "time",
+        "timer_set",
     )  # fmt: skip
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
-        self.received: Held = Held(who)
         self.time: dict[Address, int] = {}
-        self._context = Context(who)
+        self.context: Predecessors = frozenset()
         self.heard: dict[Address, dict[Address, int]] = {}
-        self.lent = Lent(who)
-        self.large = False  # Spec: CbcastLists!Large
+        self.lent: dict[Address, set[MessageId]] = {}  # by the member that has to be told; no entry is empty
         self.epoch = 0
         self.closing = False
+        self.large = False  # Spec: CbcastLists!Large
+        self.reached: set[Address] = set()  # in a large view: the destinations of its multicasts in this epoch
         self.sent = 0  # multicasts that have begun, over all views
         self.outgoing: deque[Request] = deque()
         self.flush_tickets: deque[tuple[int, int]] = deque()  # (ticket, number of the last multicast)
         self.timer_set = False
-        self._routes: dict[frozenset[Address], tuple[Address, ...]] = {}  # other destinations, in the order of the view
-        self._stable: set[MessageId] = set()  # the messages that were found stable, until they are forgotten
-        self._bytes: dict[MessageId, int] = {}  # how many bytes its own unstable multicasts have, if they are large
 
     # -- Inputs ---------------------------------------------------------------------------------
 
     def multicast(
         self, payload: Content, to: Iterable[Address] | None = None, kind: Primitive = "cbcast"
     ) -> list[ProcessEffect]:
-        """Multicast to these members of the view, or to all of it, without waiting.
+        """Multicast without waiting for the delivery.
 
-        Destinations that are no members when the multicast begins are left out.
-        Errors: ``InputError`` for a kind that this machine does not have.
+        Args:
+            payload: The content.
+            to: The destinations, or None for the whole view. Those that are no members when the multicast begins are
+                left out.
+            kind: One of ``kinds``.
+
+        Returns:
+            The effects.
+
+        Raises:
+            InputError: This machine has no such kind of multicast.
         """
         if kind not in self.kinds:
-            raise InputError(f"expected one of the kinds {', '.join(self.kinds)}; {kind!r} came")
+            raise InputError(f"unknown kind of multicast {kind!r}: use one of {', '.join(self.kinds)}")
         wanted = None if to is None else frozenset(to)
         if not self.outgoing and self.current and self.may_begin_now(kind, members := self._destinations(wanted)):
-            return self.begin_request(kind, members, payload) + self.settle()
+            return self.begin_request(kind, members, payload) + self.take_due_actions()
         self.outgoing.append(Request(payload=payload, to=wanted, kind=kind))
-        return self.settle()
+        return self.take_due_actions()
 
     def flush(self, ticket: int) -> list[ProcessEffect]:
-        """Ask for a ``CompleteFlush`` as soon as all multicasts so far are delivered at all their destinations."""
+        """Ask for a ``CompleteFlush`` with this ticket when all multicasts so far are delivered everywhere."""
         self.flush_tickets.append((ticket, self.sent + len(self.outgoing)))
-        return self.settle()
+        return self.take_due_actions()
 
     def told(self, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
-        """Take the next view that was agreed on; ``continuing`` are the members that were in the view before."""
-        return self.forward(view, continuing) + self.settle()
+        """Take the next view that was agreed on; ``continuing`` are its members that were in the view before."""
+        return self.forward(view, continuing) + self.take_due_actions()
 
     def packet_received(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        """Take a packet from q.
-
-        Errors: ``RemoteProtocolError`` for a packet that no correct member sends.
-        """
+        """Take a packet from q. Raises ``RemoteProtocolError`` for one that no correct member sends."""
         self.check(q, packet)
         return self.take(q, packet)
 
     def take(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        """Take a packet that has been checked."""
+        """Take a packet that has passed ``check``."""
         if self.from_excluded(q, packet):
             return self.discard(q)
-        return self.handlers.get(type(packet), _unknown)(self, q, packet) + self.settle()
+        return self.handle(q, packet) + self.take_due_actions()
 
     def timer_fired(self, timer: str) -> list[ProcessEffect]:
         """React to a timer that has fired; a stale one is ignored."""
         if timer != ACKNOWLEDGE or not self.timer_set:
             return []
         self.timer_set = False
-        if not self.may_acknowledge():
-            return self.settle()
-        return (self._tell_each() if self.large else self.acknowledge()) + self.settle()
+        effects: list[ProcessEffect] = []
+        if self.may_acknowledge() and self.large:
+            for q in sorted(self.to_tell()):
+                effects += self.tell_stability(q, self.recalled(q))
+        elif self.may_acknowledge():
+            effects += self.acknowledge()
+        return effects + self.take_due_actions()
 
     # -- Decisions ------------------------------------------------------------------------------
+
+    def has_delivered(self, id: MessageId) -> bool:
+        """Whether this member, a destination of the message, has delivered it.  Spec: CbcastLists!HasDelivered."""
+        return self.time.get(id.sender, 0) >= id.number
+
+    def delivered_at(self, q: Address, id: MessageId) -> bool:
+        """Whether q, a destination of the message, is known to have delivered it.  Spec: CbcastLists!Stable."""
+        delivered = self.time if q == self.who else self.heard.get(q)
+        return delivered is not None and delivered.get(id.sender, 0) >= id.number
+
+    def deliverable(self, m: Message) -> bool:
+        """Whether everything that the message waits for here has been delivered.  Spec: CbcastLists!Deliverable."""
+        if self.who not in m.to or self.has_delivered(m.id):
+            return False
+        for x in m.stamp.after:
+            if self.who in x.to and not self.has_delivered(x.id):
+                return False
+        return True
 
     def present(self, m: Message) -> bool:
         """Whether the message belongs to this member's view and epoch.  Spec: CbcastLists!Present."""
         return m.view == self.current and m.stamp.epoch == self.epoch
 
     @property
-    def context(self) -> Predecessors:
-        """What the next multicast has to wait for, and where."""
-        return frozenset(self._context.named.values())
-
-    @property
     def frozen(self) -> bool:
         """Whether no multicast may begin now.  Spec: CbcastLists!Frozen."""
-        return self.closing or self.blocked
+        return self.blocked or self.closing
 
-    def has_delivered(self, id: MessageId) -> bool:
-        """Whether this member, a destination of the message, has delivered it.  Spec: CbcastLists!HasDelivered."""
-        return self.time.get(id.sender, 0) >= id.number
-
-    def deliverable(self, m: Message) -> bool:
-        """Whether everything that the message waits for here has been delivered.  Spec: CbcastLists!Deliverable."""
-        who, time = self.who, self.time
-        if who not in m.to or time.get(m.id.sender, 0) >= m.id.number:
-            return False
-        for x in m.stamp.after:
-            if who in x.to and time.get(x.id.sender, 0) < x.id.number:
-                return False
-        return True
+    def cbcasts(self) -> Iterable[Message]:
+        """The CBCASTs that this member holds; those that it has delivered may be left out."""
+        return [m for m in self.received.values() if m.stamp.kind == "cbcast"]
 
     def ready(self) -> list[Message]:
-        """The messages that may be delivered now.  Spec: CbcastLists!Ready."""
-        held = self.received.cbcasts
-        return in_order([m for m in held.values() if self.present(m) and self.deliverable(m)]) if held else []
+        """The CBCASTs that may be delivered now.  Spec: CbcastLists!Ready."""
+        return in_order([m for m in self.cbcasts() if self.present(m) and self.deliverable(m)])
 
     def stable(self, m: Message) -> bool:
         """Whether the message is known to be delivered at all its destinations.  Spec: CbcastLists!Stable."""
-        return m.view == self.current and self.lacking(m) is None
-
-    def lacking(self, m: Message) -> Address | None:
-        """A destination that is not known to have delivered the message, if there is one."""
-        sender, number, heard = m.id.sender, m.id.number, self.heard
-        for q in m.to:  # what a member has heard of itself, it has delivered
-            if heard.get(q, _NOTHING).get(sender, 0) < number and (q != self.who or self.time.get(sender, 0) < number):
-                return q
-        return None
+        return m.view == self.current and all(self.delivered_at(q, m.id) for q in m.to)
 
     def names_pending(self, m: Message) -> bool:
         """Whether the message names one that this member has yet to deliver.  Spec: CbcastLists!NamesPending."""
-        held, time = self.received, self.time
-        for x in m.stamp.after:
-            if time.get(x.id.sender, 0) < x.id.number and x.id in held and self.who in held[x.id].to:
-                return True
-        return False
+        named = [self.received[x.id] for x in m.stamp.after if x.id in self.received]
+        return any(self.who in y.to and not self.has_delivered(y.id) for y in named)
 
-    def held_back(self) -> bool:
-        """Whether this member must wait for one of its multicasts to become stable before it begins another.
+    def forgettable(self) -> set[MessageId]:
+        """The messages that need not be held any longer.  Spec: CbcastLists!Forget."""
+        return {m.id for m in self.received.values() if self.stable(m) and not self.names_pending(m)}
 
-        The specification says when ``Multicast`` may be taken, not that it must be: so this machine may wait longer.
-        """
-        if len(self.received.own) >= UNSTABLE_MAX:
-            return True
-        return sum(self._bytes.values()) >= UNSTABLE_BYTES_MAX if self._bytes else False
+    def pending(self, context: Iterable[Predecessor]) -> Predecessors:
+        """The context, without this member where it has delivered the message.  Spec: CbcastLists!Pending."""
+        left = [replace(y, to=y.to - {self.who}) if self.has_delivered(y.id) else y for y in context]
+        return frozenset(x for x in left if x.to)
+
+    def unforgotten(self, context: Iterable[Predecessor]) -> Predecessors:
+        """The context, without the messages that are not held any more.  Spec: CbcastLists!Unforgotten."""
+        return frozenset(x for x in context if x.id in self.received)
+
+    def context_after_multicast(self, m: Message) -> Predecessors:
+        """The context when this member has multicast m.  Spec: CbcastLists!Begin."""
+        return self.pending(behind(self.context, m))
+
+    def context_after_delivery(self, m: Message) -> Predecessors:
+        """The context when this member has delivered m.  Spec: CbcastLists!Complete."""
+        return self.pending(self.unforgotten(merged(self.context, told_by(m))))
 
     def settled(self) -> bool:
         """Whether this member waits for none of its own multicasts.  Spec: CbcastLists!Settled."""
-        for x in self._context.named.values():
+        for x in self.context:
             if self.who in x.to:
                 return False
         return True
 
+    def own(self) -> Collection[MessageId]:
+        """The multicasts of this member that it still holds.  Spec: CbcastLists!Flushed."""
+        return [id for id in self.received if id.sender == self.who]
+
+    def own_bytes(self) -> int:
+        """About how many bytes these have together."""
+        return sum(weight(self.received[id].payload) for id in self.own())
+
+    def held_back(self) -> bool:
+        """Whether this member must wait for one of its multicasts to become stable before it begins another.
+
+        The specification says when ``Multicast`` may be taken, not that it must be, so this machine may wait longer.
+        """
+        return len(self.own()) >= UNSTABLE_MAX or self.own_bytes() >= UNSTABLE_BYTES_MAX
+
+    def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
+        """Whether this member's earlier multicasts allow one of this kind.  Spec: CbcastLists!Multicast."""
+        return kind != "cbcast" or self.who not in to or self.settled()
+
     def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
         """The messages that a multicast to these destinations carries.  Spec: CbcastLists!Carried."""
-        lists = self.received.lists
-        if not lists or (len(lists) == 1 and to in lists) or all([to <= others for others in lists]):
-            return ()
         unstable = [m for m in self.received.values() if m.view == self.current and not self.stable(m)]
         return tuple(in_order(unstable)) if any(not to <= m.to for m in unstable) else ()
+
+    def lending(self, m: Message, carried: Iterable[Message]) -> list[tuple[MessageId, Address]]:
+        """Who gets a copy of what with m, and must be told when it is stable.  Spec: CbcastLists!Lending."""
+        others = m.to - {self.who}
+        return [(m.id, q) for q in others] + [(x.id, q) for x in carried for q in others - x.to - {x.id.sender}]
+
+    def recalled(self, q: Address) -> tuple[MessageId, ...]:
+        """The messages that this member has lent to q, and has forgotten since.  Spec: CbcastLists!Recalled."""
+        return tuple(sorted([id for id in self.lent.get(q, ()) if id not in self.received]))
+
+    def to_tell(self) -> set[Address]:
+        """The members of a large view for which there is news.  Spec: CbcastLists!TellStability."""
+        unacknowledged = {q for q, _ in self.time.items() - self.heard[self.who].items() if q != self.who}
+        return unacknowledged | {q for q, ids in self.lent.items() if not ids <= self.received.keys()}
+
+    def may_acknowledge(self) -> bool:
+        """Whether there is something new to tell the other members.  Spec: CbcastLists!Acknowledgements."""
+        if self.blocked:
+            return False
+        return bool(self.to_tell()) if self.large else self.heard[self.who] != self.time
 
     # -- Actions --------------------------------------------------------------------------------
 
     @action("CbcastLists!Multicast")
     def begin_multicast(self, n: int, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
         """Multicast the n-th message of this member to these destinations."""
+        assert self.may_begin("cbcast", to)
         return self.begin(n, to, payload, self.stamp("cbcast", 0), at_once=self.who in to)
 
     @action("CbcastLists!Deliver")
     def deliver(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message that has nothing left to wait for."""
+        assert self.present(m)
         return self.complete(m)
 
     @action("CbcastLists!Install")
@@ -283,18 +348,22 @@ class CbcastListsMachine(FlushMachine):
         """Tell the other members of a small view what has been delivered here."""
         assert self.may_acknowledge()
         self.heard[self.who] = dict(self.time)
-        return self.send(self.views[self.current].members, Delivered(view=self.current, time=self._time()))
+        packet = Delivered(view=self.current, time=tuple(sorted(self.time.items())))
+        return self.send(self.views[self.current].members, packet)
 
     @action("CbcastLists!ReceiveAcknowledgement")
     def receive_acknowledgement(self, q: Address, k: int, time: tuple[tuple[Address, int], ...]) -> list[ProcessEffect]:
         """Learn what q has delivered, unless the view is over; q may be in the next view already."""
         if k >= self.current:
-            self._hear(q, time)
+            self.hear(q, time)
         return []
 
     @action("CbcastLists!TellStability")
     def tell_stability(self, q: Address, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
-        """Tell a member of a large view how much of its own was delivered here, and what of its copies is stable."""
+        """Tell a member of a large view how many of its messages were delivered here, and which copies are stable."""
+        assert self.large
+        if still_lent := self.lent.pop(q, set()).difference(stable):
+            self.lent[q] = still_lent
         if number := self.time.get(q, 0):
             self.heard[self.who][q] = number
         return self.send((q,), Stability(view=self.current, number=number, stable=stable))
@@ -303,26 +372,23 @@ class CbcastListsMachine(FlushMachine):
     def receive_stability(self, q: Address, k: int, number: int, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
         """Learn that, unless the view is over: the destinations of a stable message have delivered it."""
         if k >= self.current:
-            self._hear(q, ((self.who, number),))
+            self.hear(q, ((self.who, number),))
             for m in [self.received[id] for id in stable if id in self.received]:
                 for destination in m.to - {self.who}:
-                    self._hear(destination, ((m.id.sender, m.id.number),))
+                    self.hear(destination, ((m.id.sender, m.id.number),))
         return []
 
     @action("CbcastLists!Forget")
     def forget(self) -> list[ProcessEffect]:
         """Forget the stable messages."""
-        stable, self._stable = self._forgettable(), set()
-        self.received.forget(stable)
-        self._context.forget(stable)
-        for id in self._bytes.keys() & stable:
-            del self._bytes[id]
+        stable = self.forgettable()
+        assert stable
+        self.drop(stable)
+        self.context = frozenset([x for x in self.context if x.id not in stable])
         self.forget_numbers(stable)
-        if self.large:
-            self.lent.forgotten(stable)
         return []
 
-    # -- For the protocols above ----------------------------------------------------------------
+    # -- Parts of actions, also of those above --------------------------------------------------
 
     def stamp(self, kind: Primitive, clock: int) -> Stamp:
         """The ordering information of a multicast that begins now.  Spec: CbcastLists!Stamp."""
@@ -336,92 +402,115 @@ class CbcastListsMachine(FlushMachine):
         m = Message(id=MessageId(self.who, n), view=self.current, payload=payload, to=to, stamp=stamp)
         carried = self.carried(to)
         self.sent = n
-        self.hold_own(m)
-        if self.large:
-            self.lent.lend(m, carried)
+        self.store(m)
         effects: list[ProcessEffect] = [RecordMulticast(message=m)]
         if at_once:
-            self.time[self.who] = n
-            self._delivered(m)
+            self.count_delivery(m)
             effects.append(Deliver(message=m))
-        self._context.multicast(m, at_once=at_once)
-        return effects + self.send(self._in_order(to), Data(view=self.current, message=m, carried=carried))
-
-    def keep(self, messages: Iterable[Message]) -> None:
-        """Hold these messages and no others, with nothing to wait for."""
-        messages = tuple(messages)
-        self.received = Held(self.who)
-        self._context = Context(self.who)
+        self.context = self.context_after_multicast(m)
         if self.large:
-            self.lent = Lent(self.who)
-        self._hold(messages)
-        self._bytes = {id: self._bytes[id] for id in self._bytes.keys() & self.received.keys()}
-
-    def _hold(self, messages: tuple[Message, ...]) -> None:
-        for m in messages:
-            if m.view >= self.current:
-                self.received.hold(m.id, m)
-                if self.has_delivered(m.id):
-                    self.received.delivered(m.id)
-                    self.received.unsure[m.id] = m
-
-    def hold_own(self, m: Message) -> None:
-        """Hold a multicast of this member until it is stable."""
-        self.received.hold(m.id, m)
-        if (size := weight(m.payload)) >= COUNTED_BYTES_MIN:
-            self._bytes[m.id] = size
+            self.reached |= to
+            for id, q in self.lending(m, carried):
+                self.lent.setdefault(q, set()).add(id)
+        return effects + self.send(tuple(sorted(to)), Data(view=self.current, message=m, carried=carried))
 
     def complete(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message, and wait for it no longer.  Spec: CbcastLists!Complete."""
-        self.time[m.id.sender] = m.id.number
-        self._delivered(m)
-        self._context.delivered(m, self.received)
+        assert self.deliverable(m)
+        self.count_delivery(m)
+        self.context = self.context_after_delivery(m)
         return [Deliver(message=m)]
+
+    def count_delivery(self, m: Message) -> None:
+        """Advance ``time`` to a message that is being delivered."""
+        self.time[m.id.sender] = m.id.number
+
+    def hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
+        """Note that q has delivered at least so much.  Spec: CbcastLists!Latest."""
+        heard = self.heard.setdefault(q, {})
+        for sender, number in time:
+            if number > heard.get(sender, 0):
+                heard[sender] = number
 
     def enter(self) -> list[ProcessEffect]:
         """Install the next view, with nothing to wait for.  Spec: CbcastLists!Install."""
         assert not self.ready()
         before = self.view
         view = self.advance()
-        self._forget_departed(before, view)
+        self.begin_epoch(0)
+        self.forget_departed(before, view)
         self.heard[self.who] = dict(self.time)
-        self._routes.clear()
         self.large = len(view.members) > ACKNOWLEDGE_SITES
-        self.epoch = 0
-        self.closing = False
         return [InstallView(view=view)]
 
-    def forget_numbers(self, ids: Collection[MessageId]) -> None:
+    def begin_epoch(self, epoch: int) -> None:
+        """Reset what lasts for one epoch only."""
+        self.context = frozenset()
+        self.lent, self.reached = {}, set()
+        self.epoch = epoch
+        self.closing = False
+
+    def forget_departed(self, before: View | None, view: View) -> None:
+        """Forget how much was delivered of the members that are gone.  Spec: CbcastLists!Departed."""
+        for q in set(before.members if before else ()) - set(view.members):
+            self.heard.pop(q, None)
+            for numbers in (self.time, *self.heard.values()):
+                numbers.pop(q, None)
+
+    def forget_numbers(self, ids: Collection[MessageId] | None = None) -> None:
         """Forget what is known of the numbers of these messages; here there are none.  Spec: Abcast!ForgetNumbers."""
 
+    # -- Choosing the next action ---------------------------------------------------------------
+
     def handle(self, q: Address, packet: Packet) -> list[ProcessEffect]:
-        """Take the action that a packet from a member asks for."""
-        return self.handlers.get(type(packet), _unknown)(self, q, packet)
+        """Take the action that receives this packet."""
+        match packet:
+            case Data():
+                return self.receive(q, packet.message, packet.carried)
+            case Delivered():
+                return self.receive_acknowledgement(q, packet.view, packet.time)
+            case Stability():
+                return self.receive_stability(q, packet.view, packet.number, packet.stable)
+            case Flush():
+                return self.receive_flush(q, packet.view, packet.unstable)
+            case Ready():
+                return self.receive_ready(q, packet.view)
+            case _:
+                raise InputError(f"{type(self).__name__} has no action for {packet}: give it to the protocol it is of")
+
+    def take_due_actions(self) -> list[ProcessEffect]:
+        """Take actions until none is enabled. Then return from calls of ``flush``, and plan an acknowledgement."""
+        effects: list[ProcessEffect] = []
+        while (taken := self.next_action()) is not None:
+            effects += taken
+        if self.flush_tickets:
+            effects += self.complete_flushes()
+        if not self.timer_set and self.may_acknowledge():
+            self.timer_set = True
+            effects.append(_ACKNOWLEDGE_LATER)
+        return effects
+
+    settle = take_due_actions  # TEMPORARY
 
     def next_action(self) -> list[ProcessEffect] | None:
-        """Take one action that is due, if there is one."""
+        """Take one enabled action and return its effects; return None if there is none."""
         if (taken := self.act_on_messages()) is not None:
             return taken
-        if (self.known > self.current or self.received.unsure) and (taken := self.act_on_flush()) is not None:
+        if (taken := self.act_on_flush()) is not None:
             return taken
-        return self.act_on_requests() if self.outgoing else None
+        return self.act_on_requests()
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
-        """Take one action with a message that is held, if one is due: deliver the first of those that are ready."""
-        first = None
-        for m in self.received.cbcasts.values():
-            if (first is None or m.id < first.id) and self.present(m) and self.deliverable(m):
-                first = m
-        return None if first is None else self.deliver(first)
+        """Take one enabled action on the held messages, if there is one. The protocols above add theirs."""
+        return self.deliver(ready[0]) if (ready := self.ready()) else None
 
     def act_on_flush(self) -> list[ProcessEffect] | None:
-        """Take one action of the flush, or forget what is stable, if one is due."""
-        if self.known > self.current:
-            if (k := self.to_confirm()) is not None:
-                return self.confirm(k)
-            if self.may_install():
-                return self.install()
-        return self.forget() if self._forgettable() else None
+        """Take a step of the flush, or else forget what is stable, if that is enabled."""
+        if self.blocked and (k := self.to_confirm()) is not None:
+            return self.confirm(k)
+        if self.blocked and self.may_install():
+            return self.install()
+        return self.forget() if self.forgettable() else None
 
     def act_on_requests(self) -> list[ProcessEffect] | None:
         """Begin the multicast that has waited longest, if it may begin."""
@@ -431,148 +520,50 @@ class CbcastListsMachine(FlushMachine):
         return self.begin_request(request.kind, self._destinations(request.to), request.payload)
 
     def may_begin_next(self) -> bool:
-        """Whether there is a multicast that waits, and the one that has waited longest may begin."""
+        """Whether a multicast is waiting, and the first one may begin."""
         if not self.outgoing or not self.current:
             return False
         return self.may_begin_now(self.outgoing[0].kind, self._destinations(self.outgoing[0].to))
 
     def may_begin_now(self, kind: str, to: frozenset[Address]) -> bool:
         """Whether a multicast of this kind to these members may begin, if none waits before it."""
-        return not (self.closing or self.blocked or self.held_back()) and self.may_begin(kind, to)
-
-    def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        """Whether a multicast of this kind may begin, as far as this member's earlier multicasts are concerned."""
-        return self.settled() or self.who not in to
+        return not self.frozen and not self.held_back() and self.may_begin(kind, to)
 
     def begin_request(self, kind: Primitive, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
-        """Begin a multicast of this kind."""
+        """Take the action that begins a multicast of this kind."""
         return self.begin_multicast(self.sent + 1, to, payload)
 
-    def settle(self) -> list[ProcessEffect]:
-        """Take every action that is due, until none is left."""
-        effects: list[ProcessEffect] = []
-        while (taken := self.next_action()) is not None:
-            effects += taken
-        return self.follow_up(effects)
-
-    def follow_up(self, effects: list[ProcessEffect]) -> list[ProcessEffect]:
-        """Add what follows when no action is due: calls of ``flush`` return, and an acknowledgement is planned."""
-        if self.flush_tickets:
-            effects += self._complete_flushes()
-        if not self.timer_set and self.may_acknowledge():
-            self.timer_set = True
-            effects.append(_ACKNOWLEDGE_LATER)
-        return effects
-
-    def may_acknowledge(self) -> bool:
-        """Whether there is something new to tell the other members."""
-        if not 0 < self.current == self.known:
-            return False
-        if self.large:
-            return bool(self.lent.recalled or self._unacknowledged())
-        return self.heard[self.who] != self.time
-
-    def snapshot(self) -> dict[str, Any]:
-        """The variables of the member under their TLA+ names; ``lent`` only in a large view."""
-        return super().snapshot() | {
-            **({"lent": self.lent.as_json()} if self.large else {}),
-            "time": {str(q): n for q, n in sorted(self.time.items())},
-            "context": [_predecessor(x) for x in sorted(self.context, key=lambda x: x.id)],
-            "heard": {str(q): {str(r): n for r, n in sorted(t.items())} for q, t in sorted(self.heard.items())},
-            "epoch": self.epoch,
-            "closing": self.closing,
-        }
-
-    # -- Helpers --------------------------------------------------------------------------------
-
-    def _destinations(self, to: frozenset[Address] | None) -> frozenset[Address]:
-        """Those of these that are members; all members for None."""
-        members = self._members[self.current]
-        return members if to is None else to if to <= members else to & members
-
-    def _delivered(self, m: Message) -> None:
-        """Note that a message was delivered here, so that it may be stable."""
-        held = self.received
-        held.delivered(m.id)
-        (held.unsure if (q := self.lacking(m)) is None else held.lacking[q])[m.id] = m
-
-    def _forget_departed(self, before: View | None, view: View) -> None:
-        """Forget how much was delivered of the members that are gone.  Spec: CbcastLists!Departed."""
-        for q in set(before.members if before else ()) - set(view.members):
-            self.heard.pop(q, None)
-            for numbers in (self.time, *self.heard.values()):
-                numbers.pop(q, None)
-
-    def _hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
-        """Note that q has delivered so much, if not more.  Spec: CbcastLists!Latest."""
-        heard = self.heard.setdefault(q, {})
-        for sender, number in time:
-            if number > heard.get(sender, 0):
-                heard[sender] = number
-        self.received.heard_from(q)
-
-    def _unacknowledged(self) -> set[Address]:
-        """The other members of which more was delivered here than they were told."""
-        return {q for q, _ in self.time.items() - self.heard[self.who].items() if q != self.who}
-
-    def _tell_each(self) -> list[ProcessEffect]:
-        """Tell each member of a large view what concerns it, if anything does."""
-        effects: list[ProcessEffect] = []
-        senders = self._unacknowledged()
-        for q in sorted(senders | self.lent.recalled.keys()):
-            if (stable := self.lent.recall(q, self.received)) or q in senders:
-                effects += self.tell_stability(q, stable)
-        return effects
-
-    def _time(self) -> tuple[tuple[Address, int], ...]:
-        return tuple(sorted(self.time.items()))
-
-    def delivered_at(self, q: Address, id: MessageId) -> bool:
-        """Whether q, a destination of the message, is known to have delivered it."""
-        delivered = self.time if q == self.who else self.heard.get(q)
-        return delivered is not None and delivered.get(id.sender, 0) >= id.number
-
-    def _in_order(self, to: frozenset[Address]) -> tuple[Address, ...]:
-        if (route := self._routes.get(to)) is None:
-            if len(self._routes) >= ROUTES_MAX:
-                self._routes.clear()
-            route = self._routes[to] = tuple([q for q in self.views[self.current].members if q in to and q != self.who])
-        return route
-
-    def _forgettable(self) -> set[MessageId]:
-        """The messages that are stable, without those that name one which is still to be delivered here.
-
-        A message that was delivered here names none: its causes have come first.
-        """
-        held, stable = self.received, self._stable
-        unsure, held.unsure = held.unsure, {}
-        for id, m in unsure.items():
-            if m.view != self.current:
-                held.unsure[id] = m
-            elif (q := self.lacking(m)) is not None:
-                held.lacking[q][id] = m
-            elif self.who in m.to or not self.names_pending(m):
-                stable.add(id)
-            else:
-                held.unsure[id] = m
-        return stable
-
-    def _complete_flushes(self) -> list[ProcessEffect]:
+    def complete_flushes(self) -> list[ProcessEffect]:
         """Complete the calls of ``flush`` whose multicasts are stable.  Spec: CbcastLists!Flushed."""
         effects: list[ProcessEffect] = []
         while self.current and self.flush_tickets:
             ticket, number = self.flush_tickets[0]
-            waits = self.sent < number or any(id.number <= number for id in self.received.own)
-            if waits:
+            if self.sent < number or any(id.number <= number for id in self.own()):
                 break
             self.flush_tickets.popleft()
             effects.append(CompleteFlush(ticket=ticket))
         return effects
 
+    def snapshot(self) -> dict[str, Any]:
+        """The variables of the member under their TLA+ names; ``lent`` only in a large view."""
+        lent = sorted((id, q) for q, ids in self.lent.items() for id in ids)
+        return super().snapshot() | {
+            **({"lent": [[str(id), str(q)] for id, q in lent]} if self.large else {}),
+            "time": {str(q): n for q, n in sorted(self.time.items())},
+            "context": [_as_json(x) for x in sorted(self.context, key=_ID)],
+            "heard": {str(q): {str(r): n for r, n in sorted(t.items())} for q, t in sorted(self.heard.items())},
+            "epoch": self.epoch,
+            "closing": self.closing,
+        }
 
-def _unknown(machine: CbcastListsMachine, q: Address, packet: object) -> list[ProcessEffect]:
-    raise InputError(f"expected a packet of CbcastLists or Flush; {packet} came")
+    def _destinations(self, to: frozenset[Address] | None) -> frozenset[Address]:
+        """Those of these addresses that are members; all members for None."""
+        members = self._members[self.current]
+        return members if to is None else to if to <= members else to & members
 
 
-def _predecessor(x: Predecessor) -> dict[str, Any]:
+def _as_json(x: Predecessor) -> dict[str, Any]:
     return {"id": str(x.id), "to": sorted(str(q) for q in x.to), "number": x.number}
+
+
+keep_old_names(__name__)

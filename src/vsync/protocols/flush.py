@@ -9,8 +9,9 @@ The site tells a process of the agreed views one after the other. When a process
 If another member fails meanwhile, view k may never complete. Then view k + 1 does, and its flush includes that of k.
 The head of the TLA+ module says why there are two rounds.
 
-The class holds the part of a process's state that the flush needs. The protocol above it (``cbcast``) decides what is
-delivered; it calls ``disseminate`` to send and ``advance`` to install.
+The class holds the part of a process's state that the flush needs. The protocol above it decides what is delivered,
+and calls ``advance`` to install the next view. In a site that protocol is ``cbcast_lists``, with ``abcast`` and
+``gbcast`` on top of it. ``cbcast`` is the simpler protocol for a single group, which sites do not run.
 
 Spec: Flush.
 Paper: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper, Stephenson 1991.
@@ -18,10 +19,10 @@ Paper: Birman and Joseph 1987, sections 2.4 and 3.1; Birman, Schiper, Stephenson
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from itertools import repeat
 from operator import attrgetter
-from typing import Any, ClassVar
+from typing import Any
 
 from vsync.actions import action
 from vsync.effects import ProcessEffect, Send
@@ -30,25 +31,19 @@ from vsync.messages import Data, Flush, Message, Packet, Ready, messages_in
 from vsync.types import Address, MessageId, View
 
 Mark = tuple[Address, int]
-Rules = dict[type, Callable[[Any, Address, Any], bool]]
-"""For a class of packets: whether a correct member may send this one, if that depends on more than its view."""
 
 _ID = attrgetter("id")
 
 
 class FlushMachine:
-    """The flush protocol of one process.
+    """The flush protocol of one process. The attributes bear the names of the TLA+ variables.
 
-    Arguments: ``who`` is the address of the process; with ``recording``, actions record their trace lines. The
-    attributes bear the names of the TLA+ variables.
+    Args:
+        who: The address of the process.
+        recording: Whether each action adds a record of itself to its effects.
     """
 
-    rules: ClassVar[Rules] = {
-        Data: lambda self, q, packet: packet.message.id.sender == q and self.are_of_its_view(packet),
-        Flush: lambda self, q, packet: self.are_of_earlier_views(packet),
-    }
-
-    # With those of the machines above, they are more than Python finds quickly without slots.
+    # With the attributes of the subclasses there are too many for Python to look up quickly without slots.
     __slots__ = (
         "_continuing", "_members", "current", "flushes", "known", "readies", "received", "recording", "views", "who",
     )  # fmt: skip
@@ -88,8 +83,17 @@ class FlushMachine:
         k = packet.view
         if not k > 0 or (k in self._members and q not in self._members[k]):
             return False
-        rule = self.rules.get(type(packet))
-        return rule is None or rule(self, q, packet)
+        return self.may_send(q, packet)
+
+    def may_send(self, q: Address, packet: Packet) -> bool:
+        """Whether a member q of the packet's view may send it.  Spec: Flush!Genuine."""
+        match packet:
+            case Data():
+                return packet.message.id.sender == q and self.are_of_its_view(packet)
+            case Flush():
+                return self.are_of_earlier_views(packet)
+            case _:
+                return True
 
     def are_of_its_view(self, packet: Packet) -> bool:
         """Whether all messages in a packet were multicast in its view, by members."""
@@ -109,7 +113,7 @@ class FlushMachine:
     @property
     def blocked(self) -> bool:
         """Whether multicasts must wait, because the next view is not installed yet.  Spec: Flush!Blocked."""
-        return self.current == 0 or self.current < self.known
+        return not 0 < self.current == self.known
 
     def has_flushes(self, k: int) -> bool:
         """Whether ``Flush(k)`` has come from all members that continue into k.  Spec: Flush!HasFlushes."""
@@ -121,10 +125,7 @@ class FlushMachine:
 
     def may_install(self) -> bool:
         """Whether the flush of some later view is complete.  Spec: Flush!MayInstall."""
-        for k in self._awaited():
-            if self.has_readies(k):
-                return True
-        return False
+        return any(map(self.has_readies, self._awaited()))
 
     def to_confirm(self) -> int | None:
         """A view for which the process may send ``Ready`` now, if there is one.  Spec: Flush!Confirm."""
@@ -142,20 +143,20 @@ class FlushMachine:
     @action("Flush!Receive")
     def receive(self, q: Address, message: Message, carried: tuple[Message, ...] = ()) -> list[ProcessEffect]:
         """Take a message from its sender q, with the other messages that it carries."""
-        self._hold((*carried, message))
+        self.hold((*carried, message))
         return []
 
     @action("Flush!Forward")
     def forward(self, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
         """Take the next agreed view: stop multicasting, and send all messages held.
 
-        Arguments: the view; its members that were also in the view before.
-        Errors: ``LocalProtocolError`` if a view was skipped, or if this process is not a member.
+        ``continuing`` are its members that were also in the view before. Raises ``LocalProtocolError`` if a view was
+        skipped, or if this process is not a member.
         """
         if self.who not in view.members or (self.known and view.id != self.known + 1):
             raise LocalProtocolError(
-                f"{self.who} knows view {self.known} and can be told of the next view that it is a member "
-                f"of; view {view.id} with members {view.members} came"
+                f"{self.who} cannot take view {view.id} with members {view.members} after view {self.known}: "
+                "give it each view that it is a member of, in order"
             )
         k = view.id
         self.known = k
@@ -171,7 +172,7 @@ class FlushMachine:
     @action("Flush!ReceiveFlush")
     def receive_flush(self, q: Address, k: int, unstable: tuple[Message, ...]) -> list[ProcessEffect]:
         """Take ``Flush(k)`` from q, with all messages that q held."""
-        self._hold(unstable)
+        self.hold(unstable)
         if k > self.current:
             self.flushes.add((q, k))
         return []
@@ -202,7 +203,7 @@ class FlushMachine:
         """Send a message of this process to the other members, and keep a copy.  Spec: Flush!Disseminate."""
         assert not self.blocked
         assert message.view == self.current
-        self.received[message.id] = message
+        self.store(message)
         return self.send(self.views[self.current].members, Data(view=self.current, message=message))
 
     def advance(self) -> View:
@@ -218,6 +219,26 @@ class FlushMachine:
         self._continuing = {number: stay for number, stay in self._continuing.items() if number >= k}
         return self.views[k]
 
+    def hold(self, messages: Iterable[Message]) -> None:
+        """Add these messages to those held, unless their view is over.  Spec: Flush!Holding."""
+        for message in messages:
+            if message.view >= self.current:
+                self.store(message)
+
+    def send(self, to: tuple[Address, ...], packet: Packet) -> list[ProcessEffect]:
+        """Send a packet to these processes, but not to this one.  Spec: Flush!SendTo."""
+        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to
+        return [Send(to=others, packet=packet)] if others else []
+
+    def store(self, message: Message) -> None:
+        """Put a message into ``received``, in place of an earlier copy."""
+        self.received[message.id] = message
+
+    def drop(self, ids: Iterable[MessageId]) -> None:
+        """Take messages out of ``received``."""
+        for id in ids:
+            del self.received[id]
+
     def keep(self, messages: Iterable[Message]) -> None:
         """Hold these messages and no others."""
         self.received = {m.id: m for m in messages}
@@ -226,8 +247,7 @@ class FlushMachine:
         """Raise ``RemoteProtocolError`` for a packet that no correct process q sends to this one."""
         if not self.genuine(q, packet):
             raise RemoteProtocolError(
-                f"expected from {q} what a member of view {packet.view} sends to {self.who}, in its own name; "
-                f"{packet} came: drop it"
+                f"{q} sent {self.who} a packet that no correct member of view {packet.view} sends: {packet}. Drop it"
             )
 
     def snapshot(self) -> dict[str, Any]:
@@ -251,12 +271,3 @@ class FlushMachine:
         """The views that the process was told of and has not installed, latest first."""
         first = self.current + 1 if self.current else min(self.views, default=1)
         return range(self.known, first - 1, -1)
-
-    def _hold(self, messages: tuple[Message, ...]) -> None:
-        for message in messages:
-            if message.view >= self.current:
-                self.received[message.id] = message
-
-    def send(self, to: tuple[Address, ...], packet: Packet) -> list[ProcessEffect]:
-        others = tuple(filter(self.who.__ne__, to)) if self.who in to else to
-        return [Send(to=others, packet=packet)] if others else []

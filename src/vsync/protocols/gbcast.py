@@ -19,49 +19,48 @@ Paper: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communic
 from __future__ import annotations
 
 from itertools import filterfalse, repeat
-from typing import Any, ClassVar
+from typing import Any, assert_never
 
 from vsync.actions import action
+from vsync.compat import keep_old_names
 from vsync.effects import BeginEpoch, Deliver, ProcessEffect, RecordMulticast
-from vsync.messages import AllSettled, Close, Content, Handover, Message, Primitive, Settled, Taken
+from vsync.messages import AllSettled, Close, Content, Handover, Message, Packet, Primitive, Settled, Taken
 from vsync.protocols.abcast import AbcastMachine
-from vsync.protocols.cbcast_lists import Handlers
-from vsync.protocols.flush import Rules
 from vsync.types import Address, MessageId
 
 Mark = tuple[Address, int, int]
+EpochPacket = Close | Settled | Handover | Taken | AllSettled
 
 
 class GbcastMachine(AbcastMachine):
     """One member of the views, with all kinds of multicast.
 
-    The attributes bear the names of the TLA+ variables.
+    It has the arguments and inputs of ``CbcastListsMachine``. The attributes bear the names of the TLA+ variables.
     """
 
     kinds: tuple[str, ...] = ("cbcast", "abcast", "uniform", "gbcast")
-    handlers: ClassVar[Handlers] = AbcastMachine.handlers | {
-        Close: lambda self, q, packet: self.receive_close(q, packet.view, packet.epoch, packet.messages),
-        Settled: lambda self, q, packet: self.receive_settle(q, packet.view, packet.epoch),
-        Handover: lambda self, q, packet: self.receive_handover(q, packet.view, packet.epoch, packet.messages),
-        Taken: lambda self, q, packet: self.receive_taken(q, packet.view, packet.epoch),
-        AllSettled: lambda self, q, packet: self.receive_all_settled(q, packet.view, packet.epoch),
-    }
-    rules: ClassVar[Rules] = {
-        **AbcastMachine.rules,
-        **dict.fromkeys((Close, Handover), lambda self, q, packet: self.are_of_its_view(packet)),
-        AllSettled: lambda self, q, packet: self.may_speak_for_all(q, packet.view),
-    }
 
-    __slots__ = ("_marks", "_own", "awaited", "closes", "patient", "settles")
+    __slots__ = ("_marks", "_own", "awaited", "closes", "is_kept_open", "settles")
 
     def __init__(self, who: Address, *, recording: bool = True) -> None:
         super().__init__(who, recording=recording)
         self.closes: set[Mark] = set()
         self.settles: set[Mark] = set()
         self.awaited: set[Address] = set()
-        self.patient = False  # whether the protocols above may have something to begin first (``go_on``)
-        self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch
+        self.is_kept_open = False  # whether the layer above has a multicast to begin before the epoch closes
+        self._marks: frozenset[Mark] = frozenset()  # those of all members for this epoch.  Spec: Gbcast!Mark
         self._own: Mark = (who, 0, 0)
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def keep_epoch_open(self, wanted: bool) -> None:
+        """Say whether the layer above has a multicast to begin before this member joins in closing an epoch."""
+        self.is_kept_open = wanted
+
+    def allow_close(self) -> list[ProcessEffect]:
+        """Close the epoch if others are closing it: the layer above has begun what it could."""
+        self.is_kept_open = False
+        return self.take_due_actions() if self.to_close() else []
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -76,21 +75,23 @@ class GbcastMachine(AbcastMachine):
 
     def contacts(self) -> frozenset[Address]:
         """To whom this member of a large view has sent something that may matter.  Spec: Gbcast!Contacts, or more."""
-        return frozenset(self.lent.reached.union([id.sender for id in self.proposals]) - {self.who})
+        return frozenset(self.reached.union([id.sender for id in self.proposals]) - {self.who})
 
-    def may_speak_for_all(self, q: Address, k: int) -> bool:
-        """Whether q is the gatherer of view k, as far as this member knows.  Spec: Gbcast!GenuineForAll."""
-        return k not in self.views or q == self.views[k].members[0]
+    def may_send(self, q: Address, packet: Packet) -> bool:
+        """Only the gatherer of a view speaks for all its members.  Spec: Gbcast!GenuineForAll."""
+        if not isinstance(packet, EpochPacket):
+            return super().may_send(q, packet)
+        if isinstance(packet, AllSettled):
+            return packet.view not in self.views or q == self.views[packet.view].members[0]
+        return self.are_of_its_view(packet)
 
     def to_close(self) -> bool:
         """Whether another member is closing the epoch and this one has not joined in yet.  Spec: Gbcast!ToClose."""
-        if not self.closes or self.closing or self.blocked:
-            return False
-        return not self.closes.isdisjoint(self._marks)
+        return not self.closes.isdisjoint(self._marks) and not self.frozen
 
     def has_begun(self) -> bool:
         """Whether this member has begun what it was to multicast while it could not.  Spec: Gbcast!HasBegun."""
-        return not self.patient and not self.may_begin_next()
+        return not self.is_kept_open and not self.may_begin_next()
 
     def may_settle(self) -> bool:
         """Whether all members have sent their messages; in a large view, taken its own.  Spec: Gbcast!MaySettle."""
@@ -138,7 +139,7 @@ class GbcastMachine(AbcastMachine):
             stamp=self.stamp("gbcast", self.clock),
         )
         self.sent = n
-        self.hold_own(m)
+        self.store(m)
         return [RecordMulticast(message=m), *self._tell_all(self.views[self.current].members)]
 
     @action("Gbcast!Close")
@@ -197,6 +198,8 @@ class GbcastMachine(AbcastMachine):
     @action("Gbcast!DeliverRest")
     def deliver_rest(self, m: Message) -> list[ProcessEffect]:
         """Deliver the next of the remaining messages of a closed epoch."""
+        assert self.all_settled()
+        assert m is self.next_of_rest()
         return self.complete_in_order(m)
 
     @action("Gbcast!End")
@@ -211,10 +214,7 @@ class GbcastMachine(AbcastMachine):
             self.time[m.id.sender] = max(self.time.get(m.id.sender, 0), m.id.number)
         self.keep([*filterfalse(self.present, self.received.values())])
         self.heard[self.who] = dict(self.time)
-        self.epoch += 1
-        self.closing = False
-        self._forget_marks()
-        self.forget_all_numbers()
+        self.begin_epoch(self.epoch + 1)
         return [*told, *[Deliver(message=m) for m in mine], BeginEpoch(epoch=self.epoch)]
 
     @action("Gbcast!InstallNext")
@@ -222,65 +222,59 @@ class GbcastMachine(AbcastMachine):
         """Install the next view when nothing of this one is left to deliver."""
         assert not self.gbcasts()
         assert not self.beginnings()
-        effects = self.enter()
-        self._forget_marks()
-        return effects
+        return self.enter()
 
-    def go_on(self) -> list[ProcessEffect]:
-        """Close the epoch if others do: the protocols above have begun what they could."""
-        self.patient = False
-        return self.settle() if self.to_close() else []
+    # -- Choosing the next action ---------------------------------------------------------------
 
-    # -- Of the protocols below -----------------------------------------------------------------
+    def handle(self, q: Address, packet: Packet) -> list[ProcessEffect]:
+        """Take the action that receives this packet."""
+        if not isinstance(packet, EpochPacket):
+            return super().handle(q, packet)
+        match packet:
+            case Close():
+                return self.receive_close(q, packet.view, packet.epoch, packet.messages)
+            case Settled():
+                return self.receive_settle(q, packet.view, packet.epoch)
+            case Handover():
+                return self.receive_handover(q, packet.view, packet.epoch, packet.messages)
+            case Taken():
+                return self.receive_taken(q, packet.view, packet.epoch)
+            case AllSettled():
+                return self.receive_all_settled(q, packet.view, packet.epoch)
+            case _:
+                assert_never(packet)
 
     def act_on_messages(self) -> list[ProcessEffect] | None:
-        if (taken := AbcastMachine.act_on_messages(self)) is not None:
+        """Take one enabled action on the held messages or on the epoch, if there is one.  Spec: Gbcast!GbcastReact."""
+        if (taken := super().act_on_messages()) is not None:
             return taken
-        if not self.current or not (self.closes or self.settles or self.known > self.current):
-            return None
-        if not self.closing and self.to_close() and self.has_begun():
+        if self.to_close() and self.has_begun():
             return self.hand_over(self.contacts()) if self.large else self.close()
-        if self.closing and self.may_settle():
+        if self.may_settle():
             return self.settle_epoch()
-        all_settled = self.all_settled()
-        if all_settled and (m := self.next_of_rest()) is not None:
+        if self.all_settled() and (m := self.next_of_rest()) is not None:
             return self.deliver_rest(m)
-        return self.end() if (all_settled or self.known > self.current) and self.may_end() else None
-
-    def settle(self) -> list[ProcessEffect]:
-        """Take every action that is due. Mostly, no view or epoch can go on: then only messages are looked at."""
-        if (
-            self.outgoing
-            or not 0 < self.current == self.known
-            or (self.may_settle() or self.all_settled() if self.closing else self.closes or self.settles)
-        ):
-            return AbcastMachine.settle(self)
-        held = self.received
-        effects: list[ProcessEffect] = []
-        while (held.news or held.numbered or held.cbcasts) and (
-            taken := AbcastMachine.act_on_messages(self)
-        ) is not None:
-            effects += taken
-        if held.unsure and self._forgettable():
-            effects += self.forget()
-        return self.follow_up(effects) if self.flush_tickets or not self.timer_set else effects
+        return self.end() if self.may_end() else None
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        return kind == "gbcast" or AbcastMachine.may_begin(self, kind, to)
+        """Whether this member's earlier multicasts allow one of this kind. A GBCAST waits for none of them."""
+        return kind == "gbcast" or super().may_begin(kind, to)
 
     def begin_request(self, kind: Primitive, to: frozenset[Address], payload: Content) -> list[ProcessEffect]:
+        """Take the action that begins a multicast of this kind."""
         if kind == "gbcast":
             return self.begin_alone(self.sent + 1, to, payload)
-        return AbcastMachine.begin_request(self, kind, to, payload)
+        return super().begin_request(kind, to, payload)
 
     def snapshot(self) -> dict[str, Any]:
+        """The variables of the member under their TLA+ names; ``awaited`` only in a large view."""
         return super().snapshot() | {
             **({"awaited": [str(q) for q in sorted(self.awaited)]} if self.large else {}),
             "closes": [[str(q), k, e] for q, k, e in sorted(self.closes)],
             "settles": [[str(q), k, e] for q, k, e in sorted(self.settles)],
         }
 
-    # -- Helpers --------------------------------------------------------------------------------
+    # -- Parts of actions -----------------------------------------------------------------------
 
     def _tell_all(self, to: tuple[Address, ...]) -> list[ProcessEffect]:
         """Close the epoch, and tell these members all that is held.  Spec: Gbcast!TellAll."""
@@ -294,12 +288,12 @@ class GbcastMachine(AbcastMachine):
 
     def _gather(self, q: Address, k: int, e: int, messages: tuple[Message, ...]) -> None:
         """Take what q holds as it closes an epoch.  Spec: Gbcast!Gather."""
-        if messages:
-            self._hold(tuple([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch]))
+        self.hold([m for m in messages if m.view > self.current or m.stamp.epoch >= self.epoch])
         self.closes.add((q, k, e))
 
-    def _forget_marks(self) -> None:
-        """Keep only the marks of this epoch, which has just begun, and of later ones."""
+    def begin_epoch(self, epoch: int) -> None:
+        """Reset what lasts for one epoch only, and keep only the marks of this epoch and of later ones."""
+        super().begin_epoch(epoch)
         k, e = self.current, self.epoch
         for marks in (self.closes, self.settles):
             marks -= self._marks
@@ -307,3 +301,6 @@ class GbcastMachine(AbcastMachine):
                 marks -= {mark for mark in marks if mark[1:] < (k, e)}
         self.awaited.clear()
         self._marks, self._own = frozenset(zip(self._members[k], repeat(k), repeat(e))), (self.who, k, e)
+
+
+keep_old_names(__name__)

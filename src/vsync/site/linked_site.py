@@ -1,10 +1,8 @@
 """A linked site: a site together with its links to the other sites, over datagrams.
 
-Packets of the site are encoded and handed to the links; a packet to several sites is encoded once. What one input has
-for the same site goes in one datagram, if it fits (``vsync.wire.bundles``). If a link is full, the data waits here, in
-order. Packets that arrive over a link are decoded and handed to the site. The class does no
-I/O: its driver, a simulator or a node with a socket, passes in datagrams and timers, and carries out the effects in
-order.
+Packets of the site are encoded and handed to the links at once; a packet to several sites is encoded once. If a link is
+full, its packets are queued here, in order. Packets that arrive over a link are decoded and handed to the site. The
+class does no I/O: its driver, a simulator or a node, passes in datagrams and timers, and carries out the effects.
 
 Packets pass on messages that others have multicast. What the receiver has had goes without its content, and large
 packets go in parts (``vsync.wire.parts``).
@@ -18,10 +16,10 @@ with what it has accepted, and one datagram in eight seconds. What the link had 
 concerns views.
 
 All sites that knew the excluded one may have been replaced by then. Its heartbeats, or its requests to join, still come
-to their machines, and the sites there dismiss it. So a driver sends each datagram to the machine of its destination,
+to their addresses, and the sites there dismiss it. So a driver sends each datagram to the node of its destination,
 whichever incarnation runs there.
 
-Spec: the composition of SiteViews and Gbcast, which need FIFO channels, with Link, which refines them.
+Spec: Link, which refines the FIFO channels that SiteViews and Gbcast assume.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
 
@@ -34,8 +32,8 @@ from typing import Any, get_args
 from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
+from vsync.compat import keep_old_names
 from vsync.effects import (
-    Cease,
     DeliverPayload,
     EndLink,
     LinkEffect,
@@ -49,7 +47,6 @@ from vsync.effects import (
 )
 from vsync.messages import (
     WITH_MESSAGES,
-    Data,
     Heartbeat,
     JoinRequest,
     Message,
@@ -67,7 +64,7 @@ from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
 from vsync.protocols.site_views import whom
 from vsync.site import Site
 from vsync.types import Address, MessageId, View
-from vsync.wire.bundles import bundled, unbundled
+from vsync.wire.bundles import unbundled
 from vsync.wire.codec import PACKET_BYTES_MAX, encode
 from vsync.wire.parts import Parts, abridged, completed, held_in, in_parts
 
@@ -90,11 +87,14 @@ PROBE = encode(Heartbeat())
 class LinkedSite:
     """A site whose packets go over links.
 
-    Arguments: the site; ``window`` and ``queue_max`` of its links, in fragments; with ``recording``, the links' actions
-    record their trace lines. Each input gives the time. Effects of the site itself go through ``outgoing``. With
-    ``more``, the driver has another input at hand: packets wait for the next input without ``more``, and share
-    datagrams with its packets. If there is none after all, call ``outgoing`` with no effects. Links that are
-    ``wide`` send larger datagrams.
+    Each input takes the time and returns effects. The effects of calls of the site itself go through ``outgoing``.
+
+    Args:
+        site: The site.
+        window: How many fragments a link may have in flight.
+        queue_max: At how many unacknowledged fragments a link is full.
+        recording: Whether each action of a link adds a record of itself to the effects.
+        wide: Whether the links send datagrams of up to 64 kB, as nodes do, and not of 4 kB.
     """
 
     def __init__(
@@ -107,11 +107,9 @@ class LinkedSite:
         wide: bool = False,
     ) -> None:
         self.site = site
-        self.wide = wide
         self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide)
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
         self.had: dict[Address, set[MessageId]] = {}  # messages that were passed on to another site, or by it
-        self.due: dict[Address, None] = {}  # the peers whose links may take something of what waits
         self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
         self._has_heard = False  # whether the site has got something of the last datagram
         self.heartbeats = Heartbeats(site.detector, self.links) if site.detector else None
@@ -122,18 +120,16 @@ class LinkedSite:
     def outgoing(self, effects: Iterable[SiteEffect], now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Turn the site's effects into those of the linked site: packets to other sites become datagrams.
 
-        Errors: ``LocalProtocolError`` for something that is too long for a link or cannot be encoded.
+        ``more`` has no effect. Raises ``LocalProtocolError`` for a packet that is too long or cannot be encoded.
         """
         out: list[LinkedEffect] = []
         self._pass_on(effects, now_ms, out)
-        if self.due and not more:
-            self._transmit(now_ms, out)
         return out
 
     def datagram_received(self, data: bytes, now_ms: int, *, more: bool = False) -> list[LinkedEffect]:
         """Take a datagram from the network.
 
-        Errors: ``RemoteProtocolError`` for a datagram that no correct site sends.
+        ``more`` has no effect. Raises ``RemoteProtocolError`` for a datagram that no correct site sends.
         """
         site, links = self.site, self.links
         effects = links.datagram_received(data, now_ms)
@@ -141,42 +137,40 @@ class LinkedSite:
         out = self._linked(effects, now_ms) if effects else []
         if (source := links.heard) and not self._has_heard and (following := site.heard(source, now_ms)):
             self._pass_on(following, now_ms, out)
-        if (source := links.overheard) and site.views.is_outsider(source) and not self.under_way(source):
+        if (source := links.overheard) and site.is_outsider(source) and not self.has_in_flight(source):
             self._pass_on(site.overheard(source), now_ms, out)
-        if self.due and not more:
-            self._transmit(now_ms, out)
         return out
 
     def timer_fired(self, timer: str, now_ms: int) -> list[LinkedEffect]:
         """React to a timer of the site or of a link; a stale one is ignored."""
         if of_link(timer):
-            effects = self.links.timer_fired(timer.removeprefix(LINK), now_ms)
-            out = self._linked(effects, now_ms) if effects else []
-            return out + self.outgoing((), now_ms) if self.due else out
+            return self._linked(self.links.timer_fired(timer.removeprefix(LINK), now_ms), now_ms)
         if timer == BEAT and self.heartbeats:
             self.heartbeats.period_over()
         return self.outgoing(self.site.timer_fired(timer, now_ms), now_ms)
 
     # -- Looking --------------------------------------------------------------------------------
 
-    def under_way(self, to: Address) -> bool:
-        """Whether anything but heartbeats is waiting or unacknowledged on the way to this site."""
+    def has_in_flight(self, to: Address) -> bool:
+        """Return whether anything but heartbeats is queued for this site, or sent and not acknowledged."""
         link = self.links.linked.get(to)
         return (link is not None and link.acknowledged < self.said.get(to, 0)) or to in self.waiting
+
+    under_way = has_in_flight  # TEMPORARY
 
     # -- Helpers --------------------------------------------------------------------------------
 
     def _pass_on(self, effects: Iterable[Any], now_ms: int, out: list[LinkedEffect]) -> None:
-        """Let the packets among the site's effects wait for their links; the other effects go out."""
+        """Hand the packets among the site's effects to their links, and output the other effects."""
         payload: Any = None
         encoded: dict[frozenset[MessageId], list[bytes]] = {}  # of this payload, without these contents
         beats: list[Address] = []
         for effect in effects:
             if type(effect) is not SendToSite:
-                if type(effect) is RecordSiteView or type(effect) is Cease:
-                    self._end_links(effect, now_ms, out)
-                else:
-                    out.append(effect)
+                out.append(effect)
+                if type(effect) is RecordSiteView:
+                    self._prune_queues(effect.view)
+                    self._forget(effect.view, now_ms, out)
                 continue
             to, kind = effect.to, type(effect.payload)
             if to.site == self.site.who.site:
@@ -190,28 +184,33 @@ class LinkedSite:
             if known not in encoded:
                 encoded[known] = in_parts(encode(abridged(payload, known) if known else payload, PACKET_BYTES_MAX))
             for data in encoded[known]:
-                self._send(to, data, about_views=kind in _ABOUT_VIEWS)
+                if to in self.waiting or not self.links.may_send(to):
+                    self._enqueue(to, data, about_views=kind in _ABOUT_VIEWS)
+                else:
+                    self._send(to, data, now_ms, out)
         if beats and not self.site.ceased:
             self._beat(beats, now_ms, out)
 
-    def _end_links(self, effect: RecordSiteView | Cease, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Let an effect go out with which links end. They take first what waits for them."""
-        self._transmit(now_ms, out)
-        out.append(effect)
-        if isinstance(effect, RecordSiteView):
-            self._leave_behind(effect.view)
-            self._forget(effect.view, now_ms, out)
+    def _send(self, to: Address, data: bytes, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Hand data to a link that is not full."""
+        out += self._linked(self.links.send(to, data, now_ms), now_ms)
+        if link := self.links.linked.get(to):
+            self.said[to] = link.acknowledged + len(link.queue)
 
-    def _send(self, to: Address, data: bytes, *, about_views: bool) -> None:
-        """Let data wait for its link, behind earlier data."""
-        if to in self.waiting:
-            self.waiting[to].append((data, about_views))
-        else:
-            self.waiting[to] = deque([(data, about_views)])
-        self.due[to] = None
+    def _enqueue(self, to: Address, data: bytes, *, about_views: bool) -> None:
+        """Queue data for a full link, behind earlier data."""
+        self.waiting.setdefault(to, deque()).append((data, about_views))
+
+    def _resume(self, to: Address, now_ms: int, out: list[LinkedEffect]) -> None:
+        """Hand queued data to a link until it is full again."""
+        waiting = self.waiting.get(to)
+        while waiting and self.links.may_send(to):
+            self._send(to, waiting.popleft()[0], now_ms, out)
+        if not waiting:
+            self.waiting.pop(to, None)
 
     def _beat(self, sites: list[Address], now_ms: int, out: list[LinkedEffect]) -> None:
-        """Show these sites that this one runs; if the incarnation of one is over, show it the next."""
+        """Send heartbeats to these sites, or to the incarnations that have followed them."""
         links, heartbeats, vouch = self.links, self.heartbeats, b""
         for to in sites:
             if (link := links.linked.get(to)) is None:
@@ -233,18 +232,6 @@ class LinkedSite:
         """Whether a later incarnation has followed. It gets a heartbeat in place of a request to join."""
         return self.links.latest(contact) != contact
 
-    def _transmit(self, now_ms: int, out: list[LinkedEffect]) -> None:
-        """Hand waiting data to the links as long as they accept some."""
-        links, due, self.due = self.links, self.due, {}
-        for to in due:
-            waiting = self.waiting.get(to)
-            while waiting and ((link := links.linked.get(to)) is None or link.may_send()):
-                out += self._linked(links.send(to, bundled(waiting), now_ms), now_ms)
-                if link := link or links.linked.get(to):
-                    self.said[to] = link.acknowledged + len(link.queue)
-            if not waiting:
-                self.waiting.pop(to, None)
-
     def _linked(self, effects: Iterable[LinkEffect], now_ms: int) -> list[LinkedEffect]:
         """Carry out the effects that stay inside, and return the others.
 
@@ -253,6 +240,7 @@ class LinkedSite:
         """
         out: list[LinkedEffect] = []
         for_site: list[DeliverPayload] = []
+        resumed = None
         for effect in effects:
             if type(effect) is SendDatagram:
                 out.append(effect)
@@ -263,9 +251,11 @@ class LinkedSite:
             elif isinstance(effect, ActionTaken):
                 out.append(effect)
             elif isinstance(effect, ResumeSending):
-                self.due[effect.to] = None
+                resumed = effect.to
             elif isinstance(effect, EndLink):
                 self._drop(effect.peer)
+        if resumed:
+            self._resume(resumed, now_ms, out)
         for delivered in for_site:
             self._hand_over(delivered.source, delivered.payload, now_ms, out)
         return out
@@ -274,12 +264,10 @@ class LinkedSite:
         """Hand the site the packets in what a link has delivered."""
         site = self.site
         packet: Any
-        for packet in unbundled(data, shared=not self.wide):
+        for packet in unbundled(data):
             if type(packet) is Vouch:
                 believed = self.heartbeats.believed(source, packet, site.views.view) if self.heartbeats else []
                 effects = [effect for each in (source, *believed) for effect in site.heard(each, now_ms)]
-            elif type(packet) is Data and not packet.carried:
-                effects = site.received(source, packet, now_ms)
             elif (whole := self._whole(source, packet) if type(packet) in _INCOMPLETE else packet) is not None:
                 effects = site.received(source, whole, now_ms)
                 if type(whole) is Report and self.heartbeats:
@@ -333,10 +321,10 @@ class LinkedSite:
         for kept in (self.waiting, self.had, self.parts, self.said):
             kept.pop(peer, None)
 
-    def _leave_behind(self, view: View) -> None:
-        """Keep for who is excluded only what concerns views, so that it learns that.
+    def _prune_queues(self, view: View) -> None:
+        """For an excluded site, keep only the packets about views, from which it learns of its exclusion.
 
-        Who joins in a later view, of which this site knows already, may need what waits for it to install that view.
+        A site that joins in a later view, which this site knows already, may need its packets to install that view.
         """
         here = self.site.here_or_joining(view)
         for peer in [peer for peer in self.waiting if peer not in here]:
@@ -358,3 +346,6 @@ class LinkedSite:
 def of_link(timer: str) -> bool:
     """Whether the timer belongs to a link."""
     return timer.startswith(LINK)
+
+
+keep_old_names(__name__)

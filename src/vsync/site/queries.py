@@ -4,15 +4,34 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from vsync.effects import Deliver, ForProcess
 from vsync.messages import ProcessMessage, Proposal
-from vsync.protocols.witness import Votes, votes_of
+from vsync.protocols.site_views import Votes, votes_of
 from vsync.site.layers import Layers
 from vsync.types import Address, Group, SiteView, Unknown, View
 
 
-class SiteQueries(Layers):
-    """The read-only half of ``Site``."""
+class SiteQueries:
+    """The read-only half of ``Site``.
+
+    ``views``, ``multicasts``, ``groups``, ``transfers``, ``monitors`` and ``detector`` are the state machines, for
+    simulators and tests that inspect them. A driver uses the methods.
+    """
+
+    def __init__(self, layers: Layers) -> None:
+        self._layers = layers
+        self.who = layers.who
+        self.detector, self.views, self.multicasts = layers.detector, layers.views, layers.multicasts
+        self.groups, self.transfers, self.monitors = layers.groups, layers.transfers, layers.monitors
+
+    @property
+    def ceased(self) -> bool:
+        """Whether the site has shut down, because the others have excluded it."""
+        return self._layers.ceased
+
+    @property
+    def now_ms(self) -> int:
+        """The latest time that an input has given."""
+        return self._layers.now_ms
 
     # -- Site views -----------------------------------------------------------------------------
 
@@ -23,6 +42,10 @@ class SiteQueries(Layers):
     def installed_view(self) -> View:
         """Return the latest site view whose flush is complete. It may be behind ``agreed_view``."""
         return self.groups.site_view
+
+    def here_or_joining(self, view: View) -> frozenset[Address]:
+        """Return the sites of an installed view, together with those of the latest agreed one."""
+        return self._layers.current_and_joining(view)
 
     def is_outsider(self, site: Address) -> bool:
         """Return whether this site has a view that does not contain ``site``."""
@@ -87,7 +110,7 @@ class SiteQueries(Layers):
 
     def evicted(self) -> frozenset[Address]:
         """Return the sites that ``count_on`` has named as lost for good."""
-        return self.views.written_off
+        return self.views.evicted
 
     def votes(self) -> Votes | None:
         """Return what must be on disk before the site's packets are sent; None once the site has shut down."""
@@ -96,7 +119,7 @@ class SiteQueries(Layers):
     def votes_version(self) -> object:
         """Return a value that differs from an earlier one whenever ``votes`` has to be stored again."""
         views = self.views
-        return views.view, views.promised, views.accepted, views.ceased
+        return views.known[-1:], views.promised, views.accepted, views.ceased
 
     @property
     def contacts(self) -> tuple[Address, ...]:
@@ -148,7 +171,7 @@ class SiteQueries(Layers):
         if (group := self.groups.lookup(name)) is None:
             return None
         members = [p for p in group.view.members if p in self.groups.running]
-        return replace(self.telling.as_told(group, [process] if process else members), credentials="")
+        return replace(self._layers.deliveries.as_shown(group, [process] if process else members), credentials="")
 
     def monitor_owner(self, ticket: int) -> Address | None:
         """Return the process to which a monitor belongs, if it belongs to one."""
@@ -156,13 +179,25 @@ class SiteQueries(Layers):
 
     # -- Queues ---------------------------------------------------------------------------------
 
+    @property
+    def may_multicast(self) -> bool:
+        """Whether a multicast would begin without waiting for earlier ones to become stable.
+
+        If not, a process may still multicast, but the request is queued. When too many are queued, it is refused.
+        """
+        return not self.multicasts.held_back() and self.groups.next_request(self.transfers.waiting()) is None
+
+    def is_acknowledgement_awaited(self) -> bool:
+        """Return whether a call of ``flush`` at another site waits for this one to acknowledge its deliveries."""
+        return self._layers.flush_calls.is_waited_for
+
     def queued_requests(self) -> int:
         """Return how many requests of local processes have not begun."""
         return self.groups.requests.length
 
     def has_full_batch(self, process: Address) -> bool:
         """Return whether the queued multicasts of a process already fill a batch."""
-        return self.groups.requests.is_full(process)
+        return self._layers.requests.is_full(process)
 
     def unstable_messages(self) -> int:
         """Return how many messages the site holds because they are not known to be stable."""
@@ -170,10 +205,7 @@ class SiteQueries(Layers):
 
     def held_deliveries(self, process: Address) -> list[ProcessMessage]:
         """Return the messages that are held back for a process until it has a state or has been welcomed."""
-        inbox = self.transfers.inboxes.get(process)
-        effects = [each.effect for each in (inbox.waiting if inbox else ()) if isinstance(each, ForProcess)]
-        messages = [effect.message for effect in effects if isinstance(effect, Deliver)]
-        return [message for message in messages if isinstance(message, ProcessMessage)]
+        return self._layers.deliveries.messages_for(process)
 
     def first_asked_by(self, process: Address, group: Address, view: int) -> tuple[Address, ...]:
         """Return the joiners of a group view that ask this local process for the state before any other member."""
@@ -182,4 +214,4 @@ class SiteQueries(Layers):
     @property
     def flushes(self) -> dict[int, tuple[Address, int]]:
         """The calls of ``flush`` that have not returned, numbered, each as its process and ticket."""
-        return dict(enumerate(self.flush_calls.pending(), 1))
+        return dict(enumerate(self._layers.flush_calls.pending(), 1))

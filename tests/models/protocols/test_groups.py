@@ -23,7 +23,7 @@ G, H = (Address(1, 1, number, Kind.GROUP) for number in (1, 2))
 def machine(who: Address, *changes: GroupChange) -> GroupsMachine:
     """The process groups of one of three sites, after these changes; all newcomers are welcomed."""
     groups = GroupsMachine(who, recording=False)
-    groups.found(View(id=1, members=(ONE, TWO, THREE)))
+    groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
     for change in changes:
         change_and_welcome(groups, change)

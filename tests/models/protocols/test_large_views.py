@@ -15,7 +15,7 @@ from collections import Counter
 import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
-from models.protocols.test_gbcast import OrderingSearch
+from support.multicast_models import OrderingSearch
 from vsync.dev.cost import growth, primitives
 from vsync.dev.nodes.configuration import node_configuration_for
 from vsync.dev.nodes.run import run_nodes
@@ -23,7 +23,6 @@ from vsync.dev.recorded.multicasts import Multicasts
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats
 from vsync.protocols.gbcast import GbcastMachine
-from vsync.protocols.lent import Lent
 from vsync.sim.campaign import checked_run, configuration_for
 from vsync.types import Address
 
@@ -45,13 +44,13 @@ def test_only_who_holds_a_message_works_for_it() -> None:
     """And nothing is left of it."""
     run, working = carried_along()
     assert working == {"1.1", "2.1", "3.1"}
-    assert not [who for who, machine in run.machines.items() if machine.received or machine.lent.as_json()]
+    assert not [who for who, machine in run.machines.items() if machine.received or machine.lent]
 
 
 def test_it_shows_if_only_destinations_are_told(monkeypatch: pytest.MonkeyPatch) -> None:
     """The planted bug of the specification: the third site keeps its copy."""
-    lend = Lent.lend
-    monkeypatch.setattr(Lent, "lend", lambda self, m, carried: lend(self, m, ()))
+    lending = GbcastMachine.lending
+    monkeypatch.setattr(GbcastMachine, "lending", lambda self, m, carried: lending(self, m, ()))
     run, _ = carried_along()
     assert [who for who, machine in run.machines.items() if machine.received] == [THREE]
 
@@ -64,6 +63,7 @@ def test_a_late_acknowledgement_takes_back_nothing() -> None:
     assert machine.heard[TWO] == {ONE: 5, TWO: 1}
 
 
+@pytest.mark.slow
 def test_the_messages_of_a_multicast_do_not_grow_with_the_view() -> None:
     """A multicast to seven others takes fewer than four messages for each of them; a change, four for each site."""
     for each in growth((16, 32)):
@@ -87,6 +87,7 @@ def test_a_gbcast_takes_the_same_steps_among_any_number() -> None:
     assert steps_for_a_gbcast(9).total() == 5
 
 
+@pytest.mark.slow
 def test_a_gathered_gbcast_takes_four_delays() -> None:
     """One more than in a small view."""
     assert [one.before for one in primitives(9) if one.kind == "gbcast" and not one.crash] == [4]
@@ -144,6 +145,7 @@ def test_no_message_goes_through_the_gatherer() -> None:
     assert held == {f"{TWO}:1"}
 
 
+@pytest.mark.slow
 def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
     """All orders hold, and nothing is forgotten before all its destinations have it."""
     monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", 2)
@@ -151,6 +153,7 @@ def test_all_primitives(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("few", [2, 3, 4])
+@pytest.mark.slow
 def test_whole_runs(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs with all faults keep all guarantees, and settle: nobody holds a message at the end."""
     monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)

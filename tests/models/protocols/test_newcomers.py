@@ -104,7 +104,7 @@ def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> 
 def machine(who: Address, *members: Address) -> GroupsMachine:
     """The groups of one of three sites: A has founded g, and these have joined; nobody has welcomed the last."""
     groups = GroupsMachine(who, recording=False)
-    groups.found(View(id=1, members=(ONE, TWO, THREE)))
+    groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
     groups.apply_changes((CreateGroup(group=G, name="g", credentials="", process=A),))
     for process in members:

@@ -74,7 +74,7 @@ from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.site import Site
 from vsync.symbol_table import as_message
 from vsync.testing import SimulatedGroup
-from vsync.testing.cars import Cars
+from vsync.testing.callbacks.cars import Cars
 from vsync.types import Address, Kind, MessageId, SiteView, View
 
 OLDEST, VICTIM, YOUNGEST = (Address.of_site(number) for number in (1, 2, 3))
@@ -191,7 +191,7 @@ def refuses(site: Site, source: Address, packet: Any) -> bool:
     try:
         site.received(source, packet)
     except RemoteProtocolError as error:
-        return str(error).endswith("drop it")
+        return "drop" in str(error).lower()
     except Exception:
         return False
     return False
@@ -199,7 +199,7 @@ def refuses(site: Site, source: Address, packet: Any) -> bool:
 
 @pytest.mark.parametrize(("source", "packet"), FORGERIES.values(), ids=FORGERIES.keys())
 def test_what_another_may_not_send_is_refused(source: Address, packet: Any) -> None:
-    """The error says what was expected, and the site's state is unchanged."""
+    """The error says what to do, and the site's state is unchanged."""
     site = the_site(VICTIM)
     before = snapshot(site)
     assert refuses(site, source, packet)

@@ -11,11 +11,12 @@ from support.drivers import settle
 from vsync.effects import ProcessEffect, Send
 from vsync.errors import LocalProtocolError
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, UNSTABLE_MAX, CbcastListsMachine
-from vsync.protocols.waiting_requests import REQUESTS_BYTES_MIN, REQUESTS_MAX, TOGETHER_MAX
+from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
 from vsync.sim import moves
 from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.world import Line, World
+from vsync.site.batching import BATCH_MESSAGES_MAX
 from vsync.types import Address, View
 
 FAST, OTHER, SLOW = (Address.of_site(number) for number in (1, 2, 3))
@@ -86,7 +87,7 @@ def test_what_waits_is_bounded_too() -> None:
     """If too many requests wait, a further multicast is refused with a remedy, and nothing else changes."""
     run = Run()
     waiting = run.world.sites[FAST].groups.requests
-    for number in range(UNSTABLE_MAX * TOGETHER_MAX + REQUESTS_MAX):
+    for number in range(UNSTABLE_MAX * BATCH_MESSAGES_MAX + REQUESTS_MAX):
         if not waiting.has_room(FAST.process(1)):
             break
         run.multicast(number, size=REQUESTS_BYTES_MIN // REQUESTS_MAX)

@@ -1,4 +1,4 @@
-"""Multicasts that travel together: who waits for company, and for how long.
+"""Batching at a site: which multicasts are held back, and for how long.
 
 Spec: Groups!Multicast.
 """
@@ -10,18 +10,19 @@ from typing import Any
 
 import pytest
 
+from support.drivers import settle
 from vsync.dev.driven import LATENCY_MS, DrivenSites
 from vsync.effects import Deliver
 from vsync.errors import LocalProtocolError
-from vsync.messages import Data, Gathered
-from vsync.protocols.waiting_requests import ALONE_BYTES_MIN, TOGETHER_BYTES_MAX, TOGETHER_MAX
+from vsync.messages import Data, MessageBatch
 from vsync.sim import moves
 from vsync.sim.world import World
+from vsync.site.batching import BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, LARGE_BYTES_MIN
 from vsync.types import Address
 
 ADA, EVE, MAX = (Address.of_site(number).process(1) for number in (1, 2, 3))
 BOB = ADA.at.process(2)
-SMALL, LARGE = "small", "x" * ALONE_BYTES_MIN
+SMALL, LARGE = "small", "x" * LARGE_BYTES_MIN
 
 
 class Sites(DrivenSites):
@@ -56,7 +57,7 @@ class Sites(DrivenSites):
             for effect in effects:
                 if isinstance(packet := getattr(effect, "payload", None), Data):
                     content = packet.message.payload
-                    self.begun.append(len(content.ids) if isinstance(content, Gathered) else 1)
+                    self.begun.append(len(content.ids) if isinstance(content, MessageBatch) else 1)
             return effects
 
         super().ask(who, noted)
@@ -73,21 +74,34 @@ def sites() -> Sites:
 
 
 def test_the_first_goes_at_once_and_the_others_together(sites: Sites) -> None:
-    """While an ABCAST is on its way, others wait; they arrive in their order, long before any timer."""
+    """While an ABCAST is in flight, others wait; they arrive in their order, long before any timer."""
     sites.multicast("1", "2", "3", "4")
     assert sites.begun == [1]
     sites.run(6 * LATENCY_MS)
     assert sites.delivered() == sites.delivered(ADA) == ["1", "2", "3", "4"]
 
 
-def test_a_cbcast_waits_for_company_only_where_time_is_told(sites: Sites) -> None:
-    """Without the time, each CBCAST goes at once; with it, those of one millisecond go together."""
+def test_a_cbcast_is_not_delayed(sites: Sites) -> None:
+    """Each begins at once, whether or not the caller gives the time."""
     sites.multicast("1", "2", kind="cbcast")
-    assert sites.begun == [1, 1]
-    sites.multicast("3", "4", "5", kind="cbcast", now_ms=sites.now_ms + 1)
-    assert sites.begun == [1, 1, 1]
-    sites.run(2 * LATENCY_MS)
-    assert sites.delivered() == ["1", "2", "3", "4", "5"]
+    sites.multicast("3", "4", kind="cbcast", now_ms=sites.now_ms + 1)
+    assert sites.begun == [1, 1, 1, 1]
+
+
+@pytest.mark.parametrize("recording", [False, True])
+def test_plain_calls_are_batched_whether_or_not_steps_are_recorded(recording: bool) -> None:
+    """Fifty ABCASTs in a row need two rounds of ordering."""
+    world = World(recording=recording, on_line=lambda line: None)
+    world.make(moves.Found(sites=(ADA.at, EVE.at)))
+    for process in (ADA, EVE):
+        world.make(moves.StartProcess(process=process))
+        world.make(moves.JoinGroup(process=process, name="g"))
+        settle(world)
+    before = world.sites[ADA.at].multicasts.sent
+    for _ in range(50):
+        world.make(moves.Multicast(process=ADA, to=tuple(world.groups()), payload="m", kind="abcast"))
+    settle(world)
+    assert world.sites[ADA.at].multicasts.sent - before == 2
 
 
 def test_a_caller_says_that_more_follows(sites: Sites) -> None:
@@ -104,7 +118,7 @@ def test_a_caller_says_that_more_follows(sites: Sites) -> None:
     assert sites.delivered() == ["1", "2", "3", "4", "5"]
 
 
-def test_a_large_message_travels_alone_and_holds_nobody_up(sites: Sites) -> None:
+def test_a_large_message_is_not_batched(sites: Sites) -> None:
     """A small one behind it begins at once, and so does a large one behind small ones."""
     sites.multicast(LARGE, SMALL, LARGE)
     assert sites.begun == [1, 1, 1]
@@ -114,16 +128,16 @@ def test_a_large_message_travels_alone_and_holds_nobody_up(sites: Sites) -> None
 
 @pytest.mark.parametrize("size", [1, 1000])
 def test_enough_for_one_multicast_waits_for_nobody(sites: Sites, size: int) -> None:
-    """A multicast brings as many as may travel together, and the next begins while it is on its way."""
-    sites.multicast(*["x" * size] * (3 * TOGETHER_MAX))
+    """A multicast brings as many as fit into a batch, and the next begins while it is in flight."""
+    sites.multicast(*["x" * size] * (3 * BATCH_MESSAGES_MAX))
     assert len(sites.begun) > 2
-    assert all(number <= TOGETHER_MAX and number * size <= TOGETHER_BYTES_MAX for number in sites.begun)
+    assert all(number <= BATCH_MESSAGES_MAX and number * size <= BATCH_BYTES_MAX for number in sites.begun)
     sites.run()
-    assert len(sites.delivered()) == 3 * TOGETHER_MAX
+    assert len(sites.delivered()) == 3 * BATCH_MESSAGES_MAX
 
 
-def test_who_stops_has_said_what_it_has_said(sites: Sites) -> None:
-    """What a process has multicast before it stops arrives, although some of it was waiting for company."""
+def test_held_multicasts_survive_a_crash_of_their_sender(sites: Sites) -> None:
+    """What a process has multicast before it stops arrives, although some of it was held back for batching."""
     sites.multicast("1", "2", "3")
     sites.ask(ADA, lambda site: site.process_crashed(ADA))
     sites.run()
@@ -132,10 +146,10 @@ def test_who_stops_has_said_what_it_has_said(sites: Sites) -> None:
 
 @pytest.mark.parametrize("kind", ["cbcast", "abcast", "uniform"])
 @pytest.mark.parametrize("meanwhile", ["a member leaves", "a site fails"])
-def test_a_next_epoch_holds_up_nothing_that_waited_for_company(kind: str, meanwhile: str) -> None:
-    """What only waited for company goes out before the site stops multicasting, and so it outlives its sender."""
+def test_held_multicasts_begin_before_the_epoch_ends(kind: str, meanwhile: str) -> None:
+    """What was held back only for batching is sent before the site stops multicasting, so it survives its sender."""
     sites = Sites(ADA, EVE, MAX)
-    sites.multicast("1", "2", "3", kind=kind, now_ms=sites.now_ms)
+    sites.multicast("1", "2", "3", kind=kind, more=kind == "cbcast")
     if meanwhile == "a site fails":
         sites.fail(MAX.at)
     else:
@@ -150,7 +164,7 @@ def test_a_next_epoch_holds_up_nothing_that_waited_for_company(kind: str, meanwh
 @pytest.mark.parametrize("kind", ["cbcast", "abcast", "uniform"])
 @pytest.mark.parametrize("killer", [EVE, MAX])
 @pytest.mark.parametrize("ahead_ms", range(0, 4 * LATENCY_MS, 3))
-def test_who_is_killed_has_said_what_it_has_said(kind: str, killer: Address, ahead_ms: int) -> None:
+def test_held_multicasts_survive_a_kill_of_their_sender(kind: str, killer: Address, ahead_ms: int) -> None:
     """What a process has multicast before its site learns of its kill arrives, like that of a process that crashes."""
     sites = Sites(ADA, EVE, MAX)
     doomed = sites.join("doomed", ADA, MAX)
@@ -159,18 +173,18 @@ def test_who_is_killed_has_said_what_it_has_said(kind: str, killer: Address, ahe
     groups = sites.site(ADA).groups
     may_say = ADA in groups.running and ADA not in groups.killed
     if may_say:
-        sites.multicast("1", "2", "3", kind=kind, now_ms=sites.now_ms)
+        sites.multicast("1", "2", "3", kind=kind, more=kind == "cbcast")
     sites.run()
     assert sites.delivered() == ["1", "2", "3"] * may_say
 
 
 @pytest.mark.parametrize("kind", ["cbcast", "abcast", "uniform"])
-def test_who_is_killed_by_a_neighbour_has_said_what_it_has_said(kind: str) -> None:
+def test_held_multicasts_survive_a_local_kill(kind: str) -> None:
     """A call for the end of a group that lives at one site only takes effect at once."""
     sites = Sites(ADA, EVE)
     sites.ask(BOB, lambda site: site.start(BOB))
     doomed = sites.join("doomed", ADA)
-    sites.multicast("1", "2", "3", kind=kind, now_ms=sites.now_ms)
+    sites.multicast("1", "2", "3", kind=kind, more=kind == "cbcast")
     sites.ask(BOB, lambda site: site.kill_group(BOB, doomed))
     sites.run()
     assert sites.delivered() == ["1", "2", "3"]
@@ -182,11 +196,11 @@ def test_the_size_of_a_multicast_is_forgotten_with_it(sites: Sites) -> None:
     sites.ask(EVE, lambda site: site.leave_group(EVE, sites.group))
     sites.run()
     assert not sites.site(ADA).multicasts.received
-    assert not sites.site(ADA).multicasts._bytes
+    assert not sites.site(ADA).multicasts.own_bytes()
 
 
-def test_the_trace_of_who_stops_has_the_multicasts_of_its_company() -> None:
-    """Two processes of a site wait for company when one crashes. It still delivers what the other has multicast."""
+def test_a_crashing_process_delivers_the_rest_of_its_batch() -> None:
+    """Two local processes have queued multicasts when one crashes. It still delivers what the other has multicast."""
     lines: list[dict] = []
     world, site = World(recording=False, on_line=lines.append), Address.of_site(1)
     stays, stops = site.process(1), site.process(2)

@@ -12,11 +12,11 @@ import pytest
 from support.drivers import settle
 from vsync.effects import ForProcess, OpenBulk, Reconfigure
 from vsync.messages import StateBlock
-from vsync.protocols.flush_calls import FlushCalls
 from vsync.protocols.state_transfer import Limits
 from vsync.sim import moves
 from vsync.sim.world import Line, World
-from vsync.site import Site
+from vsync.site.flush_calls import FlushCalls
+from vsync.site.layers import Layers
 from vsync.types import Address, Group, Kind, Unknown
 
 ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
@@ -110,15 +110,17 @@ def test_flush_returns_after_the_delivery_to_a_waiting_member(run: Run) -> None:
 
 
 def answers_for_the_failed(patch: pytest.MonkeyPatch) -> None:
-    lacks = Site._lacks
+    lacks = Layers.lacks
     patch.setattr(
-        Site, "_lacks", lambda self, sender, number: self.groups.failed_here.clear() or lacks(self, sender, number)
+        Layers, "lacks", lambda self, sender, number: self.groups.failed_here.clear() or lacks(self, sender, number)
     )
 
 
 def returns_in_the_old_epoch(patch: pytest.MonkeyPatch) -> None:
-    right = FlushCalls.settle
-    patch.setattr(FlushCalls, "settle", lambda self, lacks, epoch, closing: right(self, lacks, epoch, closing=False))
+    right = FlushCalls.take_finished
+    patch.setattr(
+        FlushCalls, "take_finished", lambda self, lacks, epoch, closing: right(self, lacks, epoch, closing=False)
+    )
 
 
 def call_flush(run: Run) -> None:
@@ -164,11 +166,14 @@ def test_flush_returns_when_the_caller_knows_of_the_exclusion(run, monkeypatch, 
 
 def test_who_waits_knows_what_it_has_been_told(run: Run) -> None:
     """Part of what has waited may be handed over before the rest; a lookup tells just that."""
-    telling, told = run.world.sites[TWO].telling, ForProcess(process=Q, effect=Reconfigure(group=G, key="a", value="1"))
+    deliveries, told = (
+        run.world.sites[TWO]._layers.deliveries,
+        ForProcess(process=Q, effect=Reconfigure(group=G, key="a", value="1")),
+    )
     run.world.make(moves.ConfigureGroup(process=P, group=G, key="a", value="1"))
     run.world.make(moves.ConfigureGroup(process=P, group=G, key="b", value="2"))
     settle(run.world)
-    telling.handed_over([told])
+    deliveries.from_transfers([told])
     group = run.world.sites[TWO].lookup("g", Q)
     assert isinstance(group, Group)
     assert group.configuration == (("a", "1"),)

@@ -13,8 +13,8 @@ from support.drivers import DELAY_MS, Timed, settle
 from vsync.effects import Send
 from vsync.errors import LocalProtocolError
 from vsync.protocols.gbcast import GbcastMachine
+from vsync.protocols.groups.request_queue import REQUESTS_BYTES_MIN, REQUESTS_MAX
 from vsync.protocols.state_transfer import Limits
-from vsync.protocols.waiting_requests import REQUESTS_BYTES_MIN, REQUESTS_MAX
 from vsync.sim import moves
 from vsync.sim.world import Line, World
 from vsync.types import Address, Kind, View

@@ -12,10 +12,8 @@ from typing import Any
 
 import attrs
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
-import vsync.protocols.site_views
+import vsync.protocols.site_views.agreement
 import vsync.site.linked_site
 from vsync.effects import Cease, RecordSiteView, SendDatagram, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
@@ -31,7 +29,6 @@ from vsync.traces.format import open_trace
 from vsync.types import Address, Kind, SiteView, View
 from vsync.wire.bundles import unbundled
 from vsync.wire.codec import decode, encode
-from vsync.wire.link_format import FRAGMENT_BYTES_MAX
 
 OLD, NEW, OTHER = Address(1, 1), Address(1, 2), Address(2, 1)
 
@@ -54,6 +51,7 @@ def ran(seed: int, **given: Any) -> Run:
     return checked_run(rough(seed, **given), seed, recording=False)
 
 
+@pytest.mark.slow
 def test_a_lossy_network_costs_no_guarantee() -> None:
     """On a lossy network every guarantee holds, and runs settle or wait for a lost majority."""
     counts: Counter[str] = Counter()
@@ -78,6 +76,7 @@ def test_failures_are_detected_over_links(seed: int) -> None:
     assert not ran(seed, detector=True).failure
 
 
+@pytest.mark.slow
 def test_a_run_over_links_replays(tmp_path: Path) -> None:
     """The configuration and the seed give the same bytes again, and so do the moves alone."""
     configuration = rough(3, cuts=2)
@@ -175,36 +174,21 @@ def test_a_multicast_is_encoded_once(monkeypatch: pytest.MonkeyPatch) -> None:
     assert encoded == [payload]
 
 
-@given(st.lists(st.integers(0, 100) | st.integers(1980, 2030) | st.integers(4000, 4100), max_size=14), st.booleans())
-def test_packets_share_datagrams(sizes: list[int], at_once: bool) -> None:
-    """Packets of one input, or of several with ``more``, arrive in order; a bundle is never cut into fragments."""
+def test_the_packets_of_a_bundle_are_handed_over_in_order() -> None:
+    """Nodes of release 0.1.0 send several small packets in one message of a link."""
     site, other = linked(OLD), linked(OTHER)
     heard = heard_by(other)
-    fields: Any = {
-        "group": Address(1, 1, 1, Kind.GROUP),
-        "view": 2,
-        "joiner": OTHER.process(1),
-        "total": 99,
-        "origin": 0,
-    }
-    sent = [StateBlock(number=number, data=bytes(size), **fields) for number, size in enumerate(sizes, 1)]
-    effects = [SendToSite(to=OTHER, payload=each) for each in sent]
-    if not at_once:
-        assert not [early for each in effects for early in site.outgoing([each], 0, more=True)]
-    way = datagrams(site.outgoing(effects if at_once else (), 0))
-    for data in way:
+    fields: Any = {"group": Address(1, 1, 1, Kind.GROUP), "view": 2, "joiner": OTHER.process(1), "total": 9}
+    sent = [StateBlock(number=number, origin=0, data=b"x", **fields) for number in (1, 2, 3)]
+    for data in datagrams(site.links.send(OTHER, encode(Bundle(packets=tuple(map(encode, sent)))), 0)):
         other.datagram_received(data, 1)
     assert heard == sent
-    cut = [fragment for fragment in site.links.linked[OTHER].queue if not fragment.last] if sent else []
-    assert len(cut) == sum(len(encode(each)) > FRAGMENT_BYTES_MAX for each in sent)
-    if sent and max(sizes) <= 100:
-        assert len(way) == 1
 
 
 def test_a_bundle_in_a_bundle_is_refused() -> None:
     """Nothing of it is handed to the site."""
     inner = encode(Bundle(packets=(encode(JoinRequest()),) * 2))
-    with pytest.raises(RemoteProtocolError, match="a bundle came"):
+    with pytest.raises(RemoteProtocolError, match="another bundle"):
         unbundled(encode(Bundle(packets=(encode(JoinRequest()), inner))))
 
 
@@ -246,7 +230,6 @@ def _forget_nothing(self: LinkedSite, *_: Any) -> None:
 def _send_at_the_front(self: LinkedSite, to: Address, data: bytes, *, about_views: bool) -> None:
     """The mutant that lets new data overtake waiting data."""
     self.waiting.setdefault(to, deque()).appendleft((data, about_views))
-    self.due[to] = None
 
 
 def _twice(self: LinkedSite, effects: list[Any], now_ms: int, *, original: Any = LinkedSite._linked) -> Any:
@@ -255,7 +238,8 @@ def _twice(self: LinkedSite, effects: list[Any], now_ms: int, *, original: Any =
 
 
 @pytest.mark.parametrize(("method", "mutant", "check"), [
-    ("_forget", _forget_nothing, forgets), ("_send", _send_at_the_front, keeps_order), ("_linked", _twice, keeps_order),
+    ("_forget", _forget_nothing, forgets), ("_enqueue", _send_at_the_front, keeps_order),
+    ("_linked", _twice, keeps_order),
 ])  # fmt: skip
 def test_mutants_are_caught(monkeypatch: pytest.MonkeyPatch, method: str, mutant: Any, check: Any) -> None:
     """Each check in this file fails on the mutant that it is meant for."""
@@ -325,7 +309,9 @@ def test_a_minority_is_excluded_and_learns_of_it() -> None:
 @pytest.mark.parametrize("links", [False, True])
 def test_two_primary_components_are_noticed(monkeypatch: pytest.MonkeyPatch, links: bool) -> None:
     """If minorities went on, some run would have two different site views with one number, and report it."""
-    monkeypatch.setattr(vsync.protocols.site_views, "majority", lambda part, whole: bool(set(part) & set(whole)))
+    monkeypatch.setattr(
+        vsync.protocols.site_views.agreement, "majority", lambda part, whole: bool(set(part) & set(whole))
+    )
     failures = [ran(seed, links=links, cuts=3, site_crashes=0).failure for seed in range(12)]
     assert any("two primary components" in failure for failure in failures), failures
 

@@ -140,7 +140,7 @@ def test_the_greatest_message_is_configured(greatest: int) -> None:
 @pytest.mark.parametrize("wrong", [0, CALL_BYTES_LIMIT + 1])
 def test_a_limit_that_no_packet_could_keep_is_refused(wrong: int) -> None:
     """The greatest message has at least one byte, and fits into a packet."""
-    with pytest.raises(InputError, match=f"from 1 to {CALL_BYTES_LIMIT}; {wrong} came"):
+    with pytest.raises(InputError, match=f"is {wrong}: give a number from 1 to {CALL_BYTES_LIMIT}"):
         Site(Address.of_site(1), call_bytes_max=wrong)
 
 
@@ -179,6 +179,7 @@ def test_parts_without_end_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
         came.joined(Part(data=encode(Part(data=b"", last=True)), last=True))
 
 
+@pytest.mark.slow
 def test_a_new_site_learns_of_all_groups_however_much_they_keep() -> None:
     """The directory of the groups may be larger than any message."""
     sites = Sites(2)
@@ -221,7 +222,7 @@ def test_what_a_site_keeps_does_not_grow_with_the_past(kind: str) -> None:
 
 @pytest.mark.parametrize(
     ("machine", "forgetting", "kind"),
-    [(AbcastMachine, "forget_numbers", "abcasts"), (CbcastListsMachine, "_forget_departed", "incarnations")],
+    [(AbcastMachine, "forget_numbers", "abcasts"), (CbcastListsMachine, "forget_departed", "incarnations")],
 )
 def test_what_is_not_forgotten_is_noticed(
     monkeypatch: pytest.MonkeyPatch, machine: type, forgetting: str, kind: str

@@ -1,4 +1,4 @@
-"""One call, and one effect, for many messages: processes are told the same as with one for each.
+"""`Site.multicast_many` and `Site(together=True)`, which were released, work as wrappers of the one path.
 
 Spec: Groups!Multicast, Groups!Deliver.
 """
@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vsync.dev.driven import DrivenSites
-from vsync.effects import Deliver, DeliverTogether, LackDestinations, RecordMulticast, RecordTogether
+from vsync.effects import Deliver, LackDestinations
 from vsync.errors import LocalProtocolError
 from vsync.symbol_table import SymbolTable, stamped
 from vsync.types import Address, Kind
@@ -16,7 +16,6 @@ from vsync.types import Address, Kind
 MEMBERS = ADA, BOB, EVE = [Address.parse(name) for name in ("1.1.1", "1.1.2", "2.1.1")]
 LATE = Address.parse("2.1.2")
 GROUP = Address(1, 1, 1, Kind.GROUP)
-SINGLE = {DeliverTogether: Deliver, RecordTogether: RecordMulticast}
 
 
 def join(sites, process):
@@ -34,11 +33,7 @@ def founded(**given):
 
 def told(sites, process):
     """What a process was told, with one effect for each message."""
-    effects = []
-    for effect in (effect for who, effect in sites.told if who == process):
-        single = SINGLE.get(type(effect))
-        effects += [single(message=m) for m in effect.gathered.messages] if single else [effect]
-    return effects
+    return [effect for who, effect in sites.told if who == process]
 
 
 TABLES = st.sampled_from(["", "a", "größer", "x" * 9000, SymbolTable.of({"who": ADA}), SymbolTable.of_bytes(b"b")])
@@ -47,6 +42,7 @@ CALLS = st.tuples(st.sampled_from(MEMBERS), st.lists(TABLES, max_size=4), KINDS,
 
 
 @given(st.lists(CALLS, max_size=8))
+@pytest.mark.slow
 def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
     plain, together = founded(), founded(together=True)
     for sites in (plain, together):
@@ -55,7 +51,6 @@ def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
             sites.ask(p, lambda site, call=(p, [GROUP], payloads, kind): site.multicast_many(*call))
             sites.run(pause_ms)
         sites.run()
-    assert not [effect for _, effect in plain.told if type(effect) in SINGLE]
     for process in (*MEMBERS, LATE):
         assert told(together, process) == told(plain, process)
     came = [effect.message for effect in told(together, EVE) if isinstance(effect, Deliver)]
@@ -65,14 +60,13 @@ def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
         assert [(m.id.number, m.payload) for m in came if m.id.sender == sender] == list(enumerate(tables, 1))
 
 
-def test_many_messages_have_one_effect():
-    sites = founded(together=True)
-    sites.ask(ADA, lambda site: site.multicast(ADA, [GROUP], "the first after a join comes alone"))
+def test_the_messages_of_one_call_are_one_batch():
+    sites = founded()
+    before = sites.site(ADA).multicasts.sent
+    sites.ask(ADA, lambda site: site.multicast_many(ADA, [GROUP], ["m"] * 1000, "abcast"))
     sites.run()
-    sites.told.clear()
-    sites.ask(ADA, lambda site: site.multicast_many(ADA, [GROUP], ["m"] * 2000, "abcast"))
-    sites.run()
-    assert [type(effect) for _, effect in sites.told] == [RecordTogether, *[DeliverTogether] * 3]
+    assert sites.site(ADA).multicasts.sent == before + 1
+    assert len(told(sites, EVE)) == 1000
 
 
 def test_each_message_that_goes_to_nobody_comes_back():
@@ -85,7 +79,7 @@ def test_each_message_that_goes_to_nobody_comes_back():
     ("wrong", "words"),
     [
         ({"payloads": "text"}, "put it into a list"),
-        ({"payloads": ["a", None]}, "NoneType came"),
+        ({"payloads": ["a", None]}, "NoneType"),
         ({"payloads": ["a", "\ud800"]}, "text"),
         ({"payloads": ["a", stamped(SymbolTable(), {"$sender": EVE})]}, "system fields"),
         ({"payloads": ["a", SymbolTable.of({"who": Address(0, 0)})]}, "travels"),
@@ -105,5 +99,5 @@ def test_a_refused_call_multicasts_none(wrong, words):
 
 def test_only_so_many_bytes_wait():
     site, payloads = founded().site(ADA), ["x" * 100_000] * 2
-    with pytest.raises(LocalProtocolError, match="wait at"):
+    with pytest.raises(LocalProtocolError, match="already queued"):
         [site.multicast_many(ADA, [GROUP], payloads) for _ in range(1100)]

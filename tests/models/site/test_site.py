@@ -17,6 +17,7 @@ from collections.abc import Collection
 from itertools import product
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -418,6 +419,7 @@ class SystemSearch(Search):
         self.witness.has_settled()
 
 
+@pytest.mark.slow
 def test_the_system() -> None:
     """Every guarantee holds in every run, and at the end the system settles or waits for a lost majority."""
     run_state_machine_as_test(SystemSearch, settings=settings())
@@ -436,6 +438,7 @@ def test_the_rules_are_the_moves() -> None:
     assert rules == MOVES.keys() - in_time - of_nodes - OF_DATAGRAMS - {"cut", "heal"} | {"arrive_everywhere"}
 
 
+@pytest.mark.slow
 def test_every_action_is_reached() -> None:
     """The simulated runs take each action of the specification at least once."""
     rough = Configuration(

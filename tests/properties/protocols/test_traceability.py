@@ -21,9 +21,11 @@ from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.link import LinkMachine, Links
-from vsync.protocols.site_views import SiteViewsMachine
+from vsync.protocols.site_views import (
+    SiteViewsMachine,
+    WitnessMachine,  # noqa: F401  (it registers an action)
+)
 from vsync.protocols.state_transfer import Limits, MemberMachine
-from vsync.protocols.witness import WitnessMachine  # noqa: F401  (it registers an action)
 from vsync.sim.world import ENVIRONMENT_ACTIONS
 from vsync.types import Address, Kind, View
 
@@ -68,7 +70,7 @@ PARTS = {
         "Propose": "a part of several actions",
         "SendTo": "a part of several actions",
         "Handed": "a part of the receiving actions",
-        "GoOn": "what ApplyChanges and ApplySites have in common",
+        "ReplaceDirectory": "what ApplyChanges and ApplySites have in common",
         "Crash": "what SiteViews does, seen from Groups; a trace has it as a step of SiteViews",
         "Lose": "a packet lost in a crash leaves no line: it just never arrives",
         "AgreeOnChanges": "what Gbcast does, seen from Groups",

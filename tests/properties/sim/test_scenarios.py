@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-import vsync.protocols.directory
+import vsync.protocols.groups.directory
 from vsync.cli import main
 from vsync.cli.scenario import meant
 from vsync.dev.coverage import checked_traces, gaps_of_traces, load_explained
@@ -543,7 +543,7 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
     "any credentials will do": ("groups/wrong_credentials", _believes_anyone),
     "only the site that refuses a request forgets it": (
         "groups/refused_while_the_group_grows",
-        lambda patch: patch.setattr(vsync.protocols.directory, "refuses", lambda refusal, request: False),
+        lambda patch: patch.setattr(vsync.protocols.groups.directory, "refuses", lambda refusal, request: False),
     ),
     "a call does not wait for the one before": (
         "groups/a_successor_is_taken_in",

@@ -1,19 +1,17 @@
-"""Three sites in one process, without a network between them: how many multicasts they carry a second.
+"""The throughput of three sites in one process, without a network between them.
 
-It is a program of its own, `python carried.py KIND SENDERS BYTES UNDER_WAY SECONDS [singly]`, and prints a JSON object.
-Every release of vsync can run it. If the release can do that, there is one call and one effect for many messages;
-`singly` asks for one for each.
+It is a program of its own, `python carried.py KIND SENDERS BYTES IN_FLIGHT SECONDS`, and prints a JSON object. Every
+release of vsync can run it: it makes one plain call of `Site.multicast` for each message.
 
-One process at each site is in a group, and `SENDERS` of them multicast. `UNDER_WAY` multicasts are under way, in equal
-shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to
-the other as it is. Time is the processor time of the program; when nothing is left to do before the next timer, the
-clock jumps there.
+One process at each site is in a group, and `SENDERS` of them multicast. `IN_FLIGHT` multicasts are in flight, in equal
+shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to the other
+as it is. Time is the processor time of the program; when nothing is left to do before the next timer, the clock jumps
+there.
 """
 
 from __future__ import annotations
 
 import heapq
-import inspect
 import json
 import sys
 import time
@@ -22,7 +20,6 @@ from collections.abc import Iterable
 from itertools import count
 from typing import Any, Final
 
-import vsync.effects
 from vsync.effects import Deliver, ForProcess, SendToSite, SetTimerFor
 from vsync.site import Site
 from vsync.types import Address, SiteView
@@ -31,25 +28,20 @@ SITES: Final = 3
 GROUP: Final = "g"
 STEPS: Final = 16
 """After how many steps the program asks for the time again."""
-GATHERS: Final = "more" in inspect.signature(Site.multicast).parameters
-"""Whether a site can be told that another multicast follows at once."""
-TOGETHER: Final = getattr(vsync.effects, "DeliverTogether", None)
-CALL_MESSAGES_MAX: Final = 200
 WARM_UP: Final = 0.3
 """The share of the time after which the measurement begins."""
 
 
-class Carrying:
-    """The sites, what is on its way between them, and their timers."""
+class Sites:
+    """The sites, the packets in flight between them, and their timers."""
 
-    def __init__(self, *, singly: bool = False) -> None:
-        self.together: dict[str, Any] = {"together": True} if TOGETHER and not singly else {}
+    def __init__(self) -> None:
         self.addresses = [Address.of_site(number) for number in range(1, SITES + 1)]
         founding = SiteView(id=1, sites=tuple(self.addresses))
-        self.sites = [Site(who, founding, recording=False, **self.together) for who in self.addresses]
+        self.sites = [Site(who, founding, recording=False) for who in self.addresses]
         self.numbers = {who: number for number, who in enumerate(self.addresses)}
         self.members = [who.process(1) for who in self.addresses]
-        self.on_way: deque[tuple[int, Address, Any]] = deque()
+        self.packets: deque[tuple[int, Address, Any]] = deque()
         self.timers: list[tuple[int, int, int, str]] = []
         self.order = count()
         self.skipped_ms = 0
@@ -59,7 +51,7 @@ class Carrying:
         self.latest = {member: [0] * SITES for member in self.members}  # how many of its multicasts each has delivered
         self.news = set(self.members)  # the senders of which something was delivered
         for number, site in enumerate(self.sites):
-            self.carry_out(number, site.found(0))
+            self.carry_out(number, getattr(site, "found")(0))  # noqa: B009 (the name that all releases have)
         for number, site in enumerate(self.sites):
             self.carry_out(number, site.start(self.members[number]))
             self.carry_out(number, site.join_group(self.members[number], GROUP, create=True))
@@ -70,20 +62,11 @@ class Carrying:
         self.group = group.address
 
     def multicast(self, number: int, times: int, text: str, kind: str) -> None:
-        """Lets the member at one site multicast so many times, which its site knows if it can."""
+        """Lets the member at one site multicast so many times."""
         site, member, to = self.sites[number], self.members[number], (self.group,)
-        if self.together and times > 1:
-            for left in range(times, 0, -CALL_MESSAGES_MAX):
-                self.carry_out(number, site.multicast_many(member, to, [text] * min(left, CALL_MESSAGES_MAX), kind))
-            return
-        if GATHERS:
-            for _ in range(times - 1):
-                if effects := site.multicast(member, to, text, kind, more=True):
-                    self.carry_out(number, effects)
-            self.carry_out(number, site.multicast(member, to, text, kind, now_ms=self.clock_ms))
-            return
         for _ in range(times):
-            self.carry_out(number, site.multicast(member, to, text, kind))
+            if effects := site.multicast(member, to, text, kind):
+                self.carry_out(number, effects)
 
     def delivered_of(self, number: int) -> int:
         """How many multicasts of this member have been delivered to all."""
@@ -100,15 +83,11 @@ class Carrying:
             if kind is ForProcess:
                 if type(effect.effect) is Deliver:
                     id = effect.effect.message.id
-                elif type(effect.effect) is TOGETHER:
-                    id = effect.effect.gathered.ids[-1]
-                else:
-                    continue
-                self.latest[id.sender][number] = id.number
-                self.news.add(id.sender)
+                    self.latest[id.sender][number] = id.number
+                    self.news.add(id.sender)
             elif kind is SendToSite:
                 self.sent += 1
-                self.on_way.append((self.numbers[effect.to], self.addresses[number], effect.payload))
+                self.packets.append((self.numbers[effect.to], self.addresses[number], effect.payload))
             elif kind is SetTimerFor:
                 due_ms = self.clock_ms + effect.timer.min_ms
                 heapq.heappush(self.timers, (due_ms, next(self.order), number, effect.timer.timer))
@@ -116,33 +95,31 @@ class Carrying:
     def step(self) -> bool:
         """Lets the next packet arrive, or the next timer go off; false if there is neither."""
         self.steps += 1
-        if self.steps % STEPS == 0 or not self.on_way:  # to ask the system takes time itself
+        if self.steps % STEPS == 0 or not self.packets:  # to ask the system takes time itself
             self.clock_ms = int(time.process_time() * 1000) + self.skipped_ms
         now_ms = self.clock_ms
-        if self.timers and (self.timers[0][0] <= now_ms or not self.on_way):
+        if self.timers and (self.timers[0][0] <= now_ms or not self.packets):
             due_ms, _, number, timer = heapq.heappop(self.timers)
             self.skipped_ms += max(0, due_ms - now_ms)
             self.carry_out(number, self.sites[number].timer_fired(timer, max(due_ms, now_ms)))
-        elif self.on_way:
-            number, source, payload = self.on_way.popleft()
+        elif self.packets:
+            number, source, payload = self.packets.popleft()
             self.carry_out(number, self.sites[number].received(source, payload, now_ms))
         else:
             return False
         return True
 
     def run_until_idle(self) -> None:
-        """Goes on until nothing is under way and no timer is set."""
+        """Runs until nothing is in flight and no timer is set."""
         while self.step():
             pass
 
 
-def carried(
-    kind: str, senders: int, size: int, under_way: int, seconds: float, *, singly: bool = False
-) -> dict[str, Any]:
+def carried(kind: str, senders: int, size: int, in_flight: int, seconds: float) -> dict[str, Any]:
     """Measures for so many seconds of processor time."""
-    run = Carrying(singly=singly)
+    run = Sites()
     text = "x" * size
-    shares = [under_way // senders + (number < under_way % senders) for number in range(senders)]
+    shares = [in_flight // senders + (number < in_flight % senders) for number in range(senders)]
     made = [0] * senders
     begun = time.process_time()
     measured_from, before = 0.0, (0, 0)
@@ -161,9 +138,9 @@ def carried(
     return {"delivered": delivered, "cpu_seconds": spent, "packets": sent}
 
 
-def main(kind: str, senders: str, size: str, under_way: str, seconds: str, singly: str = "") -> None:
+def main(kind: str, senders: str, size: str, in_flight: str, seconds: str) -> None:
     """Measures, and prints the result."""
-    print(json.dumps(carried(kind, int(senders), int(size), int(under_way), float(seconds), singly=bool(singly))))
+    print(json.dumps(carried(kind, int(senders), int(size), int(in_flight), float(seconds))))
 
 
 if __name__ == "__main__":

@@ -6,13 +6,12 @@ Paper: Birman and Joseph 1987, section 3.1.
 
 from __future__ import annotations
 
-from typing import Any
-
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import ProcessEffect
 from vsync.messages import Message
 from vsync.protocols.abcast import AbcastMachine, Place
 from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address
 
 
@@ -33,17 +32,9 @@ def orders_by_the_first_proposal(plant: Planting) -> None:
     """The sender fixes the number after one proposal, without waiting for the others."""
 
     def may_order(self: AbcastMachine, m: Message) -> bool:
-        return self._unordered_of_mine(m) and bool(self.proposals.get(m.id))
-
-    begin_in_order = AbcastMachine.begin_in_order
-
-    def at_once(self: AbcastMachine, *arguments: Any) -> list[ProcessEffect]:
-        effects = begin_in_order(self, *arguments)
-        self.received.look_at(next(reversed(self.received.own)))
-        return effects
+        return self.unordered()[:1] == [m] and bool(self.proposals.get(m.id))
 
     plant.setattr(AbcastMachine, "may_order", may_order)
-    plant.setattr(AbcastMachine, "begin_in_order", at_once)
 
 
 @mutant("Abcast", "ordering", "WeakTotalOrder")
@@ -70,15 +61,14 @@ def releases_at_once(plant: Planting) -> None:
 @mutant("Abcast", "", "UniformAgreement")
 def keeps_its_own_to_itself(plant: Planting) -> None:
     """A sender delivers its uniform ABCAST to itself at once, before anybody else has it."""
-    act_on_messages = AbcastMachine.act_on_messages
+    next_by_number = AbcastMachine.next_by_number
 
-    def hasty(self: AbcastMachine) -> list[ProcessEffect] | None:
+    def hasty(self: AbcastMachine) -> Message | None:
         mine = (m for m in self.queue() if m.id.sender == self.who and m.stamp.kind == "uniform")
-        if not self.frozen and (m := next(filter(self.deliverable, mine), None)) is not None:
-            return self.deliver_in_order(m)
-        return act_on_messages(self)
+        return next(filter(self.deliverable, mine), None) or next_by_number(self)
 
-    plant.setattr(AbcastMachine, "act_on_messages", hasty)
+    plant.setattr(AbcastMachine, "next_by_number", hasty)
+    plant.setattr(IndexedMulticast, "next_action", AbcastMachine.next_action)  # also when no message has a number
 
 
 @mutant("Abcast", "", "Atomicity")
@@ -139,7 +129,7 @@ def never_releases(plant: Planting) -> None:
 @mutant("Abcast", "", "GenuineNumberInv")
 def anyone_gives_the_number(plant: Planting) -> None:
     """Any destination may make its proposed number final, not only the sender."""
-    may_order, act_on_numbers = AbcastMachine.may_order, AbcastMachine._act_on_numbers
+    may_order, act_on_numbers = AbcastMachine.may_order, AbcastMachine.act_on_numbers
 
     def hasty(self: AbcastMachine) -> list[ProcessEffect] | None:
         for m in self.queue():
@@ -147,5 +137,8 @@ def anyone_gives_the_number(plant: Planting) -> None:
                 return self.order(m)
         return act_on_numbers(self)
 
-    plant.setattr(AbcastMachine, "may_order", lambda self, m: m.id.sender != self.who or may_order(self, m))
-    plant.setattr(AbcastMachine, "_act_on_numbers", hasty)
+    def anyone(self: AbcastMachine, m: Message) -> bool:
+        return may_order(self, m) if m.id.sender == self.who else not self.number(m.id)
+
+    plant.setattr(AbcastMachine, "may_order", anyone)
+    plant.setattr(AbcastMachine, "act_on_numbers", hasty)

@@ -6,10 +6,14 @@ Paper: Birman and Joseph 1987, section 3.1.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import CompleteFlush, Deliver, ProcessEffect
 from vsync.messages import Message
+from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
+from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address
 
 
@@ -32,7 +36,7 @@ def flush_returns_unsafe(plant: Planting) -> None:
         self.flush_tickets.clear()
         return [CompleteFlush(ticket=ticket) for ticket in tickets]
 
-    plant.setattr(CbcastListsMachine, "_complete_flushes", complete)
+    plant.setattr(CbcastListsMachine, "complete_flushes", complete)
 
 
 @mutant("CbcastLists", "ordering", "Causal")
@@ -65,14 +69,12 @@ def carries_nothing(plant: Planting) -> None:
 @mutant("CbcastLists", "ordering", "StabilityInv")
 def takes_one_for_all(plant: Planting) -> None:
     """A message counts as stable once one other destination has delivered it."""
+    unacknowledged_by = IndexedMulticast.unacknowledged_by
 
-    lacking = CbcastListsMachine.lacking
+    def lenient(self: IndexedMulticast, m: Message) -> Address | None:
+        return None if any(self.delivered_at(q, m.id) for q in m.to - {self.who}) else unacknowledged_by(self, m)
 
-    def lenient(self: CbcastListsMachine, m: Message) -> Address | None:
-        heard = (self.heard.get(q, {}).get(m.id.sender, 0) for q in m.to if q != self.who)
-        return None if any(number >= m.id.number for number in heard) else lacking(self, m)
-
-    plant.setattr(CbcastListsMachine, "lacking", lenient)
+    plant.setattr(IndexedMulticast, "unacknowledged_by", lenient)
 
 
 @mutant("CbcastLists", "lists", "Causal")
@@ -80,7 +82,7 @@ def knows_only_its_own_causes(plant: Planting) -> None:
     """Messages that the sender has delivered do not count as causes of its next multicast."""
 
     def complete(self: CbcastListsMachine, m: Message) -> list[ProcessEffect]:
-        self.time[m.id.sender] = m.id.number
+        self.count_delivery(m)
         return [Deliver(message=m)]
 
     plant.setattr(CbcastListsMachine, "complete", complete)
@@ -89,15 +91,16 @@ def knows_only_its_own_causes(plant: Planting) -> None:
 @mutant("CbcastLists", "ordering", "NoDuplication")
 def delivers_again(plant: Planting) -> None:
     """A message that another one carries is delivered again."""
-    hold = CbcastListsMachine._hold
+    hold = AbcastMachine.hold
 
-    def forgetful(self: CbcastListsMachine, messages: tuple[Message, ...]) -> None:
+    def forgetful(self: AbcastMachine, arrived: Iterable[Message]) -> None:
+        messages = list(arrived)
         for m in messages[:-1]:
             if m.view == self.current and m.id.sender != self.who and self.time.get(m.id.sender) == m.id.number:
                 self.time[m.id.sender] -= 1
         hold(self, messages)
 
-    plant.setattr(CbcastListsMachine, "_hold", forgetful)
+    plant.setattr(AbcastMachine, "hold", forgetful)
 
 
 @mutant("CbcastLists", "ordering", "Settling")

@@ -58,7 +58,7 @@ def delivers_a_gbcast_at_once(plant: Planting) -> None:
         if self.who not in to:
             return begun
         m = self.received[MessageId(self.who, n)]
-        self.received[m.id] = replace(m, to=m.to - {self.who})
+        self.store(replace(m, to=m.to - {self.who}))
         return [begun[0], Deliver(message=m), *begun[1:]]
 
     plant.setattr(GbcastMachine, "begin_alone", hasty)

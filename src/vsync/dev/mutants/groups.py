@@ -14,11 +14,12 @@ from msgspec.structs import replace
 from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import Deliver, ForProcess, GroupsEffect, GroupViewInstalled, InstallView, Leave, SiteEffect
 from vsync.messages import FailProcess, JoinAsked, ProcessMessage
-from vsync.protocols import directory
-from vsync.protocols.groups import GroupsMachine
+from vsync.protocols.groups import GroupsMachine, actions, changes, directory
+from vsync.protocols.groups.state import GroupsState
 from vsync.protocols.state_transfer import StateTransferMachine
 from vsync.requests import Changing, Multicasting, Request
 from vsync.site import Site
+from vsync.site.indexed_groups import IndexedGroups
 from vsync.symbol_table import SymbolTable, as_message
 from vsync.types import Address, Group, View
 
@@ -45,7 +46,7 @@ def welcomes_come_too_early(plant: Planting) -> None:
 
 @mutant("Groups", "", "Settling")
 def groups_outlive_their_members(plant: Planting) -> None:
-    """A group goes on with members whom nobody has welcomed, and nobody is left to do it."""
+    """A group continues with members whom nobody has welcomed, and nobody is left to do it."""
     plant.setattr(directory, "of_group", lambda newcomers, g: frozenset())
 
 
@@ -57,7 +58,7 @@ def leaves_at_once(plant: Planting) -> None:
     def hasty(self: GroupsMachine, asked: Request) -> list[GroupsEffect]:
         effects = request(self, asked)
         if isinstance(asked, Changing):
-            line = self.requests._lines[asked.process].waiting
+            line = self.requests.queues[asked.process].entries
             line.appendleft(line.pop())
         return effects
 
@@ -80,7 +81,7 @@ def failed_sites_keep_their_processes(plant: Planting) -> None:
 @mutant("Groups", "system", "VirtualSynchrony")
 def trusts_the_cache(plant: Planting) -> None:
     """A message goes to those who were members when it was requested, not when it begins."""
-    multicast, begin, reached = Site.multicast, GroupsMachine.begin_multicast, GroupsMachine.reached
+    multicast, begin, reached = Site.multicast, GroupsMachine.begin_multicast, IndexedGroups.reached
     believed: dict[SymbolTable, frozenset[Address]] = {}
 
     def remembered(
@@ -90,13 +91,13 @@ def trusts_the_cache(plant: Planting) -> None:
         return multicast(self, process, to, payload, *arguments, **named)
 
     def begun(
-        self: GroupsMachine, asked: Multicasting, waiting: frozenset[Address] = frozenset()
+        self: IndexedGroups, asked: Multicasting, waiting: frozenset[Address] = frozenset()
     ) -> list[GroupsEffect]:
         if to := believed[asked.payload]:
             sites = frozenset(p.at for p in to)
-            plant.setattr(GroupsMachine, "reached", lambda self, to: (sites, reached(self, to)[1]))
+            plant.setattr(IndexedGroups, "reached", lambda self, to: (sites, reached(self, to)[1]))
             effects = begin(self, asked, waiting)
-            plant.setattr(GroupsMachine, "reached", reached)
+            plant.setattr(IndexedGroups, "reached", reached)
             return effects
         return begin(self, asked, waiting)
 
@@ -119,14 +120,14 @@ def admits_anyone(plant: Planting) -> None:
 @mutant("Groups", "system", "Settling")
 def nobody_takes_over_a_join(plant: Planting) -> None:
     """A site forgets pending joins when its groups change, so no cohort takes over."""
-    go_on = GroupsMachine._go_on
+    replace_directory = changes.replace_directory
 
     def forgetting(self: GroupsMachine, *arguments: Any) -> list[GroupsEffect]:
-        effects = go_on(self, *arguments)
+        effects = replace_directory(self, *arguments)
         self.asked.clear()
         return effects
 
-    plant.setattr(GroupsMachine, "_go_on", forgetting)
+    plant.setattr(actions, "replace_directory", forgetting)
 
 
 @mutant("Groups", "system", "Settling")
@@ -173,9 +174,9 @@ def corrects_no_cache(plant: Planting) -> None:
 @mutant("Groups", "system", "SelfInclusion")
 def leavers_see_the_next_view(plant: Planting) -> None:
     """A process that leaves a group is first told of the view without it."""
-    tell = GroupsMachine._tell
+    tell = changes.report_view
 
-    def polite(self: GroupsMachine, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
+    def polite(self: GroupsState, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
         effects: list[GroupsEffect] = []
         for effect in tell(self, group, old, left):
             if isinstance(effect, ForProcess) and isinstance(effect.effect, Leave) and group.view.members:
@@ -184,15 +185,15 @@ def leavers_see_the_next_view(plant: Planting) -> None:
             effects.append(effect)
         return effects
 
-    plant.setattr(GroupsMachine, "_tell", polite)
+    plant.setattr(changes, "report_view", polite)
 
 
 @mutant("Groups", "system", "LocalMonotonicity")
 def tells_a_view_twice(plant: Planting) -> None:
     """A new member is told twice of the view in which it joins."""
-    tell = GroupsMachine._tell
+    tell = changes.report_view
 
-    def again(self: GroupsMachine, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
+    def again(self: GroupsState, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
         effects = tell(self, group, old, left)
         shown = [
             effect
@@ -203,15 +204,15 @@ def tells_a_view_twice(plant: Planting) -> None:
         ]
         return effects + shown
 
-    plant.setattr(GroupsMachine, "_tell", again)
+    plant.setattr(changes, "report_view", again)
 
 
 @mutant("Groups", "system", "AgreementOnViews")
 def ranks_itself_first(plant: Planting) -> None:
     """A process sees itself as the oldest member of the view in which it joins."""
-    tell = GroupsMachine._tell
+    tell = changes.report_view
 
-    def vain(self: GroupsMachine, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
+    def vain(self: GroupsState, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
         effects: list[GroupsEffect] = []
         for effect in tell(self, group, old, left):
             if isinstance(effect, ForProcess) and isinstance(effect.effect, InstallView):
@@ -223,15 +224,15 @@ def ranks_itself_first(plant: Planting) -> None:
             effects.append(effect)
         return effects
 
-    plant.setattr(GroupsMachine, "_tell", vain)
+    plant.setattr(changes, "report_view", vain)
 
 
 @mutant("Groups", "", "AgreementOnSuccessors")
 def skips_a_view_of_a_group(plant: Planting) -> None:
     """The youngest member is not told of the view in which another process joins."""
-    tell = GroupsMachine._tell
+    tell = changes.report_view
 
-    def sparing(self: GroupsMachine, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
+    def sparing(self: GroupsState, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
         effects = tell(self, group, old, left)
         joins = set(old.members) < set(group.view.members)
         return [
@@ -246,16 +247,16 @@ def skips_a_view_of_a_group(plant: Planting) -> None:
             )
         ]
 
-    plant.setattr(GroupsMachine, "_tell", sparing)
+    plant.setattr(changes, "report_view", sparing)
 
 
 @mutant("Groups", "system", "SendingViewDelivery")
 def views_come_late(plant: Planting) -> None:
     """Processes are told of a new view after the next message instead of before it."""
-    tell, deliver = GroupsMachine._tell, GroupsMachine.deliver
+    tell, deliver = changes.report_view, GroupsMachine.deliver
     late: dict[int, list[GroupsEffect]] = {}
 
-    def slow(self: GroupsMachine, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
+    def slow(self: GroupsState, group: Group, old: View, left: frozenset[Membership]) -> list[GroupsEffect]:
         effects = tell(self, group, old, left)
         shown = [e for e in effects if isinstance(e, ForProcess) and e.process in old.members]
         waiting = late.setdefault(id(self), [])
@@ -266,7 +267,7 @@ def views_come_late(plant: Planting) -> None:
         waiting = late.pop(id(self), [])
         return deliver(self, m) + waiting
 
-    plant.setattr(GroupsMachine, "_tell", slow)
+    plant.setattr(changes, "report_view", slow)
     plant.setattr(GroupsMachine, "deliver", deliver_first)
 
 

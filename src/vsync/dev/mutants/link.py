@@ -184,11 +184,9 @@ def overtakes_what_waits(plant: Planting) -> None:
     """A packet for a full link goes to the front of the queue instead of its end."""
 
     def send(self: LinkedSite, to: Address, data: bytes, *, about_views: bool) -> None:
-        waiting = self.waiting.setdefault(to, deque())
-        waiting.insert(len(waiting) if self.links.may_send(to) else 0, (data, about_views))
-        self.due[to] = None
+        self.waiting.setdefault(to, deque()).appendleft((data, about_views))
 
-    plant.setattr(LinkedSite, "_send", send)
+    plant.setattr(LinkedSite, "_enqueue", send)
 
 
 @mutant("Link", "", "Settling")

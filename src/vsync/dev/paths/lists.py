@@ -22,10 +22,8 @@ from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Deliver, InstallView, ProcessEffect, RecordMulticast
 from vsync.messages import Delivered, Message, NumberGiven, NumberNoted, NumberProposed, Packet, Primitive, Released
 from vsync.protocols.abcast import AbcastMachine, ordered
-from vsync.protocols.cbcast_lists import CbcastListsMachine
-from vsync.protocols.context import Predecessors
+from vsync.protocols.cbcast_lists import CbcastListsMachine, Predecessors
 from vsync.protocols.flush import FlushMachine
-from vsync.protocols.lent import Lent
 from vsync.types import Address, MessageId
 
 
@@ -141,7 +139,7 @@ class ListsStage(FlushStage):
                         yield ("Multicast", p, to, kind)
 
     def may_forget(self, member: CbcastListsMachine) -> bool:
-        return any(member.stable(m) and not member.names_pending(m) for m in member.received.values())
+        return bool(member.forgettable())
 
     def due_with_messages(self, p: str) -> Iterator[Step]:
         """Yield the steps that are due: first those for received messages, then those for the next view."""
@@ -170,8 +168,8 @@ class ListsStage(FlushStage):
             "lists": frozenset(self.lists),
         }
 
-    def lent_value(self, lent: Lent) -> Value:
-        return frozenset((self.id_value(id), self.names[q]) for id, q in lent.pairs())
+    def lent_value(self, lent: Mapping[Address, set[MessageId]]) -> Value:
+        return frozenset((self.id_value(id), self.names[q]) for q, ids in lent.items() for id in ids)
 
     def time_of(self, time: Mapping[Address, int]) -> Value:
         return function({p: time.get(address, 0) for p, address in self.addresses.items()})

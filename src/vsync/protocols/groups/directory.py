@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec.structs import replace
 
+from vsync.compat import keep_old_names
 from vsync.messages import (
     AddMember,
     Configure,
@@ -27,7 +28,7 @@ from vsync.messages import (
     JoinRefused,
     LeaveGroup,
 )
-from vsync.protocols.newcomers import Newcomer, of_group
+from vsync.protocols.groups.newcomers import Newcomer, of_group
 from vsync.types import Address, Group, View
 
 #: The groups by their addresses. A group without members appears only in the result of a change, never afterwards.
@@ -51,10 +52,10 @@ def may_come(p: Address, failing: Collection[Address], sites: Collection[Address
     return p.at in sites and p not in failing
 
 
-def in_vain(
+def name_already_taken(
     known: Directory, changes: Sequence[GroupChange], creation: CreateGroup, sites: Collection[Address]
 ) -> bool:
-    """Whether the group's name is already taken, or an earlier change takes it.  Spec: Groups!InVain."""
+    """Whether the group's name is already taken, or an earlier change takes it.  Spec: Groups!NameAlreadyTaken."""
     failing = gone(changes)
     earlier = changes[: changes.index(creation)]
     return any(group.name == creation.name for group in known.values()) or any(
@@ -69,7 +70,7 @@ def next_view(
 
     A process that leaves cannot join again in the same view. If all members leave, or all but some that nobody has
     welcomed, the group is gone, and nobody joins either: somebody must go from each view to the next. A process that
-    wants to join must found the group anew.
+    wants to join must create the group again.
     Spec: Groups!NextView.
     """
     stay = tuple(p for p in view.members if p not in leaving)
@@ -86,10 +87,12 @@ def changed(
 ) -> dict[Address, Group]:
     """The directory after these changes, while these sites are up.  Spec: Groups!Changed."""
     failing = gone(changes)
-    founded = (
-        _founded(c)
+    created = (
+        _created(c)
         for c in changes
-        if isinstance(c, CreateGroup) and may_come(c.process, failing, sites) and not in_vain(known, changes, c, sites)
+        if isinstance(c, CreateGroup)
+        and may_come(c.process, failing, sites)
+        and not name_already_taken(known, changes, c, sites)
     )
     concerned: dict[Address, list[GroupChange]] = {}
     for change in changes:
@@ -98,11 +101,13 @@ def changed(
     if failing:
         concerned = {g: [] for g, group in known.items() if not failing.isdisjoint(group.view.members)} | concerned
     after = {g: _changed_group(known[g], own, failing, sites, of_group(unwelcomed, g)) for g, own in concerned.items()}
-    return {**known, **after, **{group.address: group for group in founded}}
+    return {**known, **after, **{group.address: group for group in created}}
 
 
-def bereft(known: Directory, sites: Collection[Address], unwelcomed: Collection[Newcomer] = ()) -> dict[Address, Group]:
-    """The directory after all sites but these have failed.  Spec: Groups!Bereft."""
+def without_failed_sites(
+    known: Directory, sites: Collection[Address], unwelcomed: Collection[Newcomer] = ()
+) -> dict[Address, Group]:
+    """The directory after all sites but these have failed.  Spec: Groups!WithoutFailedSites."""
     lost = {p for group in known.values() for p in group.view.members if p.at not in sites}
     hit = {g: group for g, group in known.items() if not lost.isdisjoint(group.view.members)}
     return {**known} | {g: _among(hit[g], next_view(hit[g].view, lost, (), of_group(unwelcomed, g))) for g in hit}
@@ -132,7 +137,7 @@ def refuses(refusal: JoinRefused, request: JoinAsked) -> bool:
     )
 
 
-def _founded(creation: CreateGroup) -> Group:
+def _created(creation: CreateGroup) -> Group:
     return Group(
         address=creation.group,
         name=creation.name,
@@ -171,3 +176,6 @@ def _changed_group(
 def _among(group: Group, view: View) -> Group:
     """The group with this view."""
     return replace(group, view=view, sharing=group.sharing & frozenset(view.members))
+
+
+keep_old_names(__name__)

@@ -70,7 +70,7 @@ class Newcomers:
         """Whether somebody waits for a welcome in this group."""
         return any(g == group for g, _ in self.unwelcomed)
 
-    def go_on(self, unwelcomed: frozenset[Newcomer]) -> None:
+    def update(self, unwelcomed: frozenset[Newcomer]) -> None:
         """Note who waits when the directory has changed. Then it is the turn of the oldest sites again."""
         self.before, self.unwelcomed = self.unwelcomed, unwelcomed
         self.left.clear()

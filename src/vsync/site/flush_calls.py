@@ -60,7 +60,7 @@ class FlushCalls:
         self.who = who
         self.reached: dict[Address, set[Address]] = {}  # by process: where its multicasts since its last call went
         self.calls: list[_Call] = []
-        self.is_waited_for = False  # set at each question, for a driver that acknowledges sooner then, and resets it
+        self.is_waited_for = False  # whether another site has asked since the last acknowledgement of deliveries
         self.made = 0  # how many calls there have been
         self.asked: set[tuple[Address, Address, int]] = set()  # site, process, and how many multicasts it asks about
 
@@ -87,7 +87,7 @@ class FlushCalls:
         """Raise ``RemoteProtocolError`` if a site asks for a process of another, or answers about one."""
         at = site if isinstance(packet, DeliveryAsked) else self.who
         if packet.process.at != at or packet.process.kind is not Kind.PROCESS:
-            raise RemoteProtocolError(f"expected {site} to send this about a process of {at}; {packet} came: drop it")
+            raise RemoteProtocolError(f"{site} sent {packet}, which is not about a process of {at}: drop it")
 
     def stable(self, of_site: int) -> None:
         """Note that all multicasts before this call of the site are stable."""
@@ -103,6 +103,10 @@ class FlushCalls:
         else:
             self._confirmed(site, packet.process, packet.number)
 
+    def acknowledged(self) -> None:
+        """Note that the site acknowledges its deliveries. An open question may be about the next acknowledgement."""
+        self.is_waited_for = bool(self.asked)
+
     def process_crashed(self, process: Address) -> None:
         """Forget the calls of a process."""
         self.calls = [call for call in self.calls if call.process != process]
@@ -117,10 +121,10 @@ class FlushCalls:
             sites.intersection_update(members)
         self.asked = {asked for asked in self.asked if asked[0] in expected}
 
-    def settle(self, lacks: Lacks, epoch: tuple[int, int], *, closing: bool) -> list[SendToSite | Returned]:
+    def take_finished(self, lacks: Lacks, epoch: tuple[int, int], *, closing: bool) -> list[SendToSite | Returned]:
         """Answer the questions that can be answered now, and return from the calls that are done.
 
-        Arguments: the site's view and epoch; whether it is closing that epoch.
+        ``epoch`` is the site's view and epoch, and ``closing`` says whether it is closing that epoch.
         """
         answers: list[SendToSite | Returned] = []
         for site, process, number in sorted(self.asked):

@@ -1,6 +1,6 @@
 """A site knows all groups, but works only for those that a change or a process concerns.
 
-Spec: Groups (Changed, Bereft).
+Spec: Groups (Changed, WithoutFailedSites).
 """
 
 from __future__ import annotations
@@ -14,11 +14,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vsync.dev.bench.carried import Carrying
+from vsync.dev.bench.carried import Sites
 from vsync.messages import AddMember, Configure, CreateGroup, EnrolProcess, FailProcess, LeaveGroup
-from vsync.protocols.directory import bereft, changed
-from vsync.protocols.known_groups import KnownGroups
-from vsync.types import Address, Kind
+from vsync.protocols.groups import GroupsMachine
+from vsync.protocols.groups.directory import changed, without_failed_sites
+from vsync.site.indexed_groups import IndexedGroups
+from vsync.types import Address, Kind, View
 
 SITES = [Address.of_site(number) for number in (1, 2, 3)]
 PROCESSES = [site.process(number) for site in SITES for number in (1, 2)]
@@ -38,23 +39,33 @@ changes = st.one_of(
 
 @given(st.lists(st.lists(changes, min_size=1, max_size=6) | st.sets(st.sampled_from(SITES)), min_size=4, max_size=20))
 def test_a_part_of_the_directory_changes_as_the_whole_does(steps: list) -> None:
-    """A step is some changes, or the sites that are left. What is found quickly is what a search finds."""
-    known, whole, founded = KnownGroups(), {}, set()
+    """A step is some changes, or the sites that are left. The index finds what the plain machine finds."""
+    known, plain, whole, founded = IndexedGroups(SITES[0]), GroupsMachine(SITES[0]), {}, set()
+    for machine in (known, plain):
+        machine.bootstrap(View(id=1, members=tuple(SITES)))
+        machine.start(PROCESSES[0])
     for step in steps:
         if isinstance(step, set):
-            whole, part = bereft(whole, step), bereft(known.with_members_outside(step), step)
+            whole, part = (
+                without_failed_sites(whole, step),
+                without_failed_sites(known.with_members_outside(step), step),
+            )
         else:  # no address is used twice
             made = [c for c in step if type(c) is not CreateGroup or not (c.group in founded or founded.add(c.group))]
             whole, part = changed(whole, made, SITES), changed(known.concerned_by(made), made, SITES)
         whole = {g: group for g, group in sorted(whole.items()) if group.view.members}
         known.enter(part.values())
-        assert known.directory == whole
+        plain.enter(part.values())
+        assert known.directory == plain.directory == whole
+        assert known.with_members_outside(SITES[:2]) == plain.with_members_outside(SITES[:2])
+        for g in [Address(1, 1, number, Kind.GROUP) for number in range(1, 7)]:
+            assert known.reached((g,)) == plain.reached((g,))
         for name in NAMES:
-            assert known.lookup(name) == next((group for group in whole.values() if group.name == name), None)
+            assert known.lookup(name) == plain.lookup(name)
         for p in PROCESSES:
-            assert known.groups_of(p) == [group for group in whole.values() if p in group.view.members]
-    known.enter(bereft(whole, ()).values())
-    assert not any(kept for kept in vars(known).values() if isinstance(kept, dict))
+            assert known.groups_of(p) == plain.groups_of(p)
+    known.enter(without_failed_sites(whole, ()).values())
+    assert not any((known.directory, known._by_name, known._by_member, known._reached))
 
 
 def work_of(do: Callable[[], None]) -> tuple[int, int]:
@@ -94,7 +105,7 @@ def uncounted(call: Callable[..., list]) -> Callable[..., list]:
 @cache
 def work_beside(foreign: int) -> dict[str, tuple[int, int]]:
     """The work of the first and the third site for each event, while a process of the second is in so many groups."""
-    run = Carrying()
+    run = Sites()
     other = run.addresses[1].process(2)
     run.carry_out(1, run.sites[1].start(other))
     for number in range(foreign):

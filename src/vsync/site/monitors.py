@@ -12,7 +12,7 @@ Events come in the order of the views. For one change of view, those who are gon
 the oldest first in both cases. For one event, the monitors are notified in the order in which they were set.
 
 A monitor may belong to a process of the site. Its notifications then have their place among all that the process is
-told (``Telling``), and it ends with the process.
+told (``DeliveryQueue``), and it ends with the process.
 
 A state machine calls no callbacks. It returns a ``Notify`` for each notification, with the ticket under which the
 monitor was set, and the driver calls the routine that belongs to the ticket.
@@ -91,7 +91,7 @@ class MonitorsMachine:
     def monitor_sites(self, ticket: int, number: int | None = None, *, owner: Address | None = None) -> None:
         """Monitor all sites, or all incarnations of the site with this number; for the process ``owner``, if given.
 
-        Errors: ``LocalProtocolError`` if the ticket is in use.
+        Raises ``LocalProtocolError`` if the ticket is in use.
         """
         self._unused(ticket)
         self.of_sites[ticket] = number
@@ -102,19 +102,21 @@ class MonitorsMachine:
     ) -> None:
         """Monitor all processes of a group, or one of them; for the process ``owner``, if given.
 
-        Errors: ``LocalProtocolError`` if the ticket is in use, or if the addresses are not those of a group and a
+        Raises ``LocalProtocolError`` if the ticket is in use, or if the addresses are not those of a group and a
         process.
         """
         self._unused(ticket)
         if group.kind is not Kind.GROUP or (process is not None and process.kind is not Kind.PROCESS):
-            raise LocalProtocolError(f"a monitor is for a group, and perhaps one process; {group}, {process} came")
+            raise LocalProtocolError(
+                f"cannot monitor {group}, {process}: give the address of a group, and of a process or None"
+            )
         self.of_groups[ticket] = (group, process)
         self._belongs(ticket, owner)
 
     def cancel(self, ticket: int) -> None:
         """Stop a monitor. Notifications that were already returned stay valid.
 
-        Errors: ``LocalProtocolError`` if there is no such monitor.
+        Raises ``LocalProtocolError`` if there is no such monitor.
         """
         if not self.is_set(ticket):
             raise LocalProtocolError(f"no monitor {ticket}; there are {sorted((*self.of_sites, *self.of_groups))}")
@@ -130,7 +132,7 @@ class MonitorsMachine:
     def site_view_installed(self, view: SiteView, previous: SiteView) -> list[Notify]:
         """Report the changes of a new view of the sites.
 
-        Errors: ``LocalProtocolError`` if a view was skipped.
+        Raises ``LocalProtocolError`` if a view was skipped.
         """
         _follows(view.id, previous.id)
         return [
@@ -145,7 +147,7 @@ class MonitorsMachine:
     ) -> list[Notify]:
         """Report the changes of a group's new view; ``left`` are the members that asked to leave.
 
-        Errors: ``LocalProtocolError`` if a view was skipped.
+        Raises ``LocalProtocolError`` if a view was skipped.
         """
         _follows(view.id, previous.id)
         return [
@@ -168,4 +170,4 @@ class MonitorsMachine:
 
 def _follows(number: int, previous: int) -> None:
     if number != previous + 1:
-        raise LocalProtocolError(f"views come one after the other; after view {previous} came view {number}")
+        raise LocalProtocolError(f"view {number} does not follow view {previous}: report each view, in order")

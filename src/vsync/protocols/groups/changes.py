@@ -1,0 +1,189 @@
+"""What a change of the directory means for the processes of one site: views, refusals, and the end of their calls.
+
+``directory`` computes the next directory, which is the same at all sites. The functions here put it in place.
+
+Spec: Groups!ReplaceDirectory, the common part of ApplyChanges and ApplySites.
+"""
+
+from __future__ import annotations
+
+from vsync.effects import (
+    AwaitWelcome,
+    ForProcess,
+    GroupsEffect,
+    GroupViewInstalled,
+    InstallView,
+    Leave,
+    NeverJoined,
+    Reconfigure,
+)
+from vsync.messages import (
+    AddMember,
+    Configure,
+    CreateGroup,
+    EnrolProcess,
+    FailProcess,
+    GroupChange,
+    JoinRefused,
+    LeaveGroup,
+)
+from vsync.protocols.groups.directory import (
+    NO_VIEW,
+    Directory,
+    may_join,
+    name_already_taken,
+    unanswered,
+)
+from vsync.protocols.groups.newcomers import unwelcomed_in
+from vsync.protocols.groups.state import (
+    HAS_FAILED,
+    IS_MEMBER,
+    NAME_IN_USE,
+    GroupsState,
+)
+from vsync.requests import (
+    Killing,
+    sealed,
+)
+from vsync.types import Address, Group, View
+
+
+def replace_directory(
+    state: GroupsState, before: Directory, after: Directory, changes: tuple[GroupChange, ...] = ()
+) -> list[GroupsEffect]:
+    """Replace a part of the directory by what it is after these changes, and report the new views.
+
+    Spec: Groups!ReplaceDirectory.
+    """
+    left = frozenset([(c.group, c.process) for c in changes if isinstance(c, LeaveGroup)])
+    groups = [group for g, group in sorted(after.items()) if group is not before.get(g)]
+    state.before = before
+    state.enter(groups)
+    unconcerned = [newcomer for newcomer in state.newcomers.unwelcomed if newcomer[0] not in before]
+    state.newcomers.update(unwelcomed_in(before, state.newcomers.unwelcomed, after).union(unconcerned))
+    effects: list[GroupsEffect] = []
+    for g, p in sorted(state.newcomers.before - state.newcomers.unwelcomed):
+        if p in state.running:
+            effects += _never_joined(state, g, p)
+    for group in groups:
+        old = before[group.address].view if group.address in before else NO_VIEW
+        if group.view != old:
+            effects += report_view(state, group, old, left)
+    dropped = _drop_what_is_answered(state, changes)
+    return effects + _end_calls(state, (*changes, *dropped))
+
+
+def notice(
+    state: GroupsState, before: Directory, change: GroupChange, changes: tuple[GroupChange, ...]
+) -> list[GroupsEffect]:
+    """Tell the local processes concerned about one of the changes that are about to be applied together."""
+    match change:
+        case CreateGroup(process=p, name=name) if p in state.running:
+            if name_already_taken(before, changes, change, state.site_view.members):
+                return _name_taken(state, p, name)
+        case JoinRefused(group=g, process=p, credentials=credentials, reason=reason):
+            asking = state.asking.get((g, p))
+            if asking is not None and sealed(asking.joining.credentials, g) == credentials:
+                del state.asking[g, p]
+                return state.refuse(p, asking.joining.name, reason)
+        case Configure(group=g, key=key, value=value):
+            effect = Reconfigure(group=g, key=key, value=value)
+            members = sorted(p for p in state.view_of(g).members if p in state.running)
+            return [ForProcess(process=p, effect=effect) for p in members]
+        case _:
+            pass
+    return []
+
+
+def report_view(
+    state: GroupsState, group: Group, old: View, left: frozenset[tuple[Address, Address]]
+) -> list[GroupsEffect]:
+    """Report a group's next view to the local processes and to the group's monitors."""
+    g, view = group.address, group.view
+    gone = frozenset(p for p in old.members if p not in view.members and (g, p) in left)
+    new = [p for p in view.members if p in state.running and p not in old.members]
+    effects: list[GroupsEffect] = [
+        AwaitWelcome(process=p, group=g) for p in new if (g, p) in state.newcomers.unwelcomed
+    ]
+    effects.append(GroupViewInstalled(group=g, view=view, previous=old, left=gone, with_state=group.sharing))
+    for p in view.members:
+        if p not in old.members:
+            effects += _has_joined(state, group, p)
+    for p in sorted(state.running):
+        if p in view.members:
+            effects.append(ForProcess(process=p, effect=InstallView(view=view, group=g)))
+        elif p in old.members and (g, p) not in state.newcomers.before:
+            effects.append(ForProcess(process=p, effect=Leave(group=g)))
+    return effects
+
+
+def _has_joined(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
+    """Complete a join. If the process has crashed meanwhile, its site removes it again."""
+    joining = state.joining.pop((p, group.name), None)
+    state.asking.pop((group.address, p), None)
+    if p.at == state.who and p not in state.running:
+        state.announce(FailProcess(process=p))
+    if joining is None:
+        return []
+    if joining.with_state and p not in group.sharing:
+        return state.refuse(p, group.name, IS_MEMBER)  # a member has added it meanwhile, without the state
+    if (group.address, p) in state.newcomers.unwelcomed:
+        state.newcomers.joining[group.address, p] = joining
+    state.end_call(p)
+    return []
+
+
+def _name_taken(state: GroupsState, p: Address, name: str) -> list[GroupsEffect]:
+    """Another process has created a group of this name first: join that one, if the request allows it."""
+    joining = state.joining.get((p, name))
+    if joining is None:
+        return state.refuse(p, name, NAME_IN_USE)
+    state.retry_join(joining)
+    return []
+
+
+def _never_joined(state: GroupsState, g: Address, p: Address) -> list[GroupsEffect]:
+    """Take back the join of a process that is out of its group again, without a welcome; it tries to join again."""
+    lost, joining = state.newcomers.dismiss((g, p))
+    if joining is not None:
+        state.retry_join(joining)
+    return [NeverJoined(process=p, group=g, lost=lost)]
+
+
+def _end_calls(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupsEffect]:
+    """End the calls that are done by these changes; whoever has added a process that has failed is told so."""
+    effects: list[GroupsEffect] = []
+    for change in changes:
+        match change:
+            case EnrolProcess(group=g, process=q, by=p) if p in state.calling and q not in state.view_of(g).members:
+                effects += state.deny(p, g, HAS_FAILED)
+            case FailProcess(process=p):
+                state.failed_here.discard(p)
+            case EnrolProcess(by=p) | CreateGroup(process=p) | LeaveGroup(process=p) | Configure(process=p):
+                state.end_call(p)
+            case _:
+                pass
+    for p, view in list(state.killing.items()):
+        request = state.calling[p]
+        assert isinstance(request, Killing)
+        if set(view.members).isdisjoint(state.view_of(request.group).members):
+            state.end_call(p)
+    return effects
+
+
+def _drop_what_is_answered(state: GroupsState, changes: tuple[GroupChange, ...]) -> list[GroupChange]:
+    """Forget answered requests and pointless answers, which it returns; retry requests to lost groups."""
+    known, sites = state.directory, state.site_view.members
+    state.asked = {key: asked for key, asked in state.asked.items() if unanswered(asked, known, changes, sites)}
+    pointless: list[GroupChange] = [
+        c
+        for c in state.changes
+        if isinstance(c, AddMember | EnrolProcess | JoinRefused)
+        and (c in changes or not may_join(c.group, c.process, known, changes, sites))
+    ]
+    state.changes = [c for c in state.changes if c not in pointless]
+    for (g, p), asking in sorted(state.asking.items()):
+        if g not in state.directory:
+            del state.asking[g, p]
+            state.retry_join(asking.joining)
+    return pointless

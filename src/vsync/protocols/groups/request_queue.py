@@ -1,0 +1,105 @@
+"""The requests of a site's processes that have not begun yet.
+
+Each process has its own queue, since its calls are carried out in order. Among processes, the oldest request is first.
+This queue begins each multicast by itself; sites use one that batches them (``vsync.site.batching``).
+
+Spec: Groups, the actions of processes.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from vsync.requests import Multicasting, Request
+from vsync.types import Address
+
+FRAME_BYTES: Final = 1 << 5
+"""How many bytes a message takes at most besides its content."""
+
+REQUESTS_MAX: Final = 1 << 10
+"""How many requests of a process may be queued, whatever their size. Then its multicasts are refused."""
+SMALL_REQUESTS_MAX: Final = 1 << 16
+REQUESTS_BYTES_MIN: Final = 1 << 24
+"""``SMALL_REQUESTS_MAX`` may be queued as long as they have fewer bytes than this together."""
+
+
+class ProcessQueue:
+    """The requests of one process, each with its arrival number and its size; ``bytes`` is the size of all."""
+
+    def __init__(self) -> None:
+        self.entries: deque[tuple[int, Request, int]] = deque()
+        self.bytes = 0
+
+
+class RequestQueue:
+    """The queued requests of a site's processes; ``length`` is their number."""
+
+    def __init__(self) -> None:
+        self.length = 0
+        self.queues: dict[Address, ProcessQueue] = {}  # none is empty
+        self._first = self._last = 0
+
+    def __len__(self) -> int:
+        return self.length
+
+    def __iter__(self) -> Iterator[Request]:
+        entries = sorted(entry for queue in self.queues.values() for entry in queue.entries)  # the numbers differ
+        return (request for _, request, _ in entries)
+
+    def of(self, process: Address) -> int:
+        """How many requests of this process are queued."""
+        queue = self.queues.get(process)
+        return len(queue.entries) if queue else 0
+
+    def has_room(self, process: Address) -> bool:
+        """Whether this process may multicast."""
+        queue = self.queues.get(process)
+        if queue is None or len(queue.entries) < REQUESTS_MAX:
+            return True
+        return len(queue.entries) < SMALL_REQUESTS_MAX and queue.bytes < REQUESTS_BYTES_MIN
+
+    def append(self, request: Request) -> None:
+        """Add a request behind all others."""
+        queue = self.queues.get(request.process)
+        if queue is None:
+            queue = self.queues[request.process] = ProcessQueue()
+        size = FRAME_BYTES + request.payload.weight if type(request) is Multicasting else 0
+        self._last += 1
+        self.length += 1
+        queue.entries.append((self._last, request, size))
+        queue.bytes += size
+
+    def put_back(self, request: Request) -> None:
+        """Put a request that has to begin again in front of all others."""
+        self._first -= 1
+        self.length += 1
+        self.queues.setdefault(request.process, ProcessQueue()).entries.appendleft((self._first, request, 0))
+
+    def firsts(self) -> list[Request]:
+        """The next request of each process, the oldest first."""
+        return [request for _, request, _ in sorted([queue.entries[0] for queue in self.queues.values()])]
+
+    def take(self, process: Address) -> Request:
+        """Remove the next request of a process, and return it."""
+        queue = self.queues[process]
+        _, request, size = queue.entries.popleft()
+        queue.bytes -= size
+        self.length -= 1
+        if not queue.entries:
+            del self.queues[process]
+        return request
+
+    def drop(self, process: Address) -> None:
+        """Forget the requests of a process."""
+        self.length -= self.of(process)
+        self.queues.pop(process, None)
+
+    def is_held(self, first: Request) -> bool:
+        """Whether the next request of a process is held back to form a batch. Here none is."""
+        return False
+
+    def take_batch(self, first: Multicasting, is_free: Callable[[Address], bool]) -> list[Multicasting]:
+        """Remove the multicasts that go into one batch with ``first``, which was just taken. Here none does."""
+        return []

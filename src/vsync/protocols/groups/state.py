@@ -1,0 +1,266 @@
+"""The variables of Groups at one site, and the decisions that read them.
+
+Spec: Groups, its variables and decisions.
+Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Any
+
+from attrs import frozen
+
+from vsync.actions import as_json
+from vsync.effects import (
+    ForProcess,
+    GroupsEffect,
+    Refuse,
+)
+from vsync.messages import (
+    AddMember,
+    Configure,
+    Content,
+    CreateGroup,
+    DirectoryShown,
+    EnrolProcess,
+    FailProcess,
+    GroupChange,
+    JoinAsked,
+    JoinRefused,
+    KillGroup,
+    Welcome,
+)
+from vsync.protocols.groups.directory import (
+    NO_VIEW,
+    Directory,
+    decides,
+)
+from vsync.protocols.groups.newcomers import Newcomers
+from vsync.protocols.groups.request_queue import RequestQueue
+from vsync.requests import (
+    Joining,
+    Request,
+    sealed,
+)
+from vsync.types import Address, Group, Kind, View
+
+#: Why a request is refused.
+WRONG_CREDENTIALS = "wrong credentials"
+NO_SUCH_GROUP = "there is no such group"
+NAME_IN_USE = "there is a group of this name"
+IS_MEMBER = "it is a member already"
+IS_NO_MEMBER = "only a member takes in others"
+MAY_NOT_CONFIGURE = "only a member configures it"
+IS_NOT_IN_IT = "it is no member"
+IS_NOT_REACHED = "its site has not joined yet, or has failed"
+HAS_FAILED = "the process has failed"
+
+
+@frozen(kw_only=True)
+class Asking:
+    """A process has asked these sites of a group to add it.  Spec: Groups!Joining."""
+
+    joining: Joining
+    sites: frozenset[Address]
+
+
+class GroupsState:
+    """The process groups as one site knows them, and the processes of this site.
+
+    The attributes bear the names of the TLA+ variables. The lookups scan the directory; sites run them with an index
+    (``vsync.site.indexed_groups``).
+    """
+
+    def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
+        self.who = who
+        self.recording = recording
+        self.site_view = NO_VIEW
+        self.directory: dict[Address, Group] = {}  # only ``enter`` changes it
+        self.revision = 0  # how often it has done so
+        self.running: dict[Address, int] = {}  # the local processes, with how many multicasts each has made
+        self.before: Directory = {}  # the groups that the last changes were about, as they were before
+        self.informed = False
+        self.beginning = 0  # the view of the sites in which they last started with an empty directory
+        self.uninformed: set[Address] = set()  # the sites that lack the directory, as far as this one knows
+        self.asked: dict[tuple[Address, Address], JoinAsked] = {}  # by group and process
+        self.failed_here: set[Address] = set()  # local processes that have failed, until all groups have excluded them
+        self.requests = RequestQueue() if requests is None else requests
+        self.calling: dict[Address, Request] = {}  # by process: its call that has begun and not ended
+        self.killing: dict[Address, View] = {}  # by process: the view of the group that it kills
+        self.killed: set[Address] = set()  # the local processes that have still to be told that they are killed
+        self.changes: list[GroupChange] = []  # changes that wait to be multicast
+        self.ahead = 0  # how many requests came before these changes, and go first
+        self.agreed: list[GroupChange] = []  # changes to apply when the epoch is over
+        self.joining: dict[tuple[Address, str], Joining] = {}  # what local processes wait for, by the group's name
+        self.asking: dict[tuple[Address, Address], Asking] = {}  # the sites that they have asked, by group and process
+        self.founded = 0  # how many groups local processes have created
+        self.newcomers = Newcomers()  # the members whom nobody has welcomed, as far as this site knows
+
+    # -- Lookups ----------------------------------------------------------------------------------
+
+    def lookup(self, name: str) -> Group | None:
+        """The group of this name, if there is one.  Paper: Birman and Joseph 1987, section 3.2 (pg_lookup)."""
+        return next((group for group in self.directory.values() if group.name == name), None)
+
+    def view_of(self, g: Address) -> View:
+        """The view of a group; an empty one if there is no such group."""
+        return self.directory[g].view if g in self.directory else NO_VIEW
+
+    def groups_of(self, process: Address) -> list[Group]:
+        """The groups that a process is in, ordered by address."""
+        return [group for _, group in sorted(self.directory.items()) if process in group.view.members]
+
+    def with_members_outside(self, sites: Collection[Address]) -> Directory:
+        """The groups that have a member at another site than these."""
+        return {g: group for g, group in self.directory.items() if any(p.at not in sites for p in group.view.members)}
+
+    def concerned_by(self, changes: Iterable[GroupChange]) -> Directory:
+        """The groups that these changes can affect, and those that have the name of a new one."""
+        found: list[Group | None] = []
+        for change in changes:
+            if isinstance(change, FailProcess):
+                found += self.groups_of(change.process)
+                continue
+            found.append(self.directory.get(change.group))
+            if isinstance(change, CreateGroup):
+                found.append(self.lookup(change.name))
+        return {group.address: group for group in found if group is not None}
+
+    def recipients(self, to: Iterable[Address]) -> frozenset[Address]:
+        """The processes to which these groups and processes refer now.  Spec: Groups!Recipients."""
+        found: set[Address] = set()
+        for each in to:
+            if each.kind is not Kind.GROUP:
+                found.add(each)
+            elif each in self.directory:
+                found.update(self.directory[each].view.members)
+        return frozenset(found)
+
+    def sites_of(self, to: Iterable[Address]) -> frozenset[Address]:
+        """The sites of the view where these groups and processes live.  Spec: Groups!SitesOf."""
+        at = {p.at for p in self.recipients(to)}
+        return frozenset([site for site in self.site_view.members if site in at])
+
+    def reached(self, to: tuple[Address, ...]) -> tuple[frozenset[Address], tuple[Address, ...]]:
+        """The sites to which a multicast to these groups and processes goes, and the local processes that get it."""
+        return self.sites_of(to), tuple(sorted(self.recipients(to).intersection(self.running)))
+
+    # -- Decisions --------------------------------------------------------------------------------
+
+    def genuine(self, site: Address, said: Content | GroupChange) -> bool:
+        """Whether a correct site may send this content, which is being delivered.  Spec: Groups!Genuine, GenuineChange.
+
+        The site of the oldest member says who is added or refused. The site of any member may add a process that has
+        not asked, or configure the group. The oldest site says which groups exist.
+        """
+        match said:
+            case AddMember(group=g) | JoinRefused(group=g) if g in self.directory:
+                return decides(site, self.directory[g])
+            case EnrolProcess(group=g, by=member) | Configure(group=g, process=member) if g in self.directory:
+                return member in self.directory[g].view.members
+            case KillGroup(group=g, process=p, credentials=credentials) if g in self.directory:
+                return self.may_kill(p, g, credentials)
+            case DirectoryShown():
+                return site == self.site_view.members[0]
+            case Welcome(newcomers=newcomers):
+                return all(any(q.at == site and q != p for q in self.view_of(g).members) for g, p in newcomers)
+            case _:
+                return True
+
+    def accepts(self, request: JoinAsked) -> bool:
+        """Whether the request has the group's credentials.  Spec: Groups!Accepts."""
+        return request.credentials == self.directory[request.group].credentials
+
+    def may_kill(self, p: Address, g: Address, credentials: str) -> bool:
+        """Whether the process is a member of the group, or has the credentials to become one.  Spec: Groups!MayKill."""
+        group = self.directory[g]
+        return p in group.view.members or credentials == group.credentials
+
+    def sites_to_ask(self, p: Address, g: Address) -> frozenset[Address]:
+        """The sites where the group has got a member since p asked to join."""
+        return self.reached((g,))[0] - self.asking[g, p].sites
+
+    def waits_for(self) -> list[str]:
+        """What is still to be done here, in words; empty when nothing is.  Spec: Groups!Settled."""
+        waiting = [*self.requests, *self.calling.values(), *self.changes, *self.asked.values(), *sorted(self.killed)]
+        newcomers = [f"{p} to be welcomed in {g}" for g, p in sorted(self.newcomers.unwelcomed)]
+        return [*map(str, waiting), *newcomers, *(f"{site} to be informed" for site in sorted(self.uninformed))]
+
+    # -- Parts of actions -------------------------------------------------------------------------
+
+    def enter(self, groups: Iterable[Group]) -> None:
+        """Put these groups into the directory. One without members is gone."""
+        for group in groups:
+            if group.view.members:
+                self.directory[group.address] = group
+            else:
+                self.directory.pop(group.address, None)
+        self.revision += 1
+
+    def announce(self, change: GroupChange) -> None:
+        """Have a change of this site multicast, after the requests that wait already."""
+        if not self.changes:
+            self.ahead = len(self.requests)
+        self.changes.append(change)
+        if isinstance(change, FailProcess):
+            self.failed_here.add(change.process)
+
+    def remove_process(self, p: Address) -> None:
+        """Forget a local process; announce its failure if it is in a group, or may be added to one."""
+        del self.running[p]
+        self.newcomers.forget(p)
+        if self.drop_calls(p) or self.groups_of(p):
+            self.announce(FailProcess(process=p))
+
+    def drop_calls(self, p: Address) -> bool:
+        """Forget what a process has asked for; return whether it was joining a group, and may still be added."""
+        self.requests.drop(p)
+        self.calling.pop(p, None)
+        self.killing.pop(p, None)
+        self.newcomers.drop_requests(p)
+        self.asking = {key: asking for key, asking in self.asking.items() if key[1] != p}
+        was_joining = any(key[0] == p for key in self.joining)
+        self.joining = {key: joining for key, joining in self.joining.items() if key[0] != p}
+        return was_joining
+
+    def end_call(self, p: Address) -> None:
+        """Note that the last call of a process has been carried out or refused."""
+        self.calling.pop(p, None)
+        self.killing.pop(p, None)
+
+    def refuse(self, p: Address, name: str, reason: str) -> list[GroupsEffect]:
+        """Tell a process why it cannot create or join the group of this name."""
+        self.joining.pop((p, name), None)
+        self.end_call(p)
+        return [ForProcess(process=p, effect=Refuse(name=name, reason=reason))]
+
+    def deny(self, p: Address, g: Address, reason: str) -> list[GroupsEffect]:
+        """Tell a process why its request concerning a group is refused."""
+        self.end_call(p)
+        name = self.directory[g].name if g in self.directory else str(g)
+        return [ForProcess(process=p, effect=Refuse(name=name, reason=reason))]
+
+    def retry_join(self, joining: Joining) -> None:
+        """Put a request to join back in its place, because there is another group of this name, or none."""
+        self.end_call(joining.process)
+        self.requests.put_back(joining)
+
+    def snapshot(self) -> dict[str, Any]:
+        """The variables of the site under their TLA+ names.
+
+        ``applied`` and ``proposed`` are left out: a reader of the trace counts the first from the steps, and a site
+        drops entries of the second when they become pointless.
+        """
+        informed = set(self.site_view.members) - self.uninformed if self.informed else set()
+        return {
+            "sites": as_json(self.site_view),
+            "directory": as_json([group for _, group in sorted(self.directory.items())]),
+            "informed": as_json(informed),
+            "joining": [
+                [str(p), str(g), sealed(asking.joining.credentials, g), as_json(asking.sites)]
+                for (g, p), asking in sorted(self.asking.items())
+            ],
+            "asked": [[str(p), str(g), asked.credentials] for (g, p), asked in sorted(self.asked.items())],
+            "unwelcomed": [[str(g), str(p)] for g, p in sorted(self.newcomers.unwelcomed)],
+        }

@@ -1,0 +1,123 @@
+"""Batching: multicasts of one kind to the same destinations are ordered together, as one message.
+
+While an ABCAST is in flight, further ones like it are held back, and begin as one batch when it has been delivered. So
+a single message is never delayed, and batches grow with the load. CBCASTs have no round trip to wait for: they form a
+batch when backpressure has queued them, or when the caller says that ``more`` follow.
+
+Nothing is held back when there is enough for a full batch, and a large message is never part of one. Nor is anything
+held back when it could be lost by that: before the epoch or the view ends, and before its sender stops.
+
+Groups!Multicast says which multicasts may form a batch, but not when.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+from vsync.effects import SetTimer, SetTimerFor
+from vsync.messages import KillGroup, Message, MessageBatch, ProcessMessage
+from vsync.protocols.abcast import ordered
+from vsync.protocols.cbcast_lists import UNSTABLE_MAX
+from vsync.protocols.gbcast import GbcastMachine
+from vsync.protocols.groups.request_queue import FRAME_BYTES, RequestQueue
+from vsync.requests import Multicasting, Request
+from vsync.types import Address, MessageId
+
+BATCH_BYTES_MAX: Final = 1 << 18
+BATCH_MESSAGES_MAX: Final = 1 << 10
+LARGE_BYTES_MIN: Final = 1 << 13
+"""A message of this size is sent by itself."""
+
+BATCH_TIMER: Final = "gather"
+BATCH_MS: Final = 1
+"""How long a multicast waits for the next one, if its caller has said that more follow."""
+
+
+class BatchingQueue(RequestQueue):
+    """The request queue of a site whose multicast protocols are ``multicasts``."""
+
+    def __init__(self, multicasts: GbcastMachine) -> None:
+        super().__init__()
+        self.is_flushing = False  # while this is set, nothing is held back
+        self.kills: set[MessageId] = set()  # nor while these calls to kill a group are in flight: senders may be in it
+        self.expects_more = False  # whether a caller is about to multicast again
+        self._multicasts = multicasts
+        self._latest: dict[tuple[str, tuple[Address, ...]], MessageId] = {}  # by kind and destinations
+        self._timer_is_set = False
+
+    def is_full(self, process: Address) -> bool:
+        """Whether the queued multicasts of a process fill a batch."""
+        queue = self.queues.get(process)
+        return queue is not None and (queue.bytes >= BATCH_BYTES_MAX or len(queue.entries) >= BATCH_MESSAGES_MAX)
+
+    def has_news_of(self, process: Address) -> bool:
+        """Whether the multicast that a process has just queued may change what begins next. Most do not."""
+        expected, self.expects_more = self.expects_more, False
+        return expected or len(self.queues[process].entries) == 1 or self.is_full(process)
+
+    def is_held(self, first: Request) -> bool:
+        """Whether the next request of a process waits for an ABCAST like it that is in flight."""
+        if type(first) is not Multicasting or (latest := self._latest.get((first.kind, first.to))) is None:
+            return False
+        return (
+            self._is_in_flight(latest)
+            and first.payload.weight < LARGE_BYTES_MIN
+            and not (self.is_full(first.process) or self.is_flushing or self.kills or self._multicasts.to_close())
+        )
+
+    def take_batch(self, first: Multicasting, is_free: Callable[[Address], bool]) -> list[Multicasting]:
+        """Remove the multicasts like ``first`` that are next in the queues of processes which may begin a call."""
+        batch: list[Multicasting] = []
+        kind, to = first.kind, first.to
+        if kind == "gbcast" or first.payload.weight >= LARGE_BYTES_MIN:
+            return batch
+        room = BATCH_BYTES_MAX - FRAME_BYTES - first.payload.weight
+        for process, queue in [(process, queue) for process, queue in self.queues.items() if is_free(process)]:
+            entries, room_before = queue.entries, room
+            while entries and len(batch) + 1 < BATCH_MESSAGES_MAX:
+                _, request, size = entries[0]
+                if type(request) is not Multicasting or request.kind != kind or request.to != to or request.cached:
+                    break
+                if size > room or size >= LARGE_BYTES_MIN + FRAME_BYTES:
+                    break
+                room -= size
+                batch.append(request)
+                entries.popleft()
+            queue.bytes -= room_before - room
+            if not entries:
+                del self.queues[process]
+        self.length -= len(batch)
+        return batch
+
+    def began(self, m: Message) -> None:
+        """Note a multicast of this site that has just begun."""
+        content = m.payload
+        if type(content) is KillGroup and self._multicasts.who in m.to:
+            self.kills.add(m.id)
+        elif ordered(m) and (
+            type(content) is MessageBatch
+            or (type(content) is ProcessMessage and content.payload.weight < LARGE_BYTES_MIN)
+        ):
+            if len(self._latest) > 2 * UNSTABLE_MAX:
+                self._latest = {route: id for route, id in self._latest.items() if self._is_in_flight(id)}
+            self._latest[content.kind, content.to] = m.id
+
+    def expect_more(self) -> list[SetTimerFor]:
+        """Note that a caller is about to multicast again; return the timer that ends the wait if it does not."""
+        self.expects_more = True
+        if self._timer_is_set:
+            return []
+        self._timer_is_set = True
+        timer = SetTimer(timer=BATCH_TIMER, min_ms=BATCH_MS, max_ms=BATCH_MS)
+        return [SetTimerFor(owner=self._multicasts.who, timer=timer)]
+
+    def timer_fired(self) -> None:
+        """Wait for the caller no longer."""
+        self._timer_is_set = self.expects_more = False
+
+    def _is_in_flight(self, id: MessageId) -> bool:
+        """Whether an ABCAST of this site has no number yet, or has still to be delivered here."""
+        multicasts = self._multicasts
+        m = multicasts.received.get(id)
+        return m is not None and (multicasts.is_queued(m) or (not m.stamp.number and multicasts.present(m)))

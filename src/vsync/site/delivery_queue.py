@@ -1,0 +1,153 @@
+"""The delivery queue: keeps the events of each process in order during a state transfer.
+
+Deliveries, views, configuration, refusals, notifications of monitors, the end of a call of ``flush``, and a kill: a
+process that waits for the state of a group that it has joined, or for its welcome there, gets all of these afterwards,
+in the order in which they reached the site. A kill is the last event of a process, and it stops only then. Its lookups
+show the groups as of the last event that it got.
+
+A monitor may belong to a process, or to the site. A notification to the site about a group comes when the local members
+of the group have got everything before it.
+
+Spec: StateTransfer (``buffered``), Groups (``waiting``), Groups!Kill.
+Paper: Birman and Joseph 1987, sections 2.4 and 3.2.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import cast
+
+from msgspec.structs import replace
+
+from vsync.effects import (
+    Deliver,
+    ForProcess,
+    GroupsEffect,
+    InstallView,
+    Kill,
+    Leave,
+    Notify,
+    Reconfigure,
+    TakeState,
+    TransferEffect,
+)
+from vsync.messages import ProcessMessage
+from vsync.protocols.state_transfer import StateTransferMachine
+from vsync.types import Address, Group
+
+Released = TransferEffect | Notify
+
+
+class DeliveryQueue:
+    """The events that the processes of one site have still to get.
+
+    ``put``, ``pass_through`` and ``notify`` take new events. ``from_transfers`` must be given everything that the state
+    transfers return. Each returns the events that are released now, in order.
+    """
+
+    def __init__(self, transfers: StateTransferMachine) -> None:
+        self.transfers = transfers
+        self.shown: dict[tuple[Address, Address], Group] = {}  # by waiting process and group: what it has last seen
+        self.held: dict[Notify, set[Address]] = {}  # notifications, each with the processes that must catch up first
+
+    def is_empty(self) -> bool:
+        """Whether no process is waiting, so that a delivery need not be queued."""
+        return not (self.shown or self.held or self.transfers.anyone_waits())
+
+    def pass_through(self, deliveries: list[GroupsEffect]) -> list[TransferEffect]:
+        """Release the effects of Groups!Deliver while the queue is empty. Recording adds a step before each."""
+        released = cast("list[TransferEffect]", deliveries)
+        if not self.transfers.recording:
+            return released
+        steps = (self.transfers.record_update(each) if type(each) is ForProcess else [] for each in released)
+        return [effect for each, before in zip(released, steps, strict=True) for effect in (*before, each)]
+
+    def put(self, effect: ForProcess, before: Mapping[Address, Group]) -> list[Released]:
+        """Queue an event for a process. If it reports a change of a group, ``before`` has the group as it was."""
+        process, event = effect.process, effect.effect
+        if process in self.transfers.waiting():
+            group = event.group if isinstance(event, InstallView | Leave | Reconfigure) else None
+            if group is not None and group in before:
+                self.shown.setdefault((process, group), before[group])
+        elif self.shown:
+            self._forget(process)
+        return self.from_transfers(self.transfers.pass_on(effect))
+
+    def notify(self, notice: Notify, processes: Collection[Address]) -> list[Released]:
+        """Queue the notification of a monitor behind all events that these processes have still to get."""
+        before = [behind for other, behind in self.held.items() if other.ticket == notice.ticket]
+        behind = self.transfers.waiting().intersection(processes).union(*before)
+        if not behind:
+            return [notice]
+        self.held[notice] = set(behind)
+        for process in sorted(behind):
+            self.transfers.pass_on(ForProcess(process=process, effect=notice))
+        return []
+
+    def from_transfers(self, effects: Iterable[TransferEffect]) -> list[Released]:
+        """Take what the state transfers release. Nothing reaches a process after a kill."""
+        released: list[Released] = []
+        killed: set[Address] = set()
+        for effect in effects:
+            if self.shown:
+                self._note_shown(effect)
+            match effect:
+                case ForProcess(process=p) | TakeState(process=p) if p in killed:
+                    pass
+                case ForProcess(process=p, effect=Notify() as notice):
+                    released += self._caught_up(notice, p)
+                case ForProcess(process=p, effect=Kill()):
+                    released += [effect, *self.process_gone(p)]
+                    killed.add(p)
+                case _:
+                    released.append(effect)
+        return released
+
+    def process_gone(self, process: Address) -> list[Released]:
+        """Forget a process that has stopped. Notifications do not wait for it any more."""
+        self._forget(process)
+        released = self.from_transfers(self.transfers.process_crashed(process))
+        return released + [notice for held in list(self.held) for notice in self._caught_up(held, process)]
+
+    def as_shown(self, group: Group, processes: Collection[Address]) -> Group:
+        """The group as these processes have seen it last; as the site knows it, if one of them is up to date."""
+        waiting = self.transfers.waiting()
+        shown = [self.shown.get((p, group.address), group) if p in waiting else group for p in processes]
+        return group if not shown or group in shown else shown[0]
+
+    def messages_for(self, process: Address) -> list[ProcessMessage]:
+        """The messages that are queued for a process."""
+        inbox = self.transfers.inboxes.get(process)
+        events = [each.effect for each in (inbox.waiting if inbox else ()) if isinstance(each, ForProcess)]
+        messages = [event.message for event in events if isinstance(event, Deliver)]
+        return [message for message in messages if isinstance(message, ProcessMessage)]
+
+    def holds(self, sender: Address, number: int) -> bool:
+        """Whether one of the first so many multicasts of this sender is queued for some process."""
+        queued = (m.id for process in self.transfers.waiting() for m in self.messages_for(process))
+        return any(id.sender == sender and id.number <= number for id in queued)
+
+    def _note_shown(self, effect: TransferEffect) -> None:
+        """Note what a process that is still waiting learns of its groups."""
+        match effect:
+            case ForProcess(process=p, effect=InstallView(group=Address() as g, view=view)) if (p, g) in self.shown:
+                self.shown[p, g] = replace(self.shown[p, g], view=view)
+            case ForProcess(process=p, effect=Reconfigure(group=g, key=key, value=value)) if (p, g) in self.shown:
+                configuration = dict(self.shown[p, g].configuration) | {key: value}
+                self.shown[p, g] = replace(self.shown[p, g], configuration=tuple(sorted(configuration.items())))
+            case _:
+                pass
+
+    def _forget(self, process: Address) -> None:
+        self.shown = {key: group for key, group in self.shown.items() if key[0] != process}
+
+    def _caught_up(self, notice: Notify, process: Address) -> list[Notify]:
+        """The notification, if this was the last process that had to catch up with it."""
+        behind = self.held.get(notice, set())
+        if process not in behind:
+            return []
+        behind.remove(process)
+        if behind:
+            return []
+        del self.held[notice]
+        return [notice]

@@ -1,0 +1,88 @@
+"""The process groups as a site runs them: ``GroupsMachine`` with an index of the directory.
+
+A site knows all groups, but its work must not grow with their number. This class finds a group by its name, and the
+groups of a process or a site, without a scan, and it caches whom a list of destinations reaches. It overrides only
+these lookups, and the four methods that change what they depend on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from typing import Final
+
+from vsync.effects import GroupsEffect
+from vsync.protocols.groups import GroupsMachine
+from vsync.protocols.groups.directory import Directory
+from vsync.protocols.groups.request_queue import RequestQueue
+from vsync.types import Address, Group, View
+
+REACHED_MAX: Final = 1 << 8
+"""How many lists of destinations are cached."""
+
+
+class IndexedGroups(GroupsMachine):
+    """A ``GroupsMachine`` whose lookups take the same time however many groups there are."""
+
+    def __init__(self, who: Address, *, recording: bool = True, requests: RequestQueue | None = None) -> None:
+        super().__init__(who, recording=recording, requests=requests)
+        self._by_name: dict[str, Address] = {}
+        self._by_member: dict[Address, dict[Address, set[Address]]] = {}  # by site and process; no entry is empty
+        self._reached: dict[tuple[Address, ...], tuple[frozenset[Address], tuple[Address, ...]]] = {}
+
+    # -- Updates --------------------------------------------------------------------------------
+
+    def bootstrap(self, view: View) -> list[GroupsEffect]:
+        self._reached.clear()
+        return super().bootstrap(view)
+
+    def start(self, process: Address) -> list[GroupsEffect]:
+        self._reached.clear()
+        return super().start(process)
+
+    def remove_process(self, p: Address) -> None:
+        self._reached.clear()
+        super().remove_process(p)
+
+    def enter(self, groups: Iterable[Group]) -> None:
+        """Every new view of the sites comes here, too."""
+        groups = list(groups)
+        for group in groups:
+            g = group.address
+            were, are = set(self.view_of(g).members), set(group.view.members)
+            for p in are - were:
+                self._by_member.setdefault(p.at, {}).setdefault(p, set()).add(g)
+            for p in were - are:
+                self._remove_member(p, g)
+            if are:
+                self._by_name[group.name] = g
+            elif were:
+                self._by_name.pop(group.name, None)
+        self._reached.clear()
+        super().enter(groups)
+
+    # -- Lookups --------------------------------------------------------------------------------
+
+    def lookup(self, name: str) -> Group | None:
+        return self.directory[self._by_name[name]] if name in self._by_name else None
+
+    def groups_of(self, process: Address) -> list[Group]:
+        return [self.directory[g] for g in sorted(self._by_member.get(process.at, {}).get(process, ()))]
+
+    def with_members_outside(self, sites: Collection[Address]) -> Directory:
+        outside = self._by_member.keys() - sites
+        return {g: self.directory[g] for site in outside for groups in self._by_member[site].values() for g in groups}
+
+    def reached(self, to: tuple[Address, ...]) -> tuple[frozenset[Address], tuple[Address, ...]]:
+        if (found := self._reached.get(to)) is None:
+            if len(self._reached) >= REACHED_MAX:
+                self._reached.clear()
+            found = self._reached[to] = super().reached(to)
+        return found
+
+    def _remove_member(self, p: Address, g: Address) -> None:
+        processes = self._by_member[p.at]
+        processes[p].remove(g)
+        if not processes[p]:
+            del processes[p]
+        if not processes:
+            del self._by_member[p.at]

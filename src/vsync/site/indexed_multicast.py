@@ -1,0 +1,280 @@
+"""The multicast protocols as a site runs them: ``GbcastMachine`` with an index of the messages that it holds.
+
+A member holds up to 64 unstable messages of each sender, and looks for enabled actions after every packet. The plain
+machine scans all of them for each decision, as the specification does. This class finds the same answers in small sets
+of identifiers, which halves the processor time of an ABCAST.
+
+It overrides no action and no guard, and no action knows of the index. The interface has two parts:
+
+- *Updates* (``store``, ``drop``, ``keep``, ``count_delivery``, ``hear``) are the only ways in which the plain machine
+  changes what it holds or knows to be delivered. Here they also maintain the index.
+- *Scans* (``cbcasts``, ``own``, ``number``, ``queue``, ``forgettable`` and the like) are answered from the index.
+
+``tests/models/site/test_indexed_multicast.py`` runs both classes in lockstep, and compares every effect and variable.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable
+from heapq import heappop, heappush, heapreplace
+
+from vsync.effects import ProcessEffect
+from vsync.messages import Message, Predecessor
+from vsync.protocols.abcast import Place
+from vsync.protocols.cbcast_lists import Predecessors, in_order
+from vsync.protocols.gbcast import GbcastMachine
+from vsync.types import Address, MessageId
+from vsync.wire.sizes import weight
+
+_NOTHING: dict[Address, int] = {}
+
+
+class MessageIndex:
+    """Which of the held messages each scan has to look at. A collection may have too many, but lacks none."""
+
+    def __init__(self) -> None:
+        self.cbcasts: dict[MessageId, Message] = {}  # for this member, and not delivered
+        self.abcasts: dict[MessageId, Message] = {}  # likewise
+        self.numbered: set[MessageId] = set()  # those of them that are held with their numbers
+        self.places: list[tuple[Place, MessageId]] = []  # a heap of these; a place may have grown since it was pushed
+        self.unplaced: set[MessageId] = set()  # the ABCASTs that are not in the heap yet
+        self.own: dict[MessageId, int] = {}  # this member's multicasts, with their sizes
+        self.own_bytes = 0
+        self.unordered: dict[MessageId, Message] = {}  # its ABCASTs that it holds without a number, the oldest first
+        self.agreeing: dict[MessageId, Message] = {}  # ABCASTs that may need a proposal, a note or a release
+        self.naming_numbers: dict[MessageId, Message] = {}  # those that name a number which this member may lack
+        self.common: frozenset[Address] = frozenset()  # destinations that all messages have
+        self.maybe_stable: set[MessageId] = set()
+        self.awaiting_ack_from: defaultdict[Address, set[MessageId]] = defaultdict(set)
+        self.stable: set[MessageId] = set()  # found to be forgettable, and not forgotten yet
+
+
+class IndexedMulticast(GbcastMachine):
+    """A ``GbcastMachine`` whose work for a packet does not grow with the number of messages that it holds."""
+
+    __slots__ = ("_index", "_only_me")
+
+    def __init__(self, who: Address, *, recording: bool = True) -> None:
+        super().__init__(who, recording=recording)
+        self._index = MessageIndex()
+        self._only_me = frozenset({who})
+
+    # -- Updates --------------------------------------------------------------------------------
+
+    def store(self, message: Message) -> None:
+        is_new = message.id not in self.received
+        self.received[message.id] = message
+        if is_new:
+            self._add(message)
+        if message.stamp.number:
+            self._add_number(message)
+
+    def drop(self, ids: Iterable[MessageId]) -> None:
+        index = self._index
+        for id in ids:
+            del self.received[id]
+            index.own_bytes -= index.own.pop(id, 0)
+        for messages in (index.cbcasts, index.abcasts, index.unordered, index.agreeing, index.naming_numbers):
+            for id in messages.keys() - self.received.keys() if messages else ():
+                del messages[id]
+        index.stable = set()
+
+    def keep(self, messages: Iterable[Message]) -> None:
+        kept = list(messages)
+        self.received, self._index = {}, MessageIndex()
+        for message in kept:
+            self.store(message)
+
+    def count_delivery(self, m: Message) -> None:
+        index, id = self._index, m.id
+        self.time[id.sender] = id.number
+        if index.abcasts.pop(id, None):
+            index.unplaced.discard(id)
+            index.numbered.discard(id)
+        else:
+            index.cbcasts.pop(id, None)
+        q = self.unacknowledged_by(m)
+        (index.maybe_stable if q is None else index.awaiting_ack_from[q]).add(id)
+
+    def hear(self, q: Address, time: Iterable[tuple[Address, int]]) -> None:
+        super().hear(q, time)
+        self._index.maybe_stable.update(self._index.awaiting_ack_from.pop(q, ()))
+
+    # -- Scans ----------------------------------------------------------------------------------
+
+    def next_action(self) -> list[ProcessEffect] | None:
+        """Between view changes and GBCASTs only the messages can enable an action, and mostly none does."""
+        if self.closes or self.settles or self.outgoing or not 0 < self.current == self.known:
+            return super().next_action()
+        index = self._index
+        if index.cbcasts and (ready := self.ready()):
+            return self.deliver(ready[0])
+        if index.numbered and (m := self.next_by_number()) is not None:
+            return self.deliver_in_order(m)
+        if (index.unordered or index.agreeing) and (taken := self.act_on_numbers()) is not None:
+            return taken
+        return self.forget() if index.maybe_stable and self.forgettable() else None
+
+    def cbcasts(self) -> Iterable[Message]:
+        return self._index.cbcasts.values()
+
+    def own(self) -> Collection[MessageId]:
+        return self._index.own
+
+    def own_bytes(self) -> int:
+        return self._index.own_bytes
+
+    def carried(self, to: frozenset[Address]) -> tuple[Message, ...]:
+        index = self._index
+        if not self.received or to <= index.common:
+            return ()
+        index.common = frozenset.intersection(*[m.to for m in self.received.values()])
+        return super().carried(to)
+
+    def forgettable(self) -> set[MessageId]:
+        """A message that was delivered here names none that is pending, since its causes came first."""
+        index = self._index
+        candidates, index.maybe_stable = index.maybe_stable, set()
+        for m in filter(None, map(self.received.get, candidates)):
+            if m.view != self.current:
+                index.maybe_stable.add(m.id)
+            elif (q := self.unacknowledged_by(m)) is not None:
+                index.awaiting_ack_from[q].add(m.id)
+            elif self.who in m.to or not self.names_pending(m):
+                index.stable.add(m.id)
+            else:
+                index.maybe_stable.add(m.id)
+        return index.stable
+
+    def number(self, id: MessageId) -> int:
+        if (m := self.received.get(id)) is not None and m.stamp.number:
+            return m.stamp.number
+        naming = self._index.naming_numbers
+        return max([y.number for x in naming.values() for y in x.stamp.after if y.id == id], default=0) if naming else 0
+
+    def queue(self) -> list[Message]:
+        return in_order(filter(self.present, self._index.abcasts.values()))
+
+    def first_in_queue(self) -> Message | None:
+        """A place with a proposal or a number only grows, so the heap is corrected when an entry reaches its top."""
+        index = self._index
+        abcasts, places = index.abcasts, index.places
+        if len(abcasts) == 1 and not places:
+            (m,) = abcasts.values()
+            return m if self.present(m) else None
+        for id in [*index.unplaced]:
+            if id not in abcasts:
+                index.unplaced.remove(id)
+            elif self.present(abcasts[id]) and (place := self.own_place(abcasts[id]))[0] == 1:
+                index.unplaced.remove(id)
+                heappush(places, (place, id))
+        while places:
+            pushed, id = places[0]
+            if id not in abcasts:
+                heappop(places)
+            elif (place := self.own_place(abcasts[id])) != pushed:
+                heapreplace(places, (place, id))
+            else:
+                return abcasts[id]
+        return super().first_in_queue() if abcasts else None
+
+    def unordered(self) -> list[Message]:
+        unordered = self._index.unordered
+        return in_order([m for m in unordered.values() if self._is_unordered(m)]) if unordered else []
+
+    def in_agreement(self) -> list[Message]:
+        """Of this member's ABCASTs without a number, only the oldest can be ordered."""
+        index = self._index
+        found: list[Message] = []
+        for m in [*index.agreeing.values()]:
+            if self._has_step_left(m):
+                found.append(m)
+            else:
+                del index.agreeing[m.id]
+        if index.unordered and (oldest := next(filter(self._is_unordered, index.unordered.values()), None)):
+            found.append(oldest)
+        if len(found) > 1:
+            found.sort(key=lambda m: (m.id.sender == self.who, m.id))
+        return found
+
+    def context_after_multicast(self, m: Message) -> Predecessors:
+        """One pass over the context: of its entries, only the new one can have been delivered here."""
+        context = [Predecessor(id=x.id, to=x.to - m.to, number=x.number) for x in self.context if not x.to <= m.to]
+        if to := m.to - self._only_me if self.has_delivered(m.id) else m.to:
+            context.append(Predecessor(id=m.id, to=to, number=m.stamp.number))
+        return frozenset(context)
+
+    def context_after_delivery(self, m: Message) -> Predecessors:
+        """Only the entries that the message names can change."""
+        context = {x.id: x for x in self.context}
+        for x in m.stamp.after:
+            if x.to <= m.to:
+                context.pop(x.id, None)
+            elif x.id in self.received:
+                _merge(context, x.id, x.to - m.to, x.number)
+        _merge(context, m.id, m.to - self._only_me, m.stamp.number)
+        return frozenset(context.values())
+
+    # -- Helpers --------------------------------------------------------------------------------
+
+    def _add(self, m: Message) -> None:
+        """Index a message that was not held before."""
+        index, id, kind = self._index, m.id, m.stamp.kind
+        is_own, is_pending = id.sender == self.who, self.who in m.to and not self.has_delivered(id)
+        if is_own:
+            index.own[id] = size = weight(m.payload)
+            index.own_bytes += size
+        if not is_pending:
+            index.maybe_stable.add(id)
+        elif kind == "cbcast":
+            index.cbcasts[id] = m
+        if kind in ("abcast", "uniform"):
+            if is_pending:
+                index.abcasts[id] = m
+                index.unplaced.add(id)
+            if is_own or is_pending:
+                (index.unordered if is_own else index.agreeing)[id] = m
+        if len(self.received) == 1:
+            index.common = m.to
+        elif not index.common <= m.to:
+            index.common &= m.to
+        for x in m.stamp.after:
+            if x.number and ((named := self.received.get(x.id)) is None or not named.stamp.number):
+                index.naming_numbers[id] = m
+
+    def _add_number(self, m: Message) -> None:
+        """Index the copy of an ABCAST that has its number."""
+        index, id = self._index, m.id
+        if is_pending := id in index.abcasts:
+            index.abcasts[id] = m
+            index.numbered.add(id)
+        index.unordered.pop(id, None)
+        if m.stamp.kind == "uniform" and (is_pending or id in index.own):
+            index.agreeing[id] = m
+        else:
+            index.agreeing.pop(id, None)
+
+    def unacknowledged_by(self, m: Message) -> Address | None:
+        """A destination that is not known to have delivered the message; None if the message is stable."""
+        sender, number = m.id.sender, m.id.number
+        for q in m.to:
+            if (self.time if q == self.who else self.heard.get(q, _NOTHING)).get(sender, 0) < number:
+                return q
+        return None
+
+    def _is_unordered(self, m: Message) -> bool:
+        return self.present(m) and not self.number(m.id)
+
+    def _has_step_left(self, m: Message) -> bool:
+        """Whether this member has not yet proposed a number for an ABCAST, or noted or released its number."""
+        if not m.stamp.number:
+            return m.id not in self.proposals and m.id in self._index.abcasts
+        return m.id not in self.released and (m.id, self.who) not in self.noted
+
+
+def _merge(context: dict[MessageId, Predecessor], id: MessageId, to: frozenset[Address], number: int) -> None:
+    if known := context.pop(id, None):
+        to, number = to & known.to, number or known.number
+    if to:
+        context[id] = Predecessor(id=id, to=to, number=number)
