@@ -1,4 +1,4 @@
-"""What version 0.1.0 offered at first: `released.toml` has it, and what is missing of it today is found here."""
+"""What the first release offered, from `released.toml`, and a check for JSON keys that have disappeared since."""
 
 import tomllib
 from collections.abc import Mapping, Sequence
@@ -9,9 +9,9 @@ RELEASED = tomllib.loads(Path(__file__).with_name("released.toml").read_text(enc
 
 
 def missing_keys(written: Mapping[str, Any]) -> list[str]:
-    """Returns the keys that a command wrote with `--json` in 0.1.0 and has not written now.
+    """Return the keys that a command wrote with `--json` in the first release and has not written now.
 
-    What is null or an empty list has no keys that could be missing.
+    A null or an empty list has no keys that could be missing.
     """
     promised = [*RELEASED["json"]["every"], *RELEASED["json"][written["command"]]]
     return [path for path in promised if not _has(written, path.split("."))]

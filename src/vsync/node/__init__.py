@@ -32,18 +32,20 @@ from vsync.node.events import (
     View,
     WrongCredentials,
 )
-from vsync.node.node import Node
-from vsync.node.running import run
+from vsync.node.node import Destinations, Node
+from vsync.node.running import Main, run
 from vsync.node.settings import Settings, SettingsArguments
 from vsync.types import Address
 
 __all__ = [
     "Address",
     "Configured",
+    "Destinations",
     "Event",
     "Excluded",
     "Group",
     "InputError",
+    "Main",
     "Majority",
     "Message",
     "NoGroup",

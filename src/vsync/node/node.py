@@ -39,7 +39,7 @@ from vsync.types import Address
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
-To = str | Address | Iterable[str | Address]
+Destinations = str | Address | Iterable[str | Address]
 """The destinations of a multicast: group names and process addresses, one or several."""
 
 
@@ -248,8 +248,14 @@ class Node:
         """
         return (await (await self._running()).ask(calls.Lookup(name))).members
 
+    @overload
+    def monitor(self, name: str) -> AbstractAsyncContextManager[AsyncIterator[ProcessEvent]]: ...
+
+    @overload
+    def monitor(self, name: None = None) -> AbstractAsyncContextManager[AsyncIterator[SiteEvent]]: ...
+
     @contextlib.asynccontextmanager
-    async def monitor(self, name: str | None = None) -> AsyncIterator[AsyncIterator[SiteEvent | ProcessEvent]]:
+    async def monitor(self, name: str | None = None) -> AsyncIterator[AsyncIterator[Any]]:
         """Watch who joins, leaves or fails, for the duration of a block: ``async with node.monitor(name) as events``.
 
         Args:
@@ -313,7 +319,7 @@ class Node:
 
     # -- Multicasts of clients, and to single processes -----------------------------------------
 
-    async def cbcast(self, to: To, body: object) -> None:
+    async def cbcast(self, to: Destinations, body: object) -> None:
         """Multicast in causal order, like ``Group.cbcast``. The sender need not be a member.
 
         Args:
@@ -327,7 +333,7 @@ class Node:
         """
         await self._multicast(to, body, "cbcast")
 
-    async def abcast(self, to: To, body: object, *, uniform: bool = False) -> None:
+    async def abcast(self, to: Destinations, body: object, *, uniform: bool = False) -> None:
         """Multicast in total order, like ``Group.abcast``. The sender need not be a member.
 
         Args:
@@ -342,7 +348,7 @@ class Node:
         """
         await self._multicast(to, body, "uniform" if uniform else "abcast")
 
-    async def gbcast(self, to: To, body: object) -> None:
+    async def gbcast(self, to: Destinations, body: object) -> None:
         """Multicast in one order with all other multicasts, like ``Group.gbcast``. The sender need not be a member.
 
         Args:
@@ -492,7 +498,7 @@ class Node:
         if not process.is_flushed:
             Log(self.address).warning("the last multicasts may be lost", reason=process.ended or "no majority")
 
-    async def _multicast(self, to: To, body: object, kind: Primitive) -> None:
+    async def _multicast(self, to: Destinations, body: object, kind: Primitive) -> None:
         process = await self._sending_process()
         listed = [to] if isinstance(to, str) or not isinstance(to, Iterable) else to
         addresses = tuple([await _named(process, each) if isinstance(each, str) else each for each in listed])

@@ -19,6 +19,7 @@ from vsync.node.settings import SettingsArguments
 
 T = TypeVar("T")
 Main = Callable[[Node], Awaitable[T]]
+"""An application: ``async def main(node)``. ``Main[T]`` returns a ``T``."""
 
 
 def run(main: Main[T], **settings: Unpack[SettingsArguments]) -> T | None:

@@ -1,7 +1,7 @@
-"""What Python in a browser has, imitated: a program that imports rooms of the package, and then makes use of them.
+"""Imitates Python in a browser, imports packages of vsync there, and uses them.
 
-`python as_in_a_browser.py ROOM ...` runs it. Pyodide has the standard library, without what needs an operating system,
-attrs and msgspec; it starts no thread and no process.
+Run it as `python as_in_a_browser.py PACKAGE ...`. Pyodide has attrs, msgspec, and the parts of the standard library
+that need no operating system. It cannot start threads or processes.
 """
 
 import importlib
@@ -13,8 +13,8 @@ import threading
 from pathlib import Path
 
 PACKAGES = {"vsync", "attr", "attrs", "msgspec"}
-#: What of the standard library is not there, or is there and does not work.
-USELESS = {
+#: The modules of the standard library that are missing in a browser, or do not work there.
+UNAVAILABLE = {
     *("_multiprocessing", "_posixshmem", "_posixsubprocess", "_socket", "_ssl", "curses", "dbm", "ensurepip", "fcntl"),
     *("grp", "mmap", "msvcrt", "multiprocessing", "pty", "pwd", "readline", "resource", "select", "selectors"),
     *("socket", "socketserver", "ssl", "subprocess", "syslog", "termios", "tkinter", "tty", "venv", "winreg"),
@@ -22,11 +22,11 @@ USELESS = {
 
 
 class OnlyWhatABrowserHas(importlib.abc.MetaPathFinder):
-    """Finds nothing else."""
+    """Refuses to import anything else."""
 
     def find_spec(self, fullname, path=None, target=None):
         top = fullname.partition(".")[0]
-        if top not in PACKAGES and (top in USELESS or top not in sys.stdlib_module_names):
+        if top not in PACKAGES and (top in UNAVAILABLE or top not in sys.stdlib_module_names):
             raise ModuleNotFoundError(f"No module named {fullname!r}, as in a browser", name=fullname)
 
 
@@ -34,16 +34,16 @@ def no_thread(thread):
     raise RuntimeError("can't start new thread")
 
 
-def modules_of(room):
-    """Yields the names of all modules of a room."""
-    package = importlib.import_module(f"vsync.{room}")
+def modules_of(subpackage):
+    """Yield the names of all modules of a package."""
+    package = importlib.import_module(f"vsync.{subpackage}")
     yield package.__name__
     for module in pkgutil.walk_packages(getattr(package, "__path__", []), f"{package.__name__}."):
         yield module.name
 
 
-def run_judge_and_draw(directory):
-    """Simulates a run, judges its trace, and one that is bad, explains and draws that; returns the picture."""
+def run_check_and_draw(directory):
+    """Simulate a run, check its trace, then check, explain and draw a corrupted one. Return the picture."""
     from vsync.check.checker import check_events, check_file
     from vsync.check.explain import explanations
     from vsync.show.layout import laid_out
@@ -68,17 +68,17 @@ def run_judge_and_draw(directory):
     return as_file(diagram, record, "a run", found[0])
 
 
-def main(rooms):
-    for room in rooms:
-        for name in modules_of(room):
+def main(packages):
+    for subpackage in packages:
+        for name in modules_of(subpackage):
             importlib.import_module(name)
     with tempfile.TemporaryDirectory() as directory:
-        print(run_judge_and_draw(Path(directory)))
+        print(run_check_and_draw(Path(directory)))
 
 
 if __name__ == "__main__":
     sys.meta_path.insert(0, OnlyWhatABrowserHas())
-    for loaded in USELESS & sys.modules.keys():
+    for loaded in UNAVAILABLE & sys.modules.keys():
         del sys.modules[loaded]
     threading.Thread.start = no_thread
     main(sys.argv[1:])

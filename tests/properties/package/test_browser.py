@@ -1,4 +1,4 @@
-"""Protocols, simulator, judges and pictures run where there is nothing but the standard library, attrs and msgspec."""
+"""Protocols, simulator, checkers and pictures run with nothing but the standard library, attrs and msgspec."""
 
 import subprocess
 import sys
@@ -12,38 +12,41 @@ from vsync.show.markup import escape, quoteattr
 
 SOURCE = Path(vsync.__file__).parent
 PROGRAM = Path(__file__).with_name("as_in_a_browser.py")
-ROOMS = ["traces", "check", "show", "wire", "protocols", "site", "sim"]
+PACKAGES = ["traces", "check", "show", "wire", "protocols", "site", "sim"]
 
 
-def run_in_a_browser(*rooms):
+def run_in_a_browser(*packages):
     environment = {"PYTHONPATH": str(SOURCE.parent), "PYTHONHASHSEED": "0"}
-    words = [sys.executable, str(PROGRAM), *rooms]
-    return subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", check=False)
+    command = [sys.executable, str(PROGRAM), *packages]
+    return subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
 
 
-def test_a_run_is_made_judged_and_drawn_as_in_a_browser():
-    """All modules of these rooms are imported, and then there is a picture, without threads and processes."""
-    done = run_in_a_browser(*ROOMS)
+@pytest.mark.slow
+def test_a_run_is_simulated_checked_and_drawn_as_in_a_browser():
+    """All modules of these packages are imported and a picture is drawn, without threads or processes."""
+    done = run_in_a_browser(*PACKAGES)
     assert done.returncode == 0, done.stderr
     assert ElementTree.fromstring(done.stdout).tag.endswith("svg")
 
 
-def test_judges_and_pictures_need_attrs_and_msgspec_alone():
-    """Whoever only judges and draws traces loads no other package."""
+@pytest.mark.slow
+def test_checkers_and_pictures_need_only_attrs_and_msgspec():
+    """A program that only checks and draws traces loads no other package."""
     program = "import sys, vsync.check.checker, vsync.check.explain, vsync.show.page, vsync.show.svg\n"
     program += "print({name.partition('.')[0] for name in sys.modules} - sys.stdlib_module_names)"
     environment = {"PYTHONPATH": str(SOURCE.parent)}
-    words = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]
-    done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", check=True)
+    command = [sys.executable, "-S", "-c", f"import sys; sys.path += {sys.path!r}\n{program}"]
+    done = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=True)
     assert eval(done.stdout) <= {"vsync", "attr", "attrs", "msgspec", "typing_extensions", "__main__"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("room", "missing"), [("prove", "z3"), ("cli", "rich"), ("engines.engine_process", "subprocess")]
+    ("package", "missing"), [("prove", "z3"), ("cli", "rich"), ("engines.engine_process", "subprocess")]
 )
-def test_what_a_browser_does_not_have_is_missed(room, missing):
-    """The test above can fail: these rooms need more."""
-    done = run_in_a_browser(room)
+def test_a_package_that_needs_more_fails_to_import(package, missing):
+    """This shows that the imitation of a browser can fail."""
+    done = run_in_a_browser(package)
     assert f"No module named '{missing}', as in a browser" in done.stderr
 
 

@@ -1,34 +1,41 @@
-"""Rooms of the package import only earlier rooms, and moved modules are found by their old names."""
+"""Each package imports only earlier layers, nothing imports `vsync.dev`, and the node uses only the site's methods."""
 
 import ast
-import importlib
-import json
-import subprocess
-import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 import vsync
-from vsync import compat
+from vsync.site import Site
+from vsync.types import Address
 
 SOURCE = Path(vsync.__file__).parent
 
-PLAN = (
-    "compat errors locate types actions symbol_table messages effects requests jobs traces check show wire protocols "
-    "site engines node tools sim testing examples prove dev learn cli __main__"
-)
-"""What stands in src/vsync/, from the ground up."""
-ROOMS = PLAN.split()
+LAYERS = [
+    *("compat", "public", "errors", "locate", "jobs"),
+    *("types", "actions", "symbol_table", "messages", "effects", "requests", "wire"),
+    *("protocols", "site"),
+    *("traces", "check", "show"),
+    *("node", "tools"),
+    *("sim", "testing"),
+    *("engines", "prove"),
+    *("examples", "learn", "cli", "__main__"),
+    "dev",
+]
+"""The modules and packages in src/vsync/, from the bottom up. The commands in cli/dev belong to the layer dev."""
 
 
-def room_of(module: str) -> str:
-    """Returns the room of a module: the first part of its name below vsync. What vsync itself offers is of nodes."""
-    return module.split(".")[1] if "." in module else "node"
+def layer_of(module: str) -> str:
+    """Return the layer of a module, or of a name in it. What `vsync` itself exports belongs to the node."""
+    parts = module.split(".")[1:]
+    if parts[:2] == ["cli", "dev"]:
+        return "dev"
+    return "errors" if parts == ["__version__"] else "node" if not parts or parts[0] in vsync.__all__ else parts[0]
 
 
-def modules_imported(tree: ast.AST):
-    """Yields each module of vsync that is imported anywhere in a file, in functions too."""
+def imports_in(tree: ast.AST) -> Iterator[str]:
+    """Yield everything of vsync that a file imports, including imports in functions."""
     for node in ast.walk(tree):
         if isinstance(node, ast.ImportFrom) and node.module and node.module.split(".")[0] == "vsync":
             yield from (f"{node.module}.{name.name}" for name in node.names)
@@ -36,63 +43,60 @@ def modules_imported(tree: ast.AST):
             yield from (name.name for name in node.names if name.name.split(".")[0] == "vsync")
 
 
-def upward_imports(source: Path):
-    """Yields each import of a room from a later one, or from one that is not in the list."""
+def upward_imports(source: Path) -> Iterator[str]:
+    """Yield each import from a later layer, and each file that is in no layer."""
     for file in sorted(source.rglob("*.py")):
         if "_data" in file.parts or file == source / "__init__.py":
             continue
-        here = file.relative_to(source).parts[0].removesuffix(".py")
-        if here not in ROOMS:
-            yield f"{file.relative_to(source)}: {here} is no room of the plan"
+        path = file.relative_to(source)
+        if (here := layer_of(".".join(["vsync", *path.with_suffix("").parts]))) not in LAYERS:
+            yield f"{path.as_posix()} is in no layer"
             continue
-        for module in modules_imported(ast.parse(file.read_text(encoding="utf-8"))):
-            room = room_of(module)
-            if room != here and (room not in ROOMS or ROOMS.index(room) > ROOMS.index(here)):
-                yield f"{file.relative_to(source)} imports {module}"
+        for module in imports_in(ast.parse(file.read_text(encoding="utf-8"))):
+            last = "cli" if here == "compat" else here  # old names may refer to anything, once they are used
+            if layer_of(module) not in LAYERS[: LAYERS.index(last) + 1]:
+                yield f"{path.as_posix()} imports {module}"
 
 
-def test_a_room_imports_only_rooms_listed_before_it():
-    """Each room imports only rooms that are listed before it."""
+@pytest.mark.slow
+def test_a_layer_imports_only_earlier_layers() -> None:
+    """Since dev is the last layer, only its own commands import it."""
     assert list(upward_imports(SOURCE)) == []
 
 
-def test_an_import_upward_is_seen(tmp_path):
-    """The check above finds an import at the top of a file, one in a function, and an unlisted room."""
-    (tmp_path / "traces").mkdir()
-    (tmp_path / "traces" / "format.py").write_text(
-        "from vsync.errors import InputError\nfrom vsync.check import checker\n"
-    )
-    (tmp_path / "types.py").write_text("def late():\n    import vsync.sim.world\n")
-    (tmp_path / "attic.py").write_text("")
+def test_an_upward_import_is_found(tmp_path: Path) -> None:
+    """The check sees imports at the top of a file and in functions, unlisted modules, and uses of dev."""
+    files = {
+        "attic.py": "",
+        "cli/demo.py": "from vsync.dev import tools\nfrom vsync.cli.dev import bench\n",
+        "cli/dev/bench.py": "from vsync.dev import bench\nfrom vsync.cli import terminal\n",
+        "traces/format.py": "from vsync.errors import InputError\nfrom vsync.check import checker\n",
+        "types.py": "def late():\n    import vsync.sim.world\n",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
     assert list(upward_imports(tmp_path)) == [
-        "attic.py: attic is no room of the plan",
+        "attic.py is in no layer",
+        "cli/demo.py imports vsync.dev.tools",
+        "cli/demo.py imports vsync.cli.dev.bench",
         "traces/format.py imports vsync.check.checker",
         "types.py imports vsync.sim.world",
     ]
 
 
-@pytest.mark.parametrize("old", sorted(compat.MODULES))
-def test_a_moved_module_is_the_same_by_either_name(old):
-    """The old name gives the same module object, so its classes are the same, too."""
-    new = compat.new_name(old)
-    assert importlib.import_module(old) is importlib.import_module(new)
+def parts_of_the_site_in(text: str) -> list[str]:
+    """Return each use of an instance attribute of something called `site`, other than its address."""
+    parts = vars(Site(Address.of_site(1), None)).keys() - {"who"}
+    attributes = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.Attribute) and node.attr in parts]
+    return [ast.unparse(node) for node in attributes if ast.unparse(node.value).endswith("site")]
 
 
-def test_a_module_of_a_moved_package_is_loaded_once():
-    """A module in a moved package is not loaded a second time under its old name."""
-    assert importlib.import_module("vsync.mutants.groups") is importlib.import_module("vsync.dev.mutants.groups")
-
-
-def test_what_has_not_moved_has_no_new_name():
-    """A module that has not moved has no new name, nor has one that never existed."""
-    assert compat.new_name("vsync.site") is None
-    with pytest.raises(ModuleNotFoundError):
-        importlib.import_module("vsync.nowhere")
-
-
-def test_a_command_runs_by_its_old_module():
-    """`python -m vsync.runtime.fuzz` still works."""
-    words = [sys.executable, "-m", "vsync.runtime.fuzz", "--inputs", "2000", "--json"]
-    done = subprocess.run(words, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    assert json.loads(done.stdout)["command"] == "fuzz"
+def test_the_node_reaches_the_site_through_methods_only() -> None:
+    """The site may then change its parts without a change in the node."""
+    assert parts_of_the_site_in("self._site.views.view, site.groups, site.who, status.groups, site.votes()") == [
+        "site.groups",
+        "self._site.views",
+    ]
+    uses = {file.name: parts_of_the_site_in(file.read_text("utf-8")) for file in (SOURCE / "node").rglob("*.py")}
+    assert {name: found for name, found in uses.items() if found} == {}

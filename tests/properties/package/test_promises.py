@@ -1,4 +1,4 @@
-"""What 0.1.0 offered goes on: imports, options of commands, and the keys of what they write with `--json`."""
+"""Backward compatibility with the first release: imports, options of commands, and keys of `--json` output."""
 
 import re
 from pathlib import Path
@@ -11,6 +11,7 @@ from vsync.locate import traces_directory
 
 BAD = str(traces_directory() / "bad" / "virtual_synchrony" / "survivor_lacks_a_message.jsonl")
 RUN = "run.jsonl"
+NEED_JAVA = {"campaign", "check", "models", "negatives", "paths"}
 COMMANDS = {
     "bench": ("--only", "judge", "simulate", "hypothesis", "--events", "1000", "--runs", "1", "--examples", "1"),
     "campaign": ("--runs", "1", "--cores", "1"),
@@ -27,28 +28,33 @@ COMMANDS = {
 }
 """The smallest arguments with which a command writes all its keys.
 
-`verify` and `prove` are held to the same where they run, in test_models_and_verify and test_prove.
+The keys of `verify` and `prove` are checked in the tests that run those commands.
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("module", RELEASED["imports"])
-def test_each_import_goes_on(module: str) -> None:
-    """A module may have moved: its old name goes on, with all that it had."""
+def test_each_released_import_works(module: str) -> None:
+    """A module that has moved keeps its old name, and all its released members."""
     names = RELEASED["imports"][module]
     exec(f"from {module} import {', '.join(names)}" if names else f"import {module}", {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", RELEASED["options"])
-def test_each_option_goes_on(command: str, vsync: Spoken) -> None:
-    """The command answers by its old name, and its help has the options."""
+def test_each_released_option_exists(command: str, vsync: Spoken) -> None:
+    """The command is found by its old name, and its help lists the options."""
     assert vsync(command, "--help") == 0
-    said = set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", vsync.out))
-    assert [option for option in RELEASED["options"][command] if option not in said] == []
+    offered = set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", vsync.out))
+    assert [option for option in RELEASED["options"][command] if option not in offered] == []
 
 
-@pytest.mark.parametrize("command", COMMANDS)
-def test_each_key_goes_on(command: str, tmp_path: Path, vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Programs that read what a command writes find what they look for."""
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [pytest.param(c, marks=[pytest.mark.java] * (c in NEED_JAVA)) for c in COMMANDS])
+def test_each_released_json_key_is_written(
+    command: str, tmp_path: Path, vsync: Spoken, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Programs that read the output of a command still find their keys."""
     monkeypatch.chdir(tmp_path)
     if RUN in COMMANDS[command]:
         assert vsync("simulate", "--seed", "7", "--sites", "3", "--processes", "3", "-o", RUN) == 0
@@ -56,8 +62,8 @@ def test_each_key_goes_on(command: str, tmp_path: Path, vsync: Spoken, monkeypat
     assert missing_keys(vsync.json) == []
 
 
-def test_a_missing_key_is_told() -> None:
-    """At the top, in an object, and in any element of a list; what is empty lacks nothing."""
+def test_a_missing_key_is_reported() -> None:
+    """It may be missing at the top, in an object, or in any element of a list. An empty list lacks nothing."""
     common = {"command": "replay", "version": "", "verdict": "", "exit_code": 0, "error": None}
     assert "moves" in missing_keys(common)
     listed = {**common, "command": "paths", "models": [{"model": "A"}]}

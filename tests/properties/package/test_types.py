@@ -98,6 +98,7 @@ def test_keyword_settings_are_the_fields_of_settings() -> None:
     assert vsync.SettingsArguments.__optional_keys__ == {*vsync.Settings.__struct_fields__, "config"}
 
 
+@pytest.mark.slow
 def test_dir_lists_the_names_that_are_imported_lazily() -> None:
     """Completion in a shell finds them before their first use."""
     program = "import vsync; assert {*vsync.__all__, '__version__'} <= set(dir(vsync))"
