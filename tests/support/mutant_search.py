@@ -1,8 +1,7 @@
 """Searches for a mutant with numbered runs of a state machine: the number determines all choices of a run.
 
-Hypothesis makes its own choices by all the constants of all modules that happen to be loaded, so that what it finds in
-one process it may not find in another.  Here a run is a number.  So the run that kills a mutant can be written down,
-and made again at once.
+Hypothesis draws on the constants of all modules that happen to be loaded, so what it finds in one process it may not
+find in another. Here a run is determined by its number, so the run that killed a mutant can be tried first next time.
 """
 
 from __future__ import annotations
@@ -64,7 +63,7 @@ class NumberedRuns(PrimitiveProvider):
         return "".join(chr(self.chance.choice(intervals)) for _ in range(size))
 
     def draw_float(self, **bounds: Any) -> float:
-        raise NotImplementedError("no state machine draws numbers with a point")
+        raise NotImplementedError("no state machine draws floats")
 
 
 AVAILABLE_PROVIDERS[BACKEND] = NumberedRuns
@@ -78,10 +77,10 @@ class Kill:
     broken: Broken
 
 
-def hunted(search: type[Search], killer: str, *, first: int, runs: int, steps: int) -> Kill | None:
+def first_kill(search: type[Search], killer: str, *, first: int, runs: int, steps: int) -> Kill | None:
     """The first of these runs that breaks the rule ``killer``; None if there is none. Other rules are ignored."""
-    hunt = type("Hunt", (search,), {"only": killer})
-    told = settings(
+    restricted = type("Restricted", (search,), {"only": killer})
+    options = settings(
         backend=BACKEND,
         derandomize=True,
         database=None,
@@ -95,7 +94,7 @@ def hunted(search: type[Search], killer: str, *, first: int, runs: int, steps: i
     )
     NumberedRuns.number = first
     try:
-        run_state_machine_as_test(hunt, settings=told)
+        run_state_machine_as_test(restricted, settings=options)
     except Broken as broken:
         return Kill(run=NumberedRuns.number - 1, broken=broken)
     return None

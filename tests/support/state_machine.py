@@ -18,7 +18,7 @@ class Search(RuleBasedStateMachine):
     """A search for a run that breaks a rule.
 
     ``only`` is for mutants: the one guarantee that counts.  Whatever else goes wrong with a mutant, be it an
-    assertion of its own, ends the run in peace.
+    assertion of its own, ends the run without a failure.
     """
 
     only: ClassVar[str | None] = None
@@ -56,7 +56,7 @@ class Search(RuleBasedStateMachine):
         self.attempt(self.at_rest)
 
     def calm_down(self) -> None:
-        """Go on without faults until nothing changes any more."""
+        """Continue without faults until nothing changes any more."""
         for _ in range(self.rounds_max):
             if self.over or not self.calm_round():
                 return
@@ -83,12 +83,12 @@ class Channels(Generic[P]):
         return self.packets[source, destination].popleft()
 
     def waiting(self, source: Address | None = None) -> list[tuple[Address, Address]]:
-        """The channels with packets under way, perhaps only those of one source."""
+        """The channels with packets in flight, perhaps only those of one source."""
         full = (ends for ends, packets in self.packets.items() if packets)
         return sorted((ends for ends in full if source in (None, ends[0])), key=str)
 
     def deafen(self, destination: Address) -> None:
-        """Lose all packets under way to a process."""
+        """Lose all packets in flight to a process."""
         for ends in self.packets:
             if ends[1] == destination:
                 self.packets[ends].clear()

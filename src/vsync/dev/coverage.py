@@ -1,51 +1,63 @@
 """Coverage: the parts of the specification that no trace exercises, and the parts of the code that no run reaches.
 
-The runs are those of the scenarios, repeated from their golden traces, and seeded runs of campaigns, some of them on
-whole nodes. The traces are the golden ones and those listed in ``spec/traces/coverage.toml``. That file also
-explains each part that is not covered. An uncovered part without an explanation is a gap; an explanation of a covered
-part is outdated. Both are reported.
+``spec/traces/coverage.toml`` explains each part that is not covered. An uncovered part without an explanation is a gap.
 
-Spec: the Trace modules, ``spec/traces/coverage.toml``.
+The *scripted* runs come first: the scenarios, and the recipes of the recorded traces. Then rounds of *seeded* runs
+follow until no gap is left, so no verdict depends on what one seed does. For the same reason, only the scripted runs
+can make an explanation outdated: a seeded run may reach a rare statement by luck.
+
+Spec: the Trace modules.
 """
 
 from __future__ import annotations
 
 import tomllib
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import Any
+from typing import Final
 
 import attrs
 import msgspec
-from attrs import field, frozen
+from attrs import frozen
 
 import vsync.protocols.cbcast
-import vsync.protocols.witness  # noqa: F401 (the same)
+import vsync.protocols.witness  # noqa: F401 (importing a state machine registers its actions)
 from vsync.actions import ACTIONS
-from vsync.dev.nodes import run as on_nodes
+from vsync.dev.mutants.whole_view import WholeViewRun
 from vsync.dev.nodes.configuration import LARGE, NodeConfiguration
-from vsync.dev.reached import Reached, Statement
+from vsync.dev.nodes.run import run_nodes
+from vsync.dev.recorded.catalogue import recipes
+from vsync.dev.recorded.recipes import RUNS, write
+from vsync.dev.statements import Statement, StatementCoverage
 from vsync.engines.exercised import Exercised, Expression
 from vsync.errors import InputError
 from vsync.locate import spec_file, traces_directory
-from vsync.sim.campaign import configuration_for, rough_configuration_for
+from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replay import replay
+from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.simulation import Simulation
+from vsync.sim.stage import perform, record_bundled_scenarios
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
 from vsync.traces.format import open_trace
 
-LIST = "spec/traces/coverage.toml"
-"""The file with the explanations."""
+EXPLANATIONS: Final = "spec/traces/coverage.toml"
+RUNS_PER_ROUND: Final = 10
+"""A round has this many runs of sites and of the textbook CBCAST, one with a large view, and one on whole nodes."""
+ROUNDS_MAX: Final = 60
+
+Part = str | Expression | Statement
+"""An action, an expression of the specification, or a statement of the code."""
 
 
 @frozen(kw_only=True)
 class Explanation:
     """The reason why some actions, expressions or statements are not covered.
 
-    The name may be a pattern. The text stands for all expressions or statements that begin with it; without a text, the
-    whole place is meant. ``kind`` is the name of the list in the file.
+    ``kind`` is the name of the list in the file. Names may be patterns. ``where`` is a definition of the specification,
+    or a function with or without its class. ``text`` stands for all that begins with it; without a text, the whole
+    place is meant.
     """
 
     kind: str
@@ -55,21 +67,20 @@ class Explanation:
     where: str = "*"
     text: str = ""
 
-    def fits(self, thing: str | Expression | Statement) -> bool:
-        """Whether the explanation is about this thing."""
-        if isinstance(thing, str):
-            return self.kind == "untaken" and fnmatchcase(thing, self.action)
-        kind, where = ("unevaluated", thing.definition) if isinstance(thing, Expression) else ("unreached", "")
-        where = thing.where if isinstance(thing, Statement) else where
+    def matches(self, part: Part) -> bool:
+        """Whether the explanation is about this part."""
+        if isinstance(part, str):
+            return self.kind == "untaken" and fnmatchcase(part, self.action)
+        kind, where = ("unevaluated", part.definition) if isinstance(part, Expression) else ("unreached", part.where)
         return (
             self.kind == kind
-            and fnmatchcase(thing.module, self.module)
-            and fnmatchcase(where, self.where)
-            and thing.text.startswith(self.text)
+            and part.text.startswith(self.text)
+            and (fnmatchcase(where, self.where) or fnmatchcase(where, f"*.{self.where}"))
+            and fnmatchcase(part.module, self.module)
         )
 
     def __str__(self) -> str:
-        place = self.action or f"{self.module} {self.where}"
+        place = self.action or " ".join(name for name in (self.module, self.where) if name != "*") or "*"
         return f"[[{self.kind}]] {place}{': ' if self.text else ''}{self.text}"
 
 
@@ -77,38 +88,31 @@ class Explanation:
 class Explained:
     """The contents of ``spec/traces/coverage.toml``.
 
-    Coverage is measured for these ``modules`` of the specification and ``machines`` of the code. ``traces`` are judged
-    by TLC besides the golden ones; ``seeds`` are run besides the scenarios, ``large`` with nine sites, and
-    ``nodes`` are runs on whole nodes.
+    Coverage is measured for these ``modules`` of the specification. TLC checks these recorded ``traces`` besides those
+    of the scenarios. The runs on whole nodes cycle through the configurations in ``nodes``.
     """
 
     modules: tuple[str, ...]
-    machines: tuple[str, ...]
     traces: tuple[str, ...]
-    seeds: tuple[int, ...]
-    large: tuple[int, ...]
     nodes: tuple[NodeConfiguration, ...]
-    explanations: tuple[Explanation, ...] = field(default=())
+    explanations: tuple[Explanation, ...] = ()
 
 
 @frozen(kw_only=True)
 class Gaps:
     """Uncovered parts without an explanation, and outdated explanations."""
 
-    unexplained: tuple[str | Expression | Statement, ...]
+    unexplained: tuple[Part, ...]
     outdated: tuple[Explanation, ...]
 
-    def __bool__(self) -> bool:
-        return bool(self.unexplained or self.outdated)
-
     def sentences(self) -> Iterator[str]:
-        """Yields a sentence for each, with what to do."""
-        for thing in self.unexplained:
-            kind = {str: "action is taken in no run", Expression: "expression is evaluated for no trace"}
-            told = kind.get(type(thing), "statement is reached by no run")
-            yield f"{thing}: this {told}: find a scenario or a seed, or say in {LIST} why there is none"
+        """Yield a sentence for each, with what to do."""
+        for part in self.unexplained:
+            kinds = {str: "no run takes this action", Expression: "TLC evaluates this expression for no trace"}
+            problem = kinds.get(type(part), "no run reaches this statement")
+            yield f"{part}: {problem}: add a scenario, or explain it in {EXPLANATIONS}"
         for explanation in self.outdated:
-            yield f"{explanation}: this explanation is outdated, as its subject is covered: remove it from {LIST}"
+            yield f"{explanation}: what this explains is covered or gone: remove it from {EXPLANATIONS}"
 
 
 def load_explained(path: Path | None = None) -> Explained:
@@ -116,93 +120,26 @@ def load_explained(path: Path | None = None) -> Explained:
     path = path or spec_file("coverage.toml")
     try:
         given = tomllib.loads(path.read_text(encoding="utf-8"))
-        explanations = [
+        given["explanations"] = [
             Explanation(kind=kind, **each)
             for kind in ("untaken", "unevaluated", "unreached")
             for each in given.get(kind, ())
         ]
-        lists = {name: tuple(given[name]) for name in ("modules", "machines", "traces", "seeds", "large")}
-        nodes = tuple(msgspec.convert(each, NodeConfiguration) for each in given["nodes"])
-    except (OSError, tomllib.TOMLDecodeError, msgspec.ValidationError, TypeError, KeyError) as error:
-        raise InputError(
-            f"{path}: expected explanations of coverage, came: {error}; see the comment at its top"
-        ) from error
-    return Explained(**lists, nodes=nodes, explanations=tuple(explanations))
-
-
-def golden_traces() -> list[Path]:
-    """The golden traces of the scenarios."""
-    return sorted((traces_directory() / "scenarios").rglob("*.jsonl"))
+        return msgspec.convert(given, Explained, from_attributes=True)
+    except (OSError, tomllib.TOMLDecodeError, msgspec.ValidationError, TypeError) as error:
+        raise InputError(f"{path} is not valid ({error}): see the comment at its top") from error
 
 
 def released_traces() -> list[Path]:
-    """The runs that release a663a14 recorded with ``vsync simulate --nodes``."""
+    """The runs that an earlier release recorded with ``vsync simulate --nodes``."""
     return sorted((traces_directory() / "released").glob("*.jsonl.gz"))
 
 
-def checked_traces(explained: Explained) -> list[Path]:
-    """The traces that TLC judges to measure coverage, the golden ones first."""
-    return [*golden_traces(), *(traces_directory() / name for name in explained.traces)]
-
-
-def lines_of(path: Path) -> list[Line]:
-    """The lines of a trace after its header."""
-    with open_trace(path) as reader:
-        return [fields for _, fields in reader.objects()]
-
-
-def run_again(traces: Iterable[Path], exercised: Exercised, reached: Reached) -> None:
-    """Repeat the runs of traces, and count the actions they take and the statements they reach."""
-    for path in traces:
-        with open_trace(path) as reader, reached.watching():
-            deque(replay(reader), maxlen=0)
-        exercised.take(lines_of(path))
-
-
-def take_recorded(explained: Explained, exercised: Exercised, reached: Reached) -> None:
-    """Count the actions of the traces that TLC checks besides the golden ones; repeat those that begin with a move.
-
-    Also repeat the runs that an earlier release has recorded.
-    """
+def write_traces_for_tlc(explained: Explained, directory: Path) -> list[Path]:
+    """Write the traces on which TLC's coverage is measured into a directory, and return their paths."""
     for name in explained.traces:
-        path = traces_directory() / name
-        lines = lines_of(path)
-        if "move" in lines[0]:
-            run_again([path], exercised, reached)
-        else:
-            exercised.take(lines)
-    run_again(released_traces(), exercised, reached)
-
-
-def run_seeds(seeds: Iterable[int], exercised: Exercised, reached: Reached) -> Iterator[int]:
-    """Make the runs of a campaign without its rare faults, count actions and statements, and yield each seed.
-
-    Runs with failure detectors are not recorded: they are long, and other runs take the same actions.
-    """
-    for seed in seeds:
-        lines: list[Line] = []
-        configuration = attrs.evolve(rough_configuration_for(seed), all_steps=True)
-        with reached.watching():
-            Simulation(configuration, seed, recording=not configuration.detector, on_line=lines.append).run()
-        exercised.take(lines)
-        yield seed
-
-
-def run_large(seeds: Iterable[int], reached: Reached) -> Iterator[int]:
-    """Make runs with a large view over links, count the statements they reach, and yield each seed."""
-    for seed in seeds:
-        configuration = attrs.evolve(configuration_for(seed), sites=LARGE, links=True, detector=True)
-        with reached.watching():
-            Simulation(configuration, seed, recording=False).run()
-        yield seed
-
-
-def run_nodes(configurations: Iterable[NodeConfiguration], reached: Reached) -> Iterator[int]:
-    """Make runs on whole nodes, count the statements they reach, and yield the seed of each: its place in the list."""
-    for seed, configuration in enumerate(configurations):
-        with reached.watching():
-            on_nodes.run_nodes(configuration, seed)
-        yield seed
+        write(directory, recipes()[name])
+    return [*record_bundled_scenarios(directory), *(directory / name for name in explained.traces)]
 
 
 def all_actions() -> list[str]:
@@ -210,31 +147,81 @@ def all_actions() -> list[str]:
     return sorted({*ACTIONS, *ENVIRONMENT_ACTIONS})
 
 
-def gaps_of_runs(exercised: Exercised, reached: Reached, explained: Explained) -> Gaps:
-    """The gaps in the actions and statements of the runs."""
-    untaken = [name for name in all_actions() if not exercised.actions[name]]
-    return _gaps((*untaken, *reached.missing()), ("untaken", "unreached"), explained, reached.statements())
-
-
 def gaps_of_traces(exercised: Exercised, explained: Explained) -> Gaps:
     """The gaps in the expressions that TLC evaluates for traces."""
-    return _gaps(exercised.missing(explained.modules), ("unevaluated",), explained)
+    missing = exercised.missing(explained.modules)
+    explanations = [each for each in explained.explanations if each.kind == "unevaluated"]
+    outdated = tuple(each for each in explanations if not any(map(each.matches, missing)))
+    return Gaps(unexplained=_unexplained(missing, explanations), outdated=outdated)
 
 
-def _gaps(
-    missing: Sequence[str | Expression | Statement],
-    kinds: Sequence[str],
-    explained: Explained,
-    statements: Sequence[Statement] = (),
-) -> Gaps:
-    explanations = [each for each in explained.explanations if each.kind in kinds]
-    unexplained = [thing for thing in missing if not any(each.fits(thing) for each in explanations)]
-    outdated = [each for each in explanations if not _in_force(each, missing, statements)]
-    return Gaps(unexplained=tuple(dict.fromkeys(unexplained)), outdated=tuple(outdated))
+class RunCoverage:
+    """The actions that runs take, and the statements that they reach."""
+
+    def __init__(self, explained: Explained) -> None:
+        self.explained = explained
+        self.exercised = Exercised()
+        self.code = StatementCoverage()
+        self._missed_by_scripts = self.missing()
+
+    def run_scripted(self) -> None:
+        """Run the scenarios and the recipes, and replay the traces of earlier releases."""
+        with self.code.measuring():
+            for path in bundled_scenarios().values():
+                self.exercised.take(perform(read_scenario(path)).lines)
+            for recipe in RUNS.values():
+                self.exercised.take(recipe.make())
+            for path in released_traces():
+                with open_trace(path) as reader:
+                    deque(replay(reader), maxlen=0)
+        self._missed_by_scripts = self.missing()
+
+    def run_round(self, seeds: Sequence[int]) -> None:
+        """Make the runs of a campaign with these seeds, and with the first one a large run and one on whole nodes."""
+        large = attrs.evolve(configuration_for(seeds[0]), sites=LARGE, links=True, detector=True)
+        on_nodes = self.explained.nodes[seeds[0] // RUNS_PER_ROUND % len(self.explained.nodes)]
+        lines: list[Line] = []
+        with self.code.measuring():
+            for seed in seeds:
+                small = attrs.evolve(base_configuration_for(seed), all_steps=True)
+                # Runs with failure detectors are long, and other runs take the same actions.
+                Simulation(small, seed, recording=not small.detector, on_line=lines.append).run()
+                WholeViewRun(seed, lambda line: None).run()
+            Simulation(large, seeds[0], recording=False).run()
+            run_nodes(on_nodes, seeds[0])
+        self.exercised.take(lines)
+
+    def search(self, first: int = 0, runs: int | None = None, on_round: Callable[[int], None] = lambda _: None) -> int:
+        """Make rounds of seeded runs: `runs` runs in all, or else until no gap is left. Return the number of runs."""
+        seeds = range(first, first + (runs or RUNS_PER_ROUND * ROUNDS_MAX))
+        for done in range(0, len(seeds), RUNS_PER_ROUND):
+            if not runs and not _unexplained(self.missing(), self.explained.explanations):
+                return done
+            self.run_round(of_round := seeds[done : done + RUNS_PER_ROUND])
+            on_round(len(of_round))
+        return len(seeds)
+
+    def missing(self) -> list[Part]:
+        """The actions and statements that no run has covered so far."""
+        return [*(name for name in all_actions() if not self.exercised.actions[name]), *self.code.unreached()]
+
+    def gaps(self) -> Gaps:
+        """The gaps in the actions and statements."""
+        explanations = [each for each in self.explained.explanations if each.kind != "unevaluated"]
+        outdated = tuple(each for each in explanations if not self._is_needed(each))
+        return Gaps(unexplained=_unexplained(self.missing(), explanations), outdated=outdated)
+
+    def _is_needed(self, explanation: Explanation) -> bool:
+        """Whether scripted runs miss something that an explanation names; all of it, if it names whole functions."""
+        missed = sum(map(explanation.matches, self._missed_by_scripts))
+        if missed and explanation.kind == "unreached" and explanation.where != "*" and not explanation.text:
+            return missed == sum(map(explanation.matches, self.code.statements()))
+        return bool(missed)
 
 
-def _in_force(each: Explanation, missing: Sequence[Any], statements: Sequence[Statement]) -> bool:
-    """Whether an explanation is up to date: something that it names is uncovered, or a whole function that it names."""
-    about = [thing for thing in missing if each.fits(thing)]
-    whole = each.kind == "unreached" and not each.text
-    return bool(about) and (not whole or len(about) == sum(each.fits(thing) for thing in statements))
+def _unexplained(missing: Sequence[Part], explanations: Sequence[Explanation]) -> tuple[Part, ...]:
+    return tuple(dict.fromkeys(part for part in missing if not any(each.matches(part) for each in explanations)))
+
+
+def checked_traces(explained: Explained) -> list[Path]:  # TEMPORARY
+    return [*sorted((traces_directory() / "scenarios").rglob("*.jsonl")), *(traces_directory() / n for n in explained.traces)]  # noqa: E501  # fmt: skip

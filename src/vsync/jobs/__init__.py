@@ -1,1 +1,1 @@
-"""Work in other processes, on this machine or on a cluster, and how signals end it."""
+"""Long-running work: the runner of seeded tests, worker processes, Dask clusters, signals and time limits."""

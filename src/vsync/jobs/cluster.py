@@ -11,13 +11,13 @@ import hashlib
 import logging
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from vsync.errors import EngineError, InputError
-from vsync.jobs.workers import BACKLOG, until
+from vsync.jobs.workers import BACKLOG, WorkersLost, until
 from vsync.locate import how_to_install
 
 if TYPE_CHECKING:
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
 Argument = TypeVar("Argument")
 Result = TypeVar("Result")
 
-ANSWER_SECONDS = 10.0
+TIMEOUT_SECONDS = 10.0
 """The time limit for the scheduler to answer, and to find a worker."""
-LOOK_SECONDS = 2.0
+POLL_SECONDS = 2.0
 """How often to check that workers are left while no result arrives."""
 WORKERS = "dask worker {} --nworkers=-1 --nthreads=1"
 """The command that starts workers: one process per core, as threads do not speed up Python code."""
@@ -40,21 +40,21 @@ def results_of(
     *,
     scheduler: str,
     stop: threading.Event | None = None,
-) -> Iterator[Result]:
+) -> Generator[Result, None, None]:
     """Yields `work(argument)` for each argument, in the order in which the results arrive.
 
     `work` is a function at the top of a module, or a partial of one; `scheduler` is the address of a Dask scheduler.
     After `stop` is set, no task is started, and unfinished ones are cancelled. Raises whatever `work` raises;
-    InputError if Dask or the scheduler is missing; and EngineError if no worker is left, if a worker has another vsync,
-    or if a task ends all workers that try it.
+    InputError if Dask or the scheduler is missing; EngineError if a worker has another vsync; and WorkersLost if no
+    worker is left, or if a task kills all workers that try it.
     """
     with _client(scheduler) as client:
-        _compare(client, scheduler)
+        _check_versions(client, scheduler)
         waiting = until(stop, arguments)
-        room = BACKLOG * sum(client.nthreads().values())
-        if not room:
-            raise _left_alone(scheduler)
-        running = {client.submit(work, argument, pure=False) for argument in islice(waiting, room)}
+        capacity = BACKLOG * sum(client.nthreads().values())
+        if not capacity:
+            raise _no_workers(scheduler)
+        running = {client.submit(work, argument, pure=False) for argument in islice(waiting, capacity)}
         while running:
             done = _next_done(client, scheduler, running)
             running -= done
@@ -78,53 +78,53 @@ def _client(scheduler: str) -> Client:
     try:
         from distributed import Client
     except ImportError as missing:
-        raise InputError(f"expected Dask, but {how_to_install('distributed')}") from missing
+        raise InputError(f"Dask is needed for a cluster, but {how_to_install('distributed')}") from missing
     logging.getLogger("distributed.client").setLevel(logging.CRITICAL)  # its messages are raised as errors here
     try:
-        return Client(scheduler, timeout=ANSWER_SECONDS)
+        return Client(scheduler, timeout=TIMEOUT_SECONDS)
     except (OSError, ValueError) as problem:
         raise InputError(
-            f"expected a Dask scheduler at {scheduler}, but there is no answer: {problem}; "
-            f"start one with: dask scheduler, and workers with: {WORKERS.format('ADDRESS')}"
+            f"no Dask scheduler answers at {scheduler} ({problem}). "
+            f"Start one with: dask scheduler, and workers with: {WORKERS.format('ADDRESS')}"
         ) from problem
 
 
-def _compare(client: Client, scheduler: str) -> None:
+def _check_versions(client: Client, scheduler: str) -> None:
     """Raise EngineError unless there are workers, all with the same vsync as this process."""
     try:
-        client.wait_for_workers(1, timeout=ANSWER_SECONDS)
+        client.wait_for_workers(1, timeout=TIMEOUT_SECONDS)
     except TimeoutError as none:
-        raise _left_alone(scheduler) from none
-    told: dict[str, Any] = client.run(fingerprint, on_error="return")
-    for worker, answer in sorted(told.items()):
+        raise _no_workers(scheduler) from none
+    fingerprints: dict[str, Any] = client.run(fingerprint, on_error="return")
+    for worker, answer in sorted(fingerprints.items()):
         if answer != fingerprint():
             reason = str(answer) if isinstance(answer, Exception) else "another version, or other files"
             raise EngineError(
-                f"expected the worker {worker} to have the same vsync as this process, came: {reason}; "
-                "install the same on all machines, and restart the workers"
+                f"the worker {worker} does not run the same vsync as this process ({reason}): "
+                "install the same version on all hosts, and restart the workers"
             )
 
 
 def _next_done(client: Client, scheduler: str, running: set[Any]) -> set[Any]:
-    """Wait for the next results. Raise EngineError if no worker is left."""
+    """Wait for the next results. Raise WorkersLost if no worker is left."""
     from distributed import CancelledError, wait
     from distributed.comm import CommClosedError
 
-    alone_since: float | None = None
+    empty_since: float | None = None
     while True:
         try:
-            done: set[Any] = wait(running, timeout=LOOK_SECONDS, return_when="FIRST_COMPLETED").done
+            done: set[Any] = wait(running, timeout=POLL_SECONDS, return_when="FIRST_COMPLETED").done
             return done
         except TimeoutError:
             if client.nthreads():
-                alone_since = None
+                empty_since = None
                 continue
         except (CommClosedError, CancelledError) as lost:
-            raise _lost(scheduler, lost) from lost
+            raise _scheduler_lost(scheduler, lost) from lost
         now = time.monotonic()
-        alone_since = alone_since or now
-        if now - alone_since > ANSWER_SECONDS:
-            raise _left_alone(scheduler)
+        empty_since = empty_since or now
+        if now - empty_since > TIMEOUT_SECONDS:
+            raise _no_workers(scheduler)
 
 
 def _result(done: Any, scheduler: str) -> Any:
@@ -134,23 +134,20 @@ def _result(done: Any, scheduler: str) -> Any:
     try:
         return done.result()
     except KilledWorker as killed:
-        raise EngineError(
-            f"expected the workers of {scheduler} to live, but every worker that tried one of the tasks died, "
-            f"at last {killed.last_worker}: see their logs; there may be too little memory"
+        raise WorkersLost(
+            f"every worker of {scheduler} that tried one of the tasks died, most recently {killed.last_worker}: "
+            "see their logs; they may have too little memory"
         ) from killed
     except (CommClosedError, CancelledError) as lost:
-        raise _lost(scheduler, lost) from lost
+        raise _scheduler_lost(scheduler, lost) from lost
 
 
-def _lost(scheduler: str, problem: Exception) -> EngineError:
-    return EngineError(
-        f"expected the scheduler at {scheduler} to live, but the connection to it is lost ({problem}): "
+def _scheduler_lost(scheduler: str, problem: Exception) -> WorkersLost:
+    return WorkersLost(
+        f"the connection to the scheduler at {scheduler} is lost ({problem}): "
         "restart it and its workers, and run the campaign again"
     )
 
 
-def _left_alone(scheduler: str) -> EngineError:
-    return EngineError(
-        f"expected the scheduler at {scheduler} to have workers, but none is left: start some with: "
-        f"{WORKERS.format(scheduler)}"
-    )
+def _no_workers(scheduler: str) -> WorkersLost:
+    return WorkersLost(f"the scheduler at {scheduler} has no workers. Start some with: {WORKERS.format(scheduler)}")

@@ -1,7 +1,7 @@
 """Ctrl-C, SIGTERM and SIGHUP: a run that they end leaves no process and no file behind.
 
 Python turns Ctrl-C into an exception, which may come between any two steps of the main thread: also in the
-middle of starting another process, when nobody knows yet whom to end. `held_back` keeps such steps whole.
+middle of starting another process, before its id is known. `deferred_signals` makes such steps atomic.
 """
 
 import contextlib
@@ -10,22 +10,22 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from types import FrameType
 
-__all__ = ["ended_by_signals", "held_back", "let_through", "noted"]
+__all__ = ["deferred_signals", "deliver_deferred", "exit_on_signals", "stop_on_ctrl_c"]
 
 _Handler = Callable[[int, FrameType | None], object]
 
-_ENDING = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
+_TERMINATING = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
 
 
 @contextlib.contextmanager
-def ended_by_signals() -> Iterator[None]:
+def exit_on_signals() -> Iterator[None]:
     """Turns SIGTERM and SIGHUP into SystemExit inside the block, so that the usual clean-up runs.
 
     Does nothing outside the main thread, or for a signal that the application handles itself.
     """
-    taken = [number for number in _ENDING if _in_main_thread() and signal.getsignal(number) is signal.SIG_DFL]
+    taken = [number for number in _TERMINATING if _in_main_thread() and signal.getsignal(number) is signal.SIG_DFL]
     for number in taken:
-        signal.signal(number, _leave)
+        signal.signal(number, _exit)
     try:
         yield
     finally:
@@ -34,8 +34,8 @@ def ended_by_signals() -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def held_back() -> Iterator[None]:
-    """Delays these signals until the end of the block, or until `let_through`; only the last one takes effect.
+def deferred_signals() -> Iterator[None]:
+    """Delays these signals until the end of the block, or until `deliver_deferred`; only the last one takes effect.
 
     Processes started in the block do not inherit this. It does nothing inside another such block, or outside the main
     thread, which alone handles signals.
@@ -43,7 +43,7 @@ def held_back() -> Iterator[None]:
     if _blocks or not _in_main_thread():
         yield
         return
-    before = {number: signal.getsignal(number) for number in (signal.SIGINT, *_ENDING)}
+    before = {number: signal.getsignal(number) for number in (signal.SIGINT, *_TERMINATING)}
     block = _Block(handlers={number: handler for number, handler in before.items() if callable(handler)})
     keep = block.keep
     try:
@@ -53,38 +53,38 @@ def held_back() -> Iterator[None]:
         yield
     finally:
         for number, handler in block.handlers.items():
-            if signal.getsignal(number) is keep:  # a handler that was let through may have changed it
+            if signal.getsignal(number) is keep:  # a handler that has run meanwhile may have changed it
                 signal.signal(number, handler)
         _blocks.clear()
-    block.let_through()
+    block.deliver_deferred()
 
 
-def let_through() -> None:
-    """Lets a signal that `held_back` has delayed take effect here."""
+def deliver_deferred() -> None:
+    """Handles a signal that `deferred_signals` has delayed, here and now."""
     if _in_main_thread():
         for block in _blocks:
-            block.let_through()
+            block.deliver_deferred()
 
 
 @contextlib.contextmanager
-def noted() -> Iterator[threading.Event]:
+def stop_on_ctrl_c() -> Iterator[threading.Event]:
     """Gives an event that the first Ctrl-C sets, instead of its usual effect. The next Ctrl-C has that effect again.
 
     Code that works in pieces can check the event between them, and end with the results so far. Outside the main
     thread, which alone handles signals, the event is never set.
     """
-    asked = threading.Event()
+    stop = threading.Event()
     if not _in_main_thread() or not callable(before := signal.getsignal(signal.SIGINT)):
-        yield asked
+        yield stop
         return
 
     def note(number: int, frame: FrameType | None) -> None:
         signal.signal(signal.SIGINT, before)
-        asked.set()
+        stop.set()
 
     signal.signal(signal.SIGINT, note)
     try:
-        yield asked
+        yield stop
     finally:
         signal.signal(signal.SIGINT, before)
 
@@ -94,15 +94,15 @@ class _Block:
 
     def __init__(self, handlers: Mapping[int, _Handler]) -> None:
         self.handlers = handlers
-        self._came: list[tuple[int, FrameType | None]] = []
+        self._pending: list[tuple[int, FrameType | None]] = []
 
     def keep(self, number: int, frame: FrameType | None) -> None:
-        self._came.append((number, frame))
+        self._pending.append((number, frame))
 
-    def let_through(self) -> None:
-        if self._came:
-            number, frame = self._came[-1]
-            self._came.clear()
+    def deliver_deferred(self) -> None:
+        if self._pending:
+            number, frame = self._pending[-1]
+            self._pending.clear()
             self.handlers[number](number, frame)
 
 
@@ -114,5 +114,10 @@ def _in_main_thread() -> bool:
     return threading.current_thread() is threading.main_thread()
 
 
-def _leave(number: int, _: FrameType | None) -> None:
+def _exit(number: int, _: FrameType | None) -> None:
     raise SystemExit(128 + number)
+
+
+held_back = deferred_signals  # TEMPORARY
+let_through = deliver_deferred  # TEMPORARY
+ended_by_signals = exit_on_signals  # TEMPORARY

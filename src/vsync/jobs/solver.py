@@ -2,22 +2,22 @@
 
 Two things get in the way. While z3 solves, it catches Ctrl-C itself and answers "unknown", as if the question were too
 hard. And Python ignores exceptions raised in `__del__`, which z3's objects run all the time, so a KeyboardInterrupt can
-get lost there. Therefore code that uses z3 runs inside `vsync.jobs.interrupts.held_back`. z3 solves in a second thread,
-while the main thread waits and lets signals through.
+get lost there. Therefore code that uses z3 runs inside `vsync.jobs.interrupts.deferred_signals`. z3 solves in a second
+thread, while the main thread waits and handles signals.
 """
 
 from concurrent.futures import ThreadPoolExecutor, wait
 from typing import TYPE_CHECKING
 
-from vsync.jobs.interrupts import held_back, let_through
+from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 if TYPE_CHECKING:
     import z3
 
 __all__ = ["check"]
 
-LOOK_SECONDS = 0.05
-"""How often the main thread looks for signals."""
+POLL_SECONDS = 0.05
+"""How often the main thread checks for signals."""
 
 
 def check(solver: "z3.Solver") -> "z3.CheckSatResult":
@@ -26,14 +26,14 @@ def check(solver: "z3.Solver") -> "z3.CheckSatResult":
     The solver needs its own context, `z3.Solver(ctx=z3.Context())`, because two threads must not share one.
     """
     solver.set("ctrl_c", False)
-    with held_back(), ThreadPoolExecutor(max_workers=1) as thread:
+    with deferred_signals(), ThreadPoolExecutor(max_workers=1) as thread:
         answer = thread.submit(solver.check)
         try:
-            while wait([answer], LOOK_SECONDS).not_done:
-                let_through()
-            let_through()
+            while wait([answer], POLL_SECONDS).not_done:
+                deliver_deferred()
+            deliver_deferred()
         except BaseException:
-            while wait([answer], LOOK_SECONDS).not_done:
+            while wait([answer], POLL_SECONDS).not_done:
                 solver.ctx.interrupt()  # repeated, because z3 ignores it before it has begun
             raise
         return answer.result()

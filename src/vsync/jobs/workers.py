@@ -1,4 +1,4 @@
-"""Independent tasks in worker processes, none of which outlives its parent.
+"""Independent tasks in worker processes, all of which end with their parent.
 
 A terminal sends Ctrl-C to all processes, but workers ignore it: their parent decides. When the parent stops, waiting
 tasks are cancelled, and running ones get a few seconds to finish. If the parent is killed, its workers end by
@@ -15,7 +15,7 @@ import os
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from itertools import islice, takewhile
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -29,11 +29,16 @@ Argument = TypeVar("Argument")
 Result = TypeVar("Result")
 
 GRACE_SECONDS = 5.0
-"""How long a worker may go on with its task after the caller has stopped."""
+"""How long a worker may continue its task after the caller has stopped."""
 BACKLOG = 4
 """The number of tasks submitted per worker, so that no worker is idle."""
 WINDOWS_WORKERS_MAX: Final = 61
 """The largest number of worker processes that Python supports on Windows."""
+_KILLED: Final = "a worker process was killed from outside, perhaps for lack of memory: try fewer cores"
+
+
+class WorkersLost(EngineError):
+    """A worker process was killed, or a cluster has lost its workers or its scheduler."""
 
 
 def results_of(
@@ -42,12 +47,12 @@ def results_of(
     *,
     cores: int,
     stop: threading.Event | None = None,
-) -> Iterator[Result]:
+) -> Generator[Result, None, None]:
     """Yields `work(argument)` for each argument, in the order in which the results arrive.
 
     `work` is a function at the top of a module, or a partial of one. With one core, this process calls it for the
     arguments in order. After `stop` is set, no task is started, but the results of running ones still arrive. Raises
-    whatever `work` raises, and EngineError if a worker is killed from outside.
+    whatever `work` raises, and WorkersLost if a worker is killed from outside.
     """
     waiting = until(stop, arguments)
     if cores == 1:
@@ -60,17 +65,17 @@ def results_of(
     from multiprocessing import active_children
 
     workers: list[BaseProcess] = []
-    with _naming_the_killed(workers), _pool(cores) as pool:
-        with _interrupts_held_back():  # workers inherit the blocked signals
-            running = _submitted(pool, work, islice(waiting, BACKLOG * cores))
+    with _naming_the_killed_worker(workers), _pool(cores) as pool:
+        with _ctrl_c_blocked():  # workers inherit the blocked signals
+            running = _submit(pool, work, islice(waiting, BACKLOG * cores))
         workers += active_children()
         while running:
             done, running = wait(running, return_when=FIRST_COMPLETED)
             if stop is not None and stop.is_set():
                 running = {each for each in running if not each.cancel()}
             # Finished results come first, because a pool that has lost a worker accepts no more tasks.
-            yield from map(_result, sorted(done, key=_ended_from_outside))
-            running |= _submitted(pool, work, islice(waiting, len(done)))
+            yield from map(_result, sorted(done, key=_was_killed))
+            running |= _submit(pool, work, islice(waiting, len(done)))
 
 
 def until(stop: threading.Event | None, arguments: Iterable[Argument]) -> Iterator[Argument]:
@@ -78,51 +83,44 @@ def until(stop: threading.Event | None, arguments: Iterable[Argument]) -> Iterat
     return takewhile(lambda _: stop is None or not stop.is_set(), arguments)
 
 
-def _submitted(
+def _submit(
     pool: ProcessPoolExecutor, work: Callable[[Argument], Result], arguments: Iterable[Argument]
 ) -> set[Future[Result]]:
-    """Submits tasks. Raises EngineError if a worker was killed from outside."""
+    """Submits tasks. Raises WorkersLost if a worker was killed from outside."""
     from concurrent.futures.process import BrokenProcessPool
 
     try:
         return {pool.submit(work, argument) for argument in arguments}
     except BrokenProcessPool as broken:
-        raise _worker_ended() from broken
+        raise WorkersLost(_KILLED) from broken
 
 
-def _ended_from_outside(done: Future[Result]) -> bool:
+def _was_killed(done: Future[Result]) -> bool:
     from concurrent.futures.process import BrokenProcessPool
 
     return isinstance(done.exception(), BrokenProcessPool)
 
 
 def _result(done: Future[Result]) -> Result:
-    """Returns the result of a task. Raises EngineError if its worker was killed from outside."""
+    """Returns the result of a task. Raises WorkersLost if its worker was killed from outside."""
     from concurrent.futures.process import BrokenProcessPool
 
     try:
         return done.result()
     except BrokenProcessPool as broken:
-        raise _worker_ended() from broken
+        raise WorkersLost(_KILLED) from broken
 
 
 @contextlib.contextmanager
-def _naming_the_killed(workers: list[BaseProcess]) -> Iterator[None]:
+def _naming_the_killed_worker(workers: list[BaseProcess]) -> Iterator[None]:
     """Adds to the error which worker was killed; the pool ends the others with SIGTERM."""
     try:
         yield
-    except EngineError as error:
+    except WorkersLost as error:
         killed = [each for each in workers if (each.exitcode or 0) < 0 and each.exitcode != -signal.SIGTERM]
-        if str(error) == str(_worker_ended()) and len(killed) == 1:
+        if len(killed) == 1:
             error.args = (f"{error} (process {killed[0].pid}, signal {-(killed[0].exitcode or 0)})",)
         raise
-
-
-def _worker_ended() -> EngineError:
-    return EngineError(
-        "expected the worker processes to live, but one was killed from outside: "
-        "there may be too little memory; use fewer cores"
-    )
 
 
 @contextlib.contextmanager
@@ -132,7 +130,7 @@ def _pool(cores: int) -> Iterator[ProcessPoolExecutor]:
     from concurrent.futures import ProcessPoolExecutor
 
     before = set(multiprocessing.active_children())
-    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _begin)
+    pool = ProcessPoolExecutor(cores, multiprocessing.get_context("spawn"), _initialize_worker)
     try:
         yield pool
     finally:
@@ -145,10 +143,10 @@ def _pool(cores: int) -> Iterator[ProcessPoolExecutor]:
 
 
 @contextlib.contextmanager
-def _interrupts_held_back() -> Iterator[None]:
+def _ctrl_c_blocked() -> Iterator[None]:
     """Delays Ctrl-C until the end of the block.
 
-    Windows cannot delay it: there, Ctrl-C ends a worker that has not yet run `_begin`, and with it all tasks.
+    Windows cannot delay it: there, Ctrl-C ends a worker that is not yet initialized, and with it all tasks.
     """
     if not hasattr(signal, "pthread_sigmask"):
         yield
@@ -160,7 +158,7 @@ def _interrupts_held_back() -> Iterator[None]:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)
 
 
-def _begin() -> None:
+def _initialize_worker() -> None:
     """Prepare a new worker: ignore Ctrl-C, and end with the parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_end_with_parent, daemon=True).start()

@@ -1,4 +1,4 @@
-"""A campaign: many seeded runs of the simulator, each judged while it runs.
+"""A campaign: many seeded runs of the simulator, each checked while it runs.
 
 A run fails in any of these cases:
 
@@ -6,7 +6,7 @@ A run fails in any of these cases:
 - an assertion of a state machine fails;
 - it has two primary components;
 - at its end the system has neither settled nor lost its majority;
-- it runs on whole nodes (`vsync.dev.nodes`), and violates a guarantee of progress or a check of its workload;
+- it runs on whole nodes, and violates a liveness guarantee or a check of its workload;
 - its replay differs.
 
 A failing seed is run again, and its trace is written with all protocol events, for ``vsync replay --step``. For some
@@ -41,9 +41,7 @@ from attrs import define, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
-from vsync.errors import EngineError
-from vsync.jobs import cluster
-from vsync.jobs.workers import results_of
+from vsync.jobs.runner import run_seeds
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import faults_of
 from vsync.sim.replay import in_words, replay
@@ -140,8 +138,8 @@ class Run:
 class Report:
     """The result of a campaign: sums over its runs, the failing runs, and the samples.
 
-    ``cases`` counts how often each guarantee was put to the test. ``faults`` counts how often each fault happened, and
-    ``struck`` the runs in which it happened. ``broken_off`` says why the campaign ended early, if it did.
+    ``cases`` counts how often each guarantee was exercised. ``faults`` counts how often each fault happened, and
+    ``runs_with_fault`` the runs in which it happened. ``aborted`` says why the campaign ended early, if it did.
     """
 
     runs: int = 0
@@ -154,10 +152,10 @@ class Report:
     counts: Counter[str] = field(factory=Counter)
     cases: Counter[str] = field(factory=Counter)
     faults: Counter[str] = field(factory=Counter)
-    struck: Counter[str] = field(factory=Counter)
+    runs_with_fault: Counter[str] = field(factory=Counter)
     failures: list[Run] = field(factory=list)
     samples: list[Run] = field(factory=list)
-    broken_off: str = ""
+    aborted: str = ""
 
     def add(self, run: Run) -> None:
         """Add the result of one more run."""
@@ -167,7 +165,7 @@ class Report:
         self.blocked += run.blocked
         self.counts.update(run.counts)
         self.faults.update(run.faults)
-        self.struck.update(name for name, times in run.faults.items() if times)
+        self.runs_with_fault.update(name for name, times in run.faults.items() if times)
         for check_result in (run.check_result, *run.further):
             self.events += check_result.counts.events
             self.views += check_result.counts.views
@@ -217,31 +215,31 @@ def failure_as_json(run: Run) -> dict[str, Any]:
 def configuration_for(seed: int) -> Configuration:
     """The configuration of the run with this seed.
 
-    It is the one of ``rough_configuration_for`` with further faults, each in about every sixth run.
+    It is the one of ``base_configuration_for`` with further faults, each in about every sixth run.
     """
     chance = Random(f"faults {seed}")
-    rough = rough_configuration_for(seed)
+    base = base_configuration_for(seed)
 
-    def seldom(times_max: int) -> int:
+    def rarely(times_max: int) -> int:
         return chance.randint(1, times_max) if chance.random() < 1 / 6 else 0
 
-    configuration = attrs.evolve(rough, isolations=seldom(2), clogs=seldom(5), pauses=seldom(3), overloads=seldom(3))
-    in_flush, in_transfer = seldom(2), seldom(2)  # these replace other crashes of sites
+    configuration = attrs.evolve(base, isolations=rarely(2), clogs=rarely(5), pauses=rarely(3), overloads=rarely(3))
+    in_flush, in_transfer = rarely(2), rarely(2)  # these replace other crashes of sites
     configuration = attrs.evolve(
         configuration,
         flush_crashes=in_flush,
         transfer_crashes=in_transfer,
-        site_crashes=max(0, rough.site_crashes - in_flush - in_transfer),
+        site_crashes=max(0, base.site_crashes - in_flush - in_transfer),
     )
     if not in_transfer:
         return configuration
-    return attrs.evolve(configuration, with_state=100, joins=rough.joins + 1, migrations=2)  # ensures state transfers
+    return attrs.evolve(configuration, with_state=100, joins=base.joins + 1, migrations=2)  # ensures state transfers
 
 
-def rough_configuration_for(seed: int) -> Configuration:
+def base_configuration_for(seed: int) -> Configuration:
     """The size of the system with this seed, the requests of its processes, and the most common faults.
 
-    About every fifth run uses links, and every fourth has cuts. With links, packets take longer, so the stormy phase is
+    About every fifth run uses links, and every fourth has cuts. With links, packets take longer, so the fault phase is
     longer, too.
     """
     chance = Random(f"configuration {seed}")
@@ -292,12 +290,12 @@ def checked_run(
     recording: bool = True,
     on_line: Callable[[Line], object] = lambda line: None,
 ) -> Run:
-    """Run the simulator once, and judge the run while it goes on.
+    """Run the simulator once, and check the run as it proceeds.
 
-    Arguments: as for ``Simulation``.  An exception inside a state machine ends the run and is part of the result. An
-    exception of ``on_line``, or a lack of memory, is raised.
+    The arguments are those of ``Simulation``. An exception inside a state machine ends the run and is part of the
+    result. An exception of ``on_line``, or a lack of memory, is raised.
     """
-    judge = LiveChecker(header_of(configuration, seed), name=f"the run with seed {seed}")
+    checker = LiveChecker(header_of(configuration, seed), name=f"the run with seed {seed}")
     lines = 1
     stopped: BaseException | None = None
 
@@ -309,7 +307,7 @@ def checked_run(
             stopped = raised
             raise
         lines += 1
-        judge.observe(line)
+        checker.observe(line)
 
     simulation = Simulation(configuration, seed, recording=recording, on_line=observe)
     outcome, error = None, ""
@@ -324,7 +322,7 @@ def checked_run(
     return Run(
         seed=seed,
         configuration=configuration,
-        check_result=judge.result(),
+        check_result=checker.result(),
         outcome=outcome,
         counts=dict(sorted(simulation.counts.items())),
         faults=faults_of(simulation.counts),
@@ -341,7 +339,7 @@ def written_run(
     recording: bool = True,
     on_line: Callable[[Line], object] = lambda line: None,
 ) -> Run:
-    """Run the simulator once, judge the run, and write its trace to a file ("-" is standard output)."""
+    """Run the simulator once, check the run, and write its trace to a file ("-" is standard output)."""
     with TraceWriter(trace, header_of(configuration, seed)) as writer:
 
         def write(line: Line) -> None:
@@ -371,61 +369,72 @@ def run_campaign(
     scheduler: str = "",
     all_steps: bool = False,
     make_run: MakeRun | None = None,
+    max_failures: int | None = None,
 ) -> Report:
     """Run the simulator once with each seed.
 
-    Arguments:
+    Args:
+        seeds: The seeds, each of which determines one run.
+        cores: The number of worker processes.
+        keep: The directory for the traces of failing runs, which is created if there are any.
+        sample: The seeds whose traces are written even if they do not fail.
+        samples: The directory for these traces.
+        twice: The seeds that are run twice, to check that both runs are the same.
+        on_run: Called with each finished run, in any order.
+        stop: Once this event is set, no further run begins.
+        scheduler: The address of a Dask scheduler, whose workers then make the runs.
+        all_steps: Whether traces include the steps of links and failure detectors.
+        make_run: What makes the run of a seed, if not the simulator of the protocols. It must be picklable.
+        max_failures: Stop after this many failing runs.
 
-    - ``cores``: the number of worker processes;
-    - ``keep``: the directory for the traces of failing runs, which is created if there are any;
-    - ``sample``: the seeds whose traces are written into the directory ``samples`` in any case;
-    - ``twice``: the seeds that are run twice, to check that both runs are the same;
-    - ``on_run``: called with each finished run, in any order;
-    - ``stop``: once it is set, no further run begins;
-    - ``scheduler``: the address of a Dask scheduler, whose workers then make the runs;
-    - ``all_steps``: whether traces include the steps of links and failure detectors;
-    - ``make_run``: what makes the run of a seed, if not the simulator of the protocols; it must be picklable.
+    Returns:
+        The report. If a worker is killed or the cluster is lost, it covers the finished runs and gives the reason.
 
-    If a worker is killed or the cluster is lost, the report covers the finished runs and gives the reason.
-    Errors: ``EngineError`` if that happens before any run is finished; ``OSError`` if a trace cannot be written.
+    Raises:
+        EngineError: The workers were lost before any run was finished.
+        InputError: A trace cannot be written.
     """
     report = Report()
-    sampled, doubled = frozenset(sample if samples else ()), frozenset(twice)
-    runs: Iterator[Run]
-    how = _How(sampled=sampled, doubled=doubled, all_steps=all_steps, make_run=make_run or _protocol_run)
-    if scheduler:
-        far_work = partial(_far_run, how=how)
-        far = cluster.results_of(far_work, seeds, scheduler=scheduler, stop=stop)
-        runs = (_with_trace_here(run, trace, keep, samples) for run, trace in far)
-    else:
-        work = partial(_campaign_run, how=how, keep=keep, samples=samples)
-        runs = results_of(work, seeds, cores=min(cores, len(seeds)) or 1, stop=stop)
-    try:
-        for run in runs:
-            report.add(run)
-            on_run(run)
-    except EngineError as broken:
-        if not report.runs:
-            raise
-        report.broken_off = str(broken)
+    plan = _Plan(
+        sampled=frozenset(sample if samples else ()),
+        repeated=frozenset(twice),
+        all_steps=all_steps,
+        make_run=make_run or _protocol_run,
+    )
+
+    def add(result: tuple[Run, bytes]) -> None:
+        run = _store_remote_trace(*result, keep, samples) if scheduler else result[0]
+        report.add(run)
+        on_run(run)
+
+    report.aborted = run_seeds(
+        partial(_remote_run, plan=plan) if scheduler else partial(_local_run, plan=plan, keep=keep, samples=samples),
+        seeds,
+        failed=lambda result: result[0].failure,
+        max_failures=max_failures,
+        on_result=add,
+        cores=cores,
+        scheduler=scheduler,
+        stop=stop,
+    ).error
     report.failures.sort(key=lambda run: run.seed)
     report.samples.sort(key=lambda run: run.seed)
     return report
 
 
 @frozen(kw_only=True)
-class _How:
+class _Plan:
     """How the runs of a campaign are made: the seeds to write and to run twice, and the arguments of the campaign."""
 
     sampled: frozenset[int]
-    doubled: frozenset[int]
+    repeated: frozenset[int]
     all_steps: bool
     make_run: MakeRun
 
 
 @contextmanager
-def _collected_afterwards() -> Iterator[None]:
-    """Look for garbage only after a run: most of its objects live until then, and all of them go at once."""
+def _gc_paused() -> Iterator[None]:
+    """Collect garbage only after a run: most of its objects live until then, and all die at once."""
     was_enabled = gc.isenabled()
     gc.disable()
     try:
@@ -435,24 +444,25 @@ def _collected_afterwards() -> Iterator[None]:
             gc.enable()
 
 
-@_collected_afterwards()
-def _campaign_run(seed: int, *, how: _How, keep: Path, samples: Path | None) -> Run:
-    sample = samples / f"{seed}.jsonl" if samples is not None and seed in how.sampled else None
-    return how.make_run(seed, sample=sample, twice=seed in how.doubled, all_steps=how.all_steps, keep=keep)
+@_gc_paused()
+def _local_run(seed: int, *, plan: _Plan, keep: Path, samples: Path | None) -> tuple[Run, bytes]:
+    """Make one run on this host. Its trace is already in place, so no bytes are returned with it."""
+    sample = samples / f"{seed}.jsonl" if samples is not None and seed in plan.sampled else None
+    return plan.make_run(seed, sample=sample, twice=seed in plan.repeated, all_steps=plan.all_steps, keep=keep), b""
 
 
 def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path) -> Run:
     configuration = attrs.evolve(configuration_for(seed), all_steps=all_steps)
     if sample is not None:
-        run = _replayed(written_run(configuration, seed, sample))
+        run = _with_replay_checked(written_run(configuration, seed, sample))
     else:
         run = checked_run(configuration, seed, recording=False)
     if twice and not run.failure:
-        run = attrs.evolve(run, twice=True, error=_difference_of_two(configuration, seed))
+        run = attrs.evolve(run, twice=True, error=_nondeterminism(configuration, seed))
     if not run.failure:
         return run
     keep.mkdir(parents=True, exist_ok=True)
-    again = _replayed(written_run(configuration, seed, keep / f"seed-{seed}.jsonl"))
+    again = _with_replay_checked(written_run(configuration, seed, keep / f"seed-{seed}.jsonl"))
     if run.twice:
         return attrs.evolve(again, error=run.error)
     if again.failure:
@@ -460,16 +470,16 @@ def _protocol_run(seed: int, *, sample: Path | None, twice: bool, all_steps: boo
     return attrs.evolve(run, trace=again.trace, error=f"{run.failure}; but not when it is run again")
 
 
-def _far_run(seed: int, *, how: _How) -> tuple[Run, bytes]:
-    """Make one run on another machine; returns it with its compressed trace, which is empty if none was written."""
+def _remote_run(seed: int, *, plan: _Plan) -> tuple[Run, bytes]:
+    """Make one run on another host; returns it with its compressed trace, which is empty if none was written."""
     with tempfile.TemporaryDirectory(prefix="vsync-run-") as scratch:
         here = Path(scratch)
-        run = _campaign_run(seed, how=how, keep=here, samples=here)
+        run, _ = _local_run(seed, plan=plan, keep=here, samples=here)
         return run, b"" if run.trace is None else zlib.compress(run.trace.read_bytes())
 
 
-def _with_trace_here(run: Run, trace: bytes, keep: Path, samples: Path | None) -> Run:
-    """Write the trace of a run from another machine to the directory where a local run would have put it."""
+def _store_remote_trace(run: Run, trace: bytes, keep: Path, samples: Path | None) -> Run:
+    """Write the trace of a run from another host to the directory where a local run would have put it."""
     if run.trace is None:
         return run
     directory = keep if run.failure or samples is None else samples
@@ -478,13 +488,13 @@ def _with_trace_here(run: Run, trace: bytes, keep: Path, samples: Path | None) -
     return attrs.evolve(run, trace=directory / run.trace.name)
 
 
-def _difference_of_two(configuration: Configuration, seed: int) -> str:
+def _nondeterminism(configuration: Configuration, seed: int) -> str:
     """Make a run twice, and describe the difference; returns "" if both are the same."""
     first, second = _lines_of(configuration, seed), _lines_of(configuration, seed)
     if first == second:
         return ""
     same = sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], zip(first, second, strict=False)))
-    return f"made twice, the run is another from line {same + 2} on"
+    return f"the same seed gives two runs that differ from line {same + 2} on"
 
 
 def _lines_of(configuration: Configuration, seed: int) -> list[bytes]:
@@ -493,7 +503,7 @@ def _lines_of(configuration: Configuration, seed: int) -> list[bytes]:
     return lines
 
 
-def _replayed(run: Run) -> Run:
+def _with_replay_checked(run: Run) -> Run:
     """Replay the trace of a run; returns the run with the difference in ``replayed``, if there is one."""
     assert run.trace is not None, "only a run whose trace was written can be replayed"
     with open_trace(run.trace) as reader:

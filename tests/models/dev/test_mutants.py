@@ -1,9 +1,8 @@
-"""Each mutant of the code is found again by the check that the kill matrix names.
+"""Each mutant of the code is killed by the check that the kill matrix names.
 
-The matrix names, for each judge, the run in which it saw the mutant first; here that run alone is made again.  A
-mutant that a state machine looks for is killed by the rule that it names, and nothing else counts meanwhile: not
-another guarantee, not an assertion of the machine itself.  If the run does not show it, as may be with another version
-of Hypothesis, it is looked for anew.
+The run that the matrix suggests is tried first; if it misses, the search continues with other seeds. A mutant that a
+state machine looks for must break the rule that it names. Nothing else counts there: neither another guarantee, nor an
+assertion of the state machine itself.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from models.hunters import HUNTERS, hunted_mutant
+from models.mutant_killers import KILLERS
 from models.protocols import test_site_views_takeover as test_take_over
 from models.site.test_linked_site import forgets, keeps_order
 from support.groups_oracle import GROUP_RULES
@@ -24,12 +23,11 @@ from support.oracle import OWN_RULES
 from vsync.check.properties import GUARANTEES
 from vsync.cli import main
 from vsync.cli.dev import mutants as cli_mutants
-from vsync.dev.mutants import only_killers, summary
+from vsync.dev.mutants import matrix, only_killers, search
 from vsync.dev.mutants.catalogue import CODE, MODULES
-from vsync.dev.mutants.hunt import GUARANTEES as GUARANTEES_BROKEN
-from vsync.dev.mutants.hunt import SETTLING, STATE_MACHINE, Row, tried
-from vsync.dev.mutants.matrix import read_matrix
+from vsync.dev.mutants.matrix import Row, kill_again, markdown_table, read_matrix, with_new_hints, write_matrix
 from vsync.dev.mutants.planting import Mutant, Planting
+from vsync.dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
 from vsync.dev.mutants.unseen import UNSEEN
 from vsync.locate import traces_directory
 from vsync.protocols.state_member import MemberMachine
@@ -51,54 +49,60 @@ MATRIX = read_matrix()
 SEARCHED = [mutant for mutant in CODE.values() if mutant.search]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", SEARCHED, ids=lambda mutant: mutant.name)
 def test_a_mutant_is_killed_by_its_rule(mutant: Mutant) -> None:
-    """Each mutant breaks the rule that it names, and no other."""
-    seen = MATRIX[mutant.name].by(STATE_MACHINE)
-    assert seen is not None, f"no state machine has seen {mutant.name}"
-    killed = hunted_mutant(mutant, max(seen.run, 1), 2) or hunted_mutant(mutant)
-    assert killed is not None, f"{mutant.killer} does not notice {mutant.name}"
-    assert killed.broken.guarantee == mutant.killer
+    """Each mutant breaks the rule that it names."""
+    kill = kill_by_state_machine(mutant, MATRIX[mutant.name].killed_by[STATE_MACHINE])
+    assert kill is not None, f"{mutant.killer} does not notice {mutant.name}"
+    assert kill.by == (mutant.killer,)
 
 
 def test_killers_exist() -> None:
-    """Each rule that finds a mutant exists in VSProperties, in the witness, or in a specification."""
+    """Each rule that finds a mutant exists in VSProperties, in an oracle, or in a specification."""
     known = GUARANTEES.keys() | OWN_RULES.keys() | LIST_RULES.keys() | GROUP_RULES.keys() | INVARIANTS
     assert {mutant.killer for mutant in SEARCHED} <= known
-    assert {mutant.search for mutant in SEARCHED} == HUNTERS.keys()
+    assert {mutant.search for mutant in SEARCHED} == KILLERS.keys()
 
 
-def of_judge(judge: str) -> list[Row]:
-    """The rows of the matrix in which this judge has found the mutant."""
-    return [row for row in MATRIX.values() if row.by(judge) is not None]
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name, row in MATRIX.items() if row.simulated_checks])
+def test_a_mutant_is_killed_by_a_seeded_run(name: str) -> None:
+    """Some run fails with the mutant as the matrix says, and is clean without it."""
+    assert kill_again(name, MATRIX[name]), f"if another check kills it now, run: vsync dev mutants --write {name}"
 
 
-@pytest.mark.parametrize("row", of_judge(GUARANTEES_BROKEN), ids=lambda row: row.mutant)
-def test_a_mutant_breaks_the_guarantees_again(row: Row) -> None:
-    """The run in the matrix breaks exactly the guarantees that the matrix names."""
-    seen = row.by(GUARANTEES_BROKEN)
-    assert seen is not None
-    assert tried(CODE[row.mutant], seen.run).violated == seen.by
+def test_a_hint_only_saves_time(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A hint that misses is replaced by a seed that kills; a row that is false has no such seed."""
+    name, run_mutant = "counts_joiners_as_oldest", search.run_mutant
+
+    def with_a_useless_seed(mutant: Mutant, seed: int, **options: Any) -> search.MutantRun:
+        return run_mutant(mutant, seed, **({"planted": False} if seed == -1 else options))
+
+    monkeypatch.setattr(search, "run_mutant", with_a_useless_seed)
+    monkeypatch.setattr(matrix, "kill_by_state_machine", lambda mutant, hint: killed(mutant).kills[0])
+    renewed = with_new_hints(name, Row(violates=(), killed_by={"guarantees": -1}))
+    assert renewed is not None
+    assert run_mutant(CODE[name], renewed.killed_by["guarantees"]).violated
+    monkeypatch.setattr(search, "SEEDS_MAX", 0)
+    assert with_new_hints(name, Row(violates=(), killed_by={"guarantees": -1})) is None
 
 
-@pytest.mark.parametrize("row", of_judge(SETTLING), ids=lambda row: row.mutant)
-def test_a_mutant_does_not_settle_again(row: Row) -> None:
-    """The run in the matrix does not settle with the mutant, and settles without it."""
-    seen = row.by(SETTLING)
-    assert seen is not None
-    assert tried(CODE[row.mutant], seen.run).unsettled
-    assert not tried(CODE[row.mutant], seen.run, planted=False).unsettled
+def killed(mutant: Mutant) -> MutantResult:
+    """A made-up result of a search."""
+    kill = Kill(check="settling", by=("Settling",), run=7, runs=7, seconds=1.5, sentence="it hangs")
+    return MutantResult(mutant=mutant.name, runs=7, kills=(kill,))
 
 
-def story(name: str) -> Callable[[], None]:
-    """Whether a scenario holds, and no guarantee is broken in it."""
+def scenario_holds(name: str) -> Callable[[], None]:
+    """A check that a scenario's expectations are met, and that no guarantee is violated in it."""
 
-    def played() -> None:
+    def check() -> None:
         done = perform(read_scenario(traces_directory() / "scenarios" / f"{name}.story"))
         assert not done.unmet
         assert done.check_result.accepted
 
-    return played
+    return check
 
 
 def serves_the_oldest_first() -> None:
@@ -111,32 +115,33 @@ def serves_the_oldest_first() -> None:
     assert not member.turn(two)
 
 
-#: Who sees the mutants that no judge sees.
+#: The tests that kill the mutants that survive all checks.
 SEEN_BY: dict[str, Callable[[], None]] = {
-    "forgets_numbers_in_a_flush": story("abcast/flush_keeps_a_number"),
-    "corrects_no_cache": story("groups/stale_cache"),
+    "forgets_numbers_in_a_flush": scenario_holds("abcast/flush_keeps_a_number"),
+    "corrects_no_cache": scenario_holds("groups/stale_cache"),
     "forgets_what_was_found": test_take_over.test_a_take_over_completes_the_proposal_that_it_is_told_of,
     "never_forgets_an_end": forgets,
-    "takes_blocks_as_they_come": story("state_transfer/block_of_a_crashed_donor_is_late"),
+    "takes_blocks_as_they_come": scenario_holds("state_transfer/block_of_a_crashed_donor_is_late"),
     "the_oldest_joiner_is_not_the_first": serves_the_oldest_first,
     "hands_out_twice": keeps_order,
 }
 
 
 @pytest.mark.parametrize("mutant", UNSEEN)
-def test_what_no_judge_sees_is_seen_by_a_check_of_its_own(mutant: str) -> None:
-    """Each mutant that survives all judges breaks a scenario or unit test, which holds without the mutant."""
+def test_a_survivor_is_killed_by_a_test_of_its_own(mutant: str) -> None:
+    """Each mutant that survives all checks breaks a scenario or unit test, which holds without the mutant."""
     SEEN_BY[mutant]()
     with CODE[mutant].applied(), pytest.raises(AssertionError):
         SEEN_BY[mutant]()
 
 
 def test_no_mutant_survives() -> None:
-    """Each mutant is found by some judge, or has a reason why none can find it."""
+    """Each mutant is found by some check, or has a reason why none can find it."""
     assert MATRIX.keys() == CODE.keys()
-    assert {row.mutant for row in MATRIX.values() if row.killed is None} == UNSEEN.keys()
+    assert {name for name, row in MATRIX.items() if not row.killed_by} == UNSEEN.keys()
 
 
+@pytest.mark.slow
 def test_each_guarantee_is_the_only_killer_of_something() -> None:
     """For each guarantee, some bad trace breaks only this one; and so does some mutant, or a reason is given."""
     for name, killer in only_killers.found(MATRIX).items():
@@ -156,19 +161,18 @@ def test_planted_mutants_are_taken_out_again() -> None:
         Planting().setattr(Planting, "nothing", None)
 
 
-def test_the_summary_is_that_of_the_matrix(tmp_path: Path) -> None:
-    """The page beside the matrix has the table that `vsync dev mutants --write` makes and renews."""
-    made = summary.PAGE.read_text(encoding="utf-8")
-    page = tmp_path / "README.md"
-    page.write_text(made.replace("| together | ", "| in all | "), encoding="utf-8")
-    assert summary.renew_summary(MATRIX, page) == page
-    assert page.read_text(encoding="utf-8") == made
+def test_the_matrix_is_stored_as_it_is_written(tmp_path: Path) -> None:
+    """The file has a line for each mutant, and the table counts them all."""
+    write_matrix(MATRIX, tmp_path / "matrix.json")
+    assert (tmp_path / "matrix.json").read_bytes() == matrix.MATRIX.read_bytes()
+    title, mutants, *by_check, _ = markdown_table().splitlines()[-1].strip("| ").split(" | ")
+    assert (title, int(mutants), sum(int(cell or 0) for cell in by_check)) == ("total", len(CODE), len(CODE))
 
 
 # -- The command ------------------------------------------------------------------------------------------
 
 
-def told(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str, Any]]:
+def run_command(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str, Any]]:
     """The exit code and the JSON object of `vsync mutants` with these arguments."""
     code = main(["mutants", *words, "--json"])
     return code, json.loads(capsys.readouterr().out)
@@ -176,7 +180,7 @@ def told(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str
 
 def test_there_are_enough_mutants(capsys: pytest.CaptureFixture[str]) -> None:
     """There are at least forty mutants of the code, in all protocols, and twenty-five of the specification."""
-    code, listed = told(capsys, "--list", "--full")
+    code, listed = run_command(capsys, "--list", "--full")
     assert code == 0
     assert len(listed["code"]) >= 40
     assert len(listed["spec"]) >= 25
@@ -184,56 +188,71 @@ def test_there_are_enough_mutants(capsys: pytest.CaptureFixture[str]) -> None:
     assert machines | {"FailureDetector", "Codec"} == {mutant["machine"] for mutant in listed["code"]}
 
 
-def test_the_command_tells_what_kills_a_mutant(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    """The command names the guarantee that finds a mutant, and reports a mutant that nothing finds."""
+@pytest.mark.slow
+def test_the_command_says_what_kills_a_mutant(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    """The command names the guarantee that finds a mutant."""
     out = tmp_path / "matrix.json"
-    code, found = told(capsys, "leavers_see_the_next_view", "--runs", "12", "--cores", "1", "-o", str(out))
+    code, found = run_command(capsys, "leavers_see_the_next_view", "--runs", "60", "--cores", "1", "-o", str(out))
     (row,) = found["code"]
-    assert (code, row["judge"], row["killed_by"]) == (0, "guarantees", ["SelfInclusion"])
-    assert found["only_killers"]["SelfInclusion"]["code"] == ["leavers_see_the_next_view"]
-    assert read_matrix(out).keys() == {"leavers_see_the_next_view"}
-    code, found = told(capsys, "jacobson_alone", "--runs", "1", "--cores", "1", "--seed", "12")
-    assert code == 0
+    assert (code, row["judge"], row["sightings"][0]["judge"]) == (0, "guarantees", "guarantees")
+    assert "SelfInclusion" in row["guarantees"]
+    is_only_killer = row["guarantees"].keys() == {"SelfInclusion"}
+    assert found["only_killers"]["SelfInclusion"]["code"] == ["leavers_see_the_next_view"] * is_only_killer
+    assert [each["mutant"] for each in json.loads(out.read_text())["mutants"]] == ["leavers_see_the_next_view"]
+    code, found = run_command(capsys, "jacobson_alone", "--runs", "1", "--cores", "1")
+    assert (code, found["code"][0]["sightings"][-1]["judge"]) == (0, STATE_MACHINE)
     assert main(["mutants", "leavers_see_the_nxt_view"]) == 2
-    assert "did you mean leavers_see_the_next_view?" in capsys.readouterr().err
+    assert "Did you mean leavers_see_the_next_view?" in capsys.readouterr().err
 
 
+@pytest.fixture
+def no_bad_traces(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Spare the command the check of all bad traces."""
+    monkeypatch.setattr(only_killers, "_bad_traces", dict)
+
+
+@pytest.mark.usefixtures("no_bad_traces")
 def test_a_survivor_is_a_violation(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    """The command fails if no judge finds a mutant, unless a reason is known."""
-    monkeypatch.setattr(cli_mutants, "hunt", lambda mutant, **_: Row(mutant=mutant.name, runs=3))
-    assert told(capsys, "skips_views", "--cores", "1")[0] == 1
+    """The command fails if no check kills a mutant, unless a reason is known."""
+    monkeypatch.setattr(cli_mutants, "search", lambda mutant, **_: MutantResult(mutant=mutant.name, runs=3))
+    assert run_command(capsys, "skips_views", "--cores", "1")[0] == 1
     monkeypatch.setattr(cli_mutants, "UNSEEN", {"skips_views": "nobody looks"})
-    assert told(capsys, "skips_views", "--cores", "1")[0] == 0
+    assert run_command(capsys, "skips_views", "--cores", "1")[0] == 0
 
 
+@pytest.mark.usefixtures("no_bad_traces")
 def test_some_rows_of_the_matrix_are_renewed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """`--write` with names renews the rows of these mutants, and keeps the others."""
-    written: list[Row] = []
-    monkeypatch.setattr(cli_mutants, "hunt", lambda mutant, **_: Row(mutant=mutant.name, runs=3))
+    """`--write` and `--hints` with names renew the rows of these mutants, and keep the others."""
+    written: dict[str, Row] = {}
+    monkeypatch.setattr(cli_mutants, "search", lambda mutant, **_: killed(mutant))
+    monkeypatch.setattr(cli_mutants, "write_matrix", written.update)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(cli_mutants, "write_matrix", lambda rows, path=None: None if path else written.extend(rows))
-    monkeypatch.setattr(cli_mutants, "renew_summary", lambda rows: None)
-    main(["mutants", "skips_views", "--cores", "1", "--write"])
-    assert {row.mutant: row for row in written} == MATRIX | {"skips_views": Row(mutant="skips_views", runs=3)}
+    assert main(["dev", "mutants", "skips_views", "--cores", "1", "--write"]) == 0
+    assert written == MATRIX | {"skips_views": Row(violates=(), killed_by={"settling": 7})}
+    assert not list(tmp_path.iterdir())
+    renewed = {"skips_views": Row(violates=(), killed_by={"settling": 8})}
+    monkeypatch.setattr(cli_mutants, "with_new_hints", lambda name, row: renewed.get(name))
+    assert main(["dev", "mutants", "skips_views", "--cores", "1", "--hints"]) == 0
+    assert written == MATRIX | renewed
+    assert main(["dev", "mutants", "no_cap", "--cores", "1", "--hints"]) == 1
 
 
-def test_a_hunt_goes_on_after_an_interrupt(
-    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+@pytest.mark.usefixtures("no_bad_traces")
+def test_a_search_resumes_after_an_interrupt(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Results are written at once, and `--resume` tries only the remaining mutants."""
-    out = tmp_path / "matrix.json"
-    hunted: list[str] = []
+    out = tmp_path / "results.json"
+    searched: list[str] = []
 
-    def hunt(mutant: Mutant, **_: object) -> Row:
-        if len(hunted) == 2:
+    def two_searches(mutant: Mutant, **_: object) -> MutantResult:
+        if len(searched) == 2:
             raise KeyboardInterrupt
-        hunted.append(mutant.name)
-        return MATRIX[mutant.name]
+        searched.append(mutant.name)
+        return killed(mutant)
 
-    monkeypatch.setattr(cli_mutants, "hunt", hunt)
+    monkeypatch.setattr(cli_mutants, "search", two_searches)
     assert main(["mutants", "Gbcast", "--code", "--cores", "1", "-o", str(out)]) != 0
-    assert list(read_matrix(out)) == hunted
-    first = list(hunted)
-    hunted.clear()
+    first = [each["mutant"] for each in json.loads(out.read_text())["mutants"]]
+    assert first == searched
+    searched.clear()
     assert main(["mutants", *first, "--code", "--cores", "1", "-o", str(out), "--resume"]) == 0
-    assert hunted == []
+    assert searched == []

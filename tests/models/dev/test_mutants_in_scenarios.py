@@ -1,7 +1,7 @@
 """Bugs of the code that break an order between groups, or between primitives.
 
-Random runs seldom meet them: a few packets have to come late. So a story holds up these packets. It holds as it is, and
-with the bug it breaks the guarantee.
+Random runs seldom meet them: a few packets have to come late. So a scenario delays these packets. It passes as it is,
+and with the bug it violates the guarantee.
 
 Spec: VSProperties (ABCASTOrder, CausalAcrossPrimitives), VSGroups!FailureOrder.
 """
@@ -133,7 +133,7 @@ def excludes_by_group(plant: Planting) -> None:
     ],
 )
 def test_a_bug_breaks_the_guarantee(steps: str, plant: Callable[[Planting], None], guarantee: str) -> None:
-    """The story holds, and the bug breaks this guarantee in it and no other."""
+    """The scenario passes, and the bug violates this guarantee in it and no other."""
     assert played(steps).failures == ()
     planting = Planting()
     try:

@@ -1,27 +1,13 @@
 """Each part of specification and code that no run uses has a reason in coverage.toml.
 
-(That TLC evaluates all of the specification for the golden traces is tested where it judges them: test_scenarios.)
+The tests of the scenarios check that TLC evaluates all of the specification, as they run TLC anyway.
 """
-
-import itertools
 
 import attrs
 import pytest
 
-from vsync.dev.coverage import (
-    Explained,
-    Explanation,
-    gaps_of_runs,
-    gaps_of_traces,
-    golden_traces,
-    load_explained,
-    run_again,
-    run_large,
-    run_nodes,
-    run_seeds,
-    take_recorded,
-)
-from vsync.dev.reached import Reached
+from vsync.dev.coverage import Explanation, RunCoverage, gaps_of_traces, load_explained
+from vsync.dev.statements import Statement
 from vsync.engines.exercised import Exercised, Expression
 from vsync.engines.tlc_output import Evaluated
 from vsync.locate import spec_file
@@ -29,48 +15,43 @@ from vsync.locate import spec_file
 EXPLAINED = load_explained()
 
 
-@pytest.fixture(scope="module")
-def runs() -> tuple[Exercised, Reached]:
-    """The actions and statements that the scenarios and the chosen seeds use."""
-    exercised, reached = Exercised(), Reached(EXPLAINED.machines)
-    run_again(golden_traces(), exercised, reached)
-    take_recorded(EXPLAINED, exercised, reached)
-    others = run_large(EXPLAINED.large, reached), run_nodes(EXPLAINED.nodes, reached)
-    for _ in itertools.chain(run_seeds(EXPLAINED.seeds, exercised, reached), *others):
-        pass
-    return exercised, reached
+@pytest.mark.slow
+def test_runs_reach_all_of_the_code_and_take_every_action() -> None:
+    """Runs reach each statement of protocols and site and take each action, unless a reason is given.
 
-
-def without(explained: Explained, kind: str) -> tuple[Explained, Explanation]:
-    """The explanations without the last one of a kind; and that one."""
-    *_, last = (each for each in explained.explanations if each.kind == kind)
-    rest = tuple(each for each in explained.explanations if each is not last)
-    return attrs.evolve(explained, explanations=rest), last
-
-
-def test_runs_reach_all_of_the_code_and_take_every_action(runs: tuple[Exercised, Reached]) -> None:
-    """Runs reach each statement of the protocols and take each action, unless a reason is given.
-
-    And what gaps there would be without one of the reasons is told, and what a reason too many would be.
+    The check is shown to fail, too: without the seeded runs, without the reasons, and with reasons too many.
     """
-    assert [*gaps_of_runs(*runs, EXPLAINED).sentences()] == []
-    for kind in ("untaken", "unreached"):
-        less, left_out = without(EXPLAINED, kind)
-        gaps = gaps_of_runs(*runs, less).unexplained
-        assert gaps
-        assert all(left_out.fits(gap) for gap in gaps)
-    idle = Explanation(kind="unreached", reason="none", module="flush", where="FlushMachine.confirm")
-    more = attrs.evolve(EXPLAINED, explanations=(*EXPLAINED.explanations, idle))
-    assert gaps_of_runs(*runs, more).outdated == (idle,)
+    covered = RunCoverage(EXPLAINED)
+    assert {"protocols.flush", "site.site"} <= set(covered.code.modules)
+    assert "SiteViews!TakeOver" in covered.gaps().unexplained
+    covered.run_scripted()
+    assert covered.gaps().unexplained
+    covered.search()
+    assert [*covered.gaps().sentences()] == []
+
+    reached = Explanation(kind="unreached", reason="none", where="FlushMachine.confirm")
+    gone = Explanation(kind="unreached", reason="none", where="no_such_function")
+    covered.explained = attrs.evolve(EXPLAINED, explanations=(reached, gone))
+    assert covered.gaps().outdated == (reached, gone)
+    assert {type(part) for part in covered.gaps().unexplained} == {str, Statement}
 
 
-def test_runs_that_do_less_leave_gaps() -> None:
-    """A single scenario leaves gaps, which are reported by action and by statement."""
-    exercised, reached = Exercised(), Reached(EXPLAINED.machines)
-    run_again(golden_traces()[:1], exercised, reached)
-    gaps = [*gaps_of_runs(exercised, reached, EXPLAINED).sentences()]
-    assert any(gap.startswith("SiteViews!TakeOver") or gap.startswith("SiteViews!") for gap in gaps)
-    assert any(gap.startswith("groups.GroupsMachine.apply_sites: ") or gap.startswith("site_views.") for gap in gaps)
+@pytest.mark.parametrize(
+    ("fields", "matches"),
+    [
+        ({"where": "Buffer.drop"}, True),
+        ({"where": "drop", "text": "return ["}, True),
+        ({"text": "return"}, True),
+        ({"where": "Other.drop"}, False),
+        ({"where": "rop"}, False),
+        ({"where": "drop", "text": "raise"}, False),
+        ({"module": "protocols.*"}, False),
+    ],
+)
+def test_an_explanation_names_a_function_and_a_statement(fields: dict[str, str], matches: bool) -> None:
+    """It needs neither the module nor the class, so it survives when the code moves."""
+    statement = Statement(module="site.anywhere", where="Buffer.drop", text="return []")
+    assert Explanation(kind="unreached", reason="none", **fields).matches(statement) is matches
 
 
 def evaluated(text: str, count: int) -> Evaluated:
@@ -114,8 +95,7 @@ def test_what_one_run_evaluates_as_a_whole_is_no_gap_for_another() -> None:
     assert exercised.amounts("Flush") == (2, 2)
 
 
-def test_each_explanation_has_a_reason_and_names_what_there_is() -> None:
-    """Each explanation has a reason, and names something that exists."""
+def test_each_explanation_has_a_reason() -> None:
+    """Those of the specification also name a module that is measured."""
     assert all(each.reason for each in EXPLAINED.explanations)
-    known = {*EXPLAINED.modules, *EXPLAINED.machines, "*"}
-    assert {each.module for each in EXPLAINED.explanations} <= known
+    assert {each.module for each in EXPLAINED.explanations if each.kind == "unevaluated"} <= {*EXPLAINED.modules, "*"}

@@ -24,12 +24,14 @@ from vsync.jobs import cluster
 from vsync.sim.campaign import Report, run_campaign
 from vsync.sim.world import World
 
+pytestmark = [pytest.mark.slow, pytest.mark.sockets]
+
 SEEDS = range(8)
 
 
 @pytest.fixture(scope="module")
 def scheduler() -> Iterator[str]:
-    """A scheduler and two workers, as processes on this machine."""
+    """A scheduler and two workers, as processes on this host."""
     settings = {"distributed.scheduler.allowed-failures": 0, "distributed.worker.daemon": True}
     with (
         dask.config.set(settings),
@@ -70,18 +72,18 @@ def _deliver_all_twice() -> None:
     World._event = event  # type: ignore[method-assign]
 
 
-def _deliver_once_again() -> None:
+def _remove_the_bug() -> None:
     World._event = World._event.original  # type: ignore[method-assign, attr-defined]
 
 
-def test_the_trace_of_a_run_that_fails_there_is_kept_here(scheduler: str, tmp_path: Path) -> None:
+def test_the_trace_of_a_remote_failure_is_kept_locally(scheduler: str, tmp_path: Path) -> None:
     """The trace of a run that fails on a worker is written here."""
     with Client(scheduler) as client:
         client.run(_deliver_all_twice)
         try:
             report = run_campaign(SEEDS[:2], cores=1, keep=tmp_path / "kept", scheduler=scheduler)
         finally:
-            client.run(_deliver_once_again)
+            client.run(_remove_the_bug)
     assert report.failures
     for run in report.failures:
         assert run.trace == tmp_path / "kept" / f"seed-{run.seed}.jsonl"
@@ -102,7 +104,7 @@ def test_a_worker_with_another_vsync_is_refused(scheduler: str) -> None:
     with Client(scheduler) as client:
         client.run(_other_fingerprint)
         try:
-            with pytest.raises(EngineError, match="to have the same vsync as this process, came: another version"):
+            with pytest.raises(EngineError, match=r"does not run the same vsync as this process \(another version"):
                 list(cluster.results_of(abs, range(3), scheduler=scheduler))
         finally:
             client.run(_own_fingerprint)
@@ -113,36 +115,34 @@ def _die(number: int) -> int:
     return number
 
 
-def test_workers_that_die_are_told(scheduler: str) -> None:
+def test_workers_that_die_are_reported(scheduler: str) -> None:
     """If the work ends its worker, the error says so."""
     with pytest.raises(EngineError, match="every worker that tried one of the tasks died"):
         list(cluster.results_of(_die, range(1), scheduler=scheduler))
 
 
-def test_a_scheduler_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_scheduler_that_is_not_there_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """If there is no scheduler, the error says what to start."""
-    monkeypatch.setattr(cluster, "ANSWER_SECONDS", 0.5)
-    with pytest.raises(InputError, match="but there is no answer"):
+    monkeypatch.setattr(cluster, "TIMEOUT_SECONDS", 0.5)
+    with pytest.raises(InputError, match="no Dask scheduler answers at"):
         list(cluster.results_of(abs, range(1), scheduler="tcp://127.0.0.1:1"))
 
 
-def test_workers_that_leave_after_they_were_compared_are_missed(
-    scheduler: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_workers_that_leave_after_the_version_check_are_missed(scheduler: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """If all workers leave, the campaign is not reported as a success."""
     monkeypatch.setattr(Client, "nthreads", lambda self: {})
-    with pytest.raises(EngineError, match=r"none is left: start some with: dask worker tcp://.* --nthreads=1"):
+    with pytest.raises(EngineError, match=r"has no workers. Start some with: dask worker tcp://.* --nthreads=1"):
         list(cluster.results_of(abs, range(3), scheduler=scheduler))
 
 
-def test_a_scheduler_that_dies_is_told(tmp_path: Path) -> None:
+def test_a_scheduler_that_dies_is_reported(tmp_path: Path) -> None:
     """If the scheduler is lost, the error says so."""
     file = tmp_path / "scheduler.json"
     quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "cwd": tmp_path}
-    at_home = ["--host", "127.0.0.1", "--no-dashboard", "--scheduler-file", str(file)]
-    words = [sys.executable, "-m", "distributed.cli.dask_scheduler", "--port", "0", *at_home]
+    on_loopback = ["--host", "127.0.0.1", "--no-dashboard", "--scheduler-file", str(file)]
+    words = [sys.executable, "-m", "distributed.cli.dask_scheduler", "--port", "0", *on_loopback]
     with subprocess.Popen(words, **quiet) as scheduler:
-        words = [sys.executable, "-m", "distributed.cli.dask_worker", "--nthreads", "1", "--no-nanny", *at_home]
+        words = [sys.executable, "-m", "distributed.cli.dask_worker", "--nthreads", "1", "--no-nanny", *on_loopback]
         with subprocess.Popen(words, **quiet) as worker:
             try:
                 while not file.is_file():
@@ -151,9 +151,7 @@ def test_a_scheduler_that_dies_is_told(tmp_path: Path) -> None:
                 results = cluster.results_of(time.sleep, repeat(0.1, 1000), scheduler=address)
                 next(results)
                 scheduler.kill()
-                with pytest.raises(
-                    EngineError, match=r"expected the scheduler at .* to live, but the connection to it is lost"
-                ):
+                with pytest.raises(EngineError, match=r"the connection to the scheduler at .* is lost"):
                     list(results)
             finally:
                 scheduler.kill()

@@ -1,4 +1,4 @@
-"""Ctrl-C is never lost: not in a block that holds signals back, and not while z3 works."""
+"""Ctrl-C is never lost: not in a block that defers signals, and not while z3 works."""
 
 import os
 import signal
@@ -10,7 +10,7 @@ import z3
 
 from vsync.cli import main
 from vsync.jobs import solver
-from vsync.jobs.interrupts import held_back, let_through
+from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="sends signals to its own process")
 
@@ -29,10 +29,10 @@ def unsolvable() -> z3.Solver:
 
 
 def test_a_signal_takes_effect_after_the_block() -> None:
-    """What stands in the block is done as a whole."""
+    """The block is finished first."""
     done = []
 
-    @held_back()
+    @deferred_signals()
     def whole() -> None:
         press_ctrl_c()
         done.append("all of it")
@@ -43,16 +43,16 @@ def test_a_signal_takes_effect_after_the_block() -> None:
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
 
 
-def test_a_signal_takes_effect_where_it_is_let_through() -> None:
+def test_a_signal_takes_effect_where_it_is_delivered() -> None:
     """Also from within a second block, which changes nothing."""
     done = []
 
-    @held_back()
-    @held_back()
+    @deferred_signals()
+    @deferred_signals()
     def in_two_parts() -> None:
         press_ctrl_c()
         done.append("up to here")
-        let_through()
+        deliver_deferred()
         done.append("and no further")
 
     with pytest.raises(KeyboardInterrupt):
@@ -61,6 +61,7 @@ def test_a_signal_takes_effect_where_it_is_let_through() -> None:
     assert signal.getsignal(signal.SIGINT) is signal.default_int_handler
 
 
+@pytest.mark.slow
 def test_ctrl_c_ends_z3_at_once() -> None:
     """Left to itself, z3 would take the signal and answer "unknown"."""
     threading.Timer(0.2, press_ctrl_c).start()
@@ -70,11 +71,12 @@ def test_ctrl_c_ends_z3_at_once() -> None:
     assert time.monotonic() - started < 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", [["prove", "flush"], ["dev", "prove", "--planted", "flush"]])
-def test_a_proof_that_is_stopped_tells_what_is_known(
+def test_a_stopped_proof_reports_its_progress(
     words: list[str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """Exit code 2, and how far z3 has come: also if the signal comes in the middle of a question."""
+    """Exit code 2, and how far z3 got: also if the signal comes in the middle of a question."""
 
     def check_and_press(asked: z3.Solver) -> z3.CheckSatResult:
         threading.Timer(0.2, press_ctrl_c).start()
@@ -82,6 +84,6 @@ def test_a_proof_that_is_stopped_tells_what_is_known(
 
     monkeypatch.setattr("vsync.prove.effort.check", check_and_press)
     assert main(words) == 2
-    told = capsys.readouterr()
-    assert "stopped by Ctrl-C: 0 of " in told.err
-    assert "Traceback" not in told.err
+    output = capsys.readouterr()
+    assert "stopped by Ctrl-C: 0 of " in output.err
+    assert "Traceback" not in output.err

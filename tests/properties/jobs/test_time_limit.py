@@ -10,7 +10,7 @@ from vsync.jobs.time_limit import TimedOut, time_limit
 
 
 @pytest.fixture(params=["timer", "thread"])
-def way(request, monkeypatch):
+def implementation(request, monkeypatch):
     """The implementations for Unix and for Windows."""
     if request.param == "thread":
         monkeypatch.delattr(signal, "setitimer")
@@ -18,7 +18,7 @@ def way(request, monkeypatch):
 
 
 @pytest.mark.parametrize("of_processor", [False, True])
-def test_a_loop_without_end_is_ended(way, of_processor):
+def test_an_endless_loop_is_interrupted(implementation, of_processor):
     """An endless loop is ended, even if it catches every exception."""
 
     def never_end():
@@ -30,7 +30,7 @@ def test_a_loop_without_end_is_ended(way, of_processor):
         never_end()
 
 
-def test_what_ends_in_time_is_not_disturbed(way):
+def test_code_that_ends_in_time_is_not_interrupted(implementation):
     """Code that ends in time is not interrupted, and signal handlers are restored."""
     before = [signal.getsignal(number) for number in (signal.SIGALRM, signal.SIGVTALRM, signal.SIGABRT)]
     for _ in range(200):
@@ -40,7 +40,7 @@ def test_what_ends_in_time_is_not_disturbed(way):
     assert before == [signal.getsignal(number) for number in (signal.SIGALRM, signal.SIGVTALRM, signal.SIGABRT)]
 
 
-def test_other_threads_have_no_limit(way):
+def test_other_threads_have_no_limit(implementation):
     """Only the main thread can have a time limit."""
     done = []
 

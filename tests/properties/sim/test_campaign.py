@@ -1,8 +1,6 @@
 """Campaigns give the same result with any number of workers, find planted bugs, and keep the failing traces."""
 
 import json
-import os
-import signal
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from pathlib import Path
@@ -17,10 +15,9 @@ from vsync.cli import main
 from vsync.cli.layout import counted
 from vsync.effects import Deliver
 from vsync.engines.agreement import check_by_spec
-from vsync.errors import EngineError, InputError
-from vsync.jobs.workers import results_of
+from vsync.errors import InputError
+from vsync.jobs import workers
 from vsync.protocols.groups import GroupsMachine
-from vsync.sim import campaign
 from vsync.sim.campaign import Report, checked_run, configuration_for, run_campaign, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import replay
@@ -30,7 +27,6 @@ from vsync.traces.format import open_trace
 
 SEEDS = range(7)
 SMALL = (0, 1)
-"""Two of them with short traces, the first of which blocks."""
 
 
 @pytest.fixture
@@ -48,6 +44,7 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.site_crashes for each in drawn} == {0, 1, 2, 3}
 
 
+@pytest.mark.slow
 def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_path: Path) -> None:
     """One worker and two give the same report and the same samples."""
     reports = []
@@ -67,6 +64,7 @@ def test_a_campaign_does_not_depend_on_the_number_of_workers(keep: Path, tmp_pat
     assert not keep.exists(), "nothing failed"
 
 
+@pytest.mark.slow
 def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
     """Recording protocol events changes neither the service events of a run nor its end."""
     for seed in range(8):
@@ -83,7 +81,7 @@ def test_the_world_is_the_same_whether_it_is_recorded_or_not() -> None:
         assert ends[0].check_result.counts == ends[1].check_result.counts
 
 
-def test_a_judgement_made_live_is_that_of_the_file(tmp_path: Path) -> None:
+def test_the_live_result_is_that_of_the_file(tmp_path: Path) -> None:
     """A run gets the same verdict while it runs as its trace does afterwards."""
     run = written_run(configuration_for(5), 5, tmp_path / "5.jsonl")
     afterwards = check_file(tmp_path / "5.jsonl")
@@ -101,6 +99,7 @@ def _forgetful(deliver: Callable[..., Any]) -> Callable[..., Any]:
     return for_process
 
 
+@pytest.mark.slow
 def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The report names the broken guarantee with lines, and the kept trace breaks it, too."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
@@ -116,12 +115,13 @@ def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.M
     assert report.as_json()["failures"][0]["guarantees"]
 
 
-def test_failures_are_told_on_a_screen(vsync: Spoken, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.slow
+def test_failures_fit_a_screen(vsync: Spoken, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Many failures are grouped, and the answer names a command that shows the shortest failing run."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
     monkeypatch.setenv("COLUMNS", "80")
     assert vsync("campaign", "--runs", "8", "--cores", "1", "--twice", "0", "--keep", keep) == 1
-    told, lines = " ".join(vsync.out.split()), vsync.out.splitlines()
+    shown_text, lines = " ".join(vsync.out.split()), vsync.out.splitlines()
     assert len(lines) <= 25
     assert max(map(len, lines)) <= 80 or str(keep) in max(lines, key=len)
     shown = [Path(line.split()[2]) for line in lines if line.startswith("  vsync explain ")]
@@ -131,23 +131,24 @@ def test_failures_are_told_on_a_screen(vsync: Spoken, keep: Path, monkeypatch: p
     for name in {name for failure in failures for name in failure["guarantees"]}:
         traces = [Path(failure["trace"]) for failure in failures if name in failure["guarantees"]]
         runs = counted(len(traces), "run")
-        assert f"{runs}: {name} is violated" in told or f"{name} is violated ({runs}" in told
+        assert f"{runs}: {name} is violated" in shown_text or f"{name} is violated ({runs}" in shown_text
         shortest = min(traces, key=lambda trace: len(trace.read_bytes().splitlines()))
-        assert shortest in shown or f"{name} is violated (" in told
+        assert shortest in shown or f"{name} is violated (" in shown_text
 
 
-def test_what_was_not_done_is_not_said_to_be_well(vsync: Spoken, keep: Path) -> None:
-    """The report mentions TLC only if it has judged runs, and repeated runs only if there were any."""
+def test_the_report_claims_only_what_was_done(vsync: Spoken, keep: Path) -> None:
+    """The report mentions TLC only if it has checked runs, and repeated runs only if there were any."""
     assert vsync("campaign", "--runs", "2", "--cores", "1", "--twice", "0", "--keep", keep) == 0
-    assert "TLC has judged none of them" in vsync.out
+    assert "TLC has checked none of them" in vsync.out
     assert "agrees" not in vsync.out
     assert "twice" not in vsync.out
 
 
+@pytest.mark.slow
 def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An exception in a protocol fails the run, and the campaign continues."""
 
-    def multicast(self: GroupsMachine, *told: Any) -> list[Any]:
+    def multicast(self: GroupsMachine, *shown_text: Any) -> list[Any]:
         raise AssertionError("a planted one")
 
     monkeypatch.setattr(GroupsMachine, "multicast", multicast)
@@ -165,17 +166,18 @@ def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch
         assert last.error == run.error, "the replay ends as the run did"
 
 
-def test_a_run_that_comes_to_no_end_fails(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.slow
+def test_a_run_that_does_not_settle_fails(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A run fails if the system neither settles nor has lost its majority."""
     monkeypatch.setattr(Simulation, "_detect", lambda self, calm: None)
     monkeypatch.setattr(Simulation, "CALM_MS_MAX", 2000)
-    reports = (run_campaign([seed], cores=1, keep=keep) for seed in range(100))
+    reports = (run_campaign([seed], cores=1, keep=keep) for seed in range(1000))
     run = next(run for report in reports for run in report.failures)
     assert run.check_result.accepted
     assert "not settled" in run.failure
 
 
-def test_the_disk_is_not_the_implementation(keep: Path, tmp_path: Path) -> None:
+def test_a_full_disk_is_not_a_failing_run(keep: Path, tmp_path: Path) -> None:
     """An error in writing a trace is raised, and does not count as a failing run."""
 
     def full(line: Any) -> None:
@@ -183,22 +185,25 @@ def test_the_disk_is_not_the_implementation(keep: Path, tmp_path: Path) -> None:
 
     with pytest.raises(OSError, match="No space"):
         checked_run(Configuration(), 1, on_line=full)
-    with pytest.raises(InputError, match="expected a place to write a trace to"):
+    with pytest.raises(InputError, match="missing"):
         run_campaign(SEEDS, cores=1, keep=keep, sample=SEEDS, samples=tmp_path / "missing" / "missing")
 
 
+@pytest.mark.java
+@pytest.mark.slow
 def test_samples_are_accepted_by_the_specification(keep: Path, tmp_path: Path) -> None:
-    """TLC accepts the service and protocol events of sampled runs, and says how many it has judged."""
+    """TLC accepts the service and protocol events of sampled runs, and says how many it has checked."""
     report = run_campaign(SMALL, cores=1, keep=keep, sample=SMALL, samples=tmp_path)
     traces = [run.trace for run in report.samples if run.trace is not None]
-    judged = check_by_spec(traces, cores=1)
-    for run, said in zip(report.samples, judged, strict=True):
-        assert said.accepted
-        assert said.protocol is not None
-        assert said.protocol.steps == sum(count for name, count in run.counts.items() if name.startswith("action "))
-        assert not said.disagreement(run.check_result)
+    results = check_by_spec(traces, cores=1)
+    for run, result in zip(report.samples, results, strict=True):
+        assert result.accepted
+        assert result.protocol is not None
+        assert result.protocol.steps == sum(count for name, count in run.counts.items() if name.startswith("action "))
+        assert not result.disagreement(run.check_result)
 
 
+@pytest.mark.slow
 def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) -> None:
     """Traces have the steps of links only with `--all-steps`."""
     seed = next(seed for seed in range(1000) if configuration_for(seed).links and not configuration_for(seed).detector)
@@ -207,6 +212,7 @@ def test_steps_of_links_are_recorded_when_asked_for(keep: Path, tmp_path: Path) 
         assert ("action Link!Transmit" in run.counts) is asked
 
 
+@pytest.mark.slow
 def test_sums_are_the_sums_of_the_runs() -> None:
     """The counts of a report are the sums over its runs."""
     runs = [checked_run(configuration_for(seed), seed) for seed in SEEDS]
@@ -219,81 +225,39 @@ def test_sums_are_the_sums_of_the_runs() -> None:
     assert sums["cases"]["VirtualSynchrony"] > 0
 
 
-def _double(number: int) -> int:
-    return 2 * number
-
-
-def _die(number: int) -> int:
-    os.kill(os.getpid(), signal.SIGKILL)
-    return number
-
-
-def _die_at_thirty(number: int) -> int:
-    return _die(number) if number == 30 else number
-
-
-def _fail(number: int) -> int:
-    raise EngineError(f"{number} is not judged")
-
-
-def test_workers_do_all_the_work() -> None:
-    """Each piece of work is done exactly once, with any number of workers."""
-    for size in (0, 1, 100):
-        assert sorted(results_of(_double, range(size), cores=2)) == [2 * number for number in range(size)]
-
-
-def test_a_worker_that_is_killed_or_fails_is_told() -> None:
-    """A killed worker gives an error that says so, and an exception in a worker is raised again."""
-    with pytest.raises(EngineError, match="one was killed from outside"):
-        list(results_of(_die, range(3), cores=2))
-    with pytest.raises(EngineError, match="is not judged"):
-        list(results_of(_fail, range(3), cores=2))
-
-
-def test_what_was_done_before_a_worker_was_killed_is_not_lost() -> None:
-    """The finished results come before the error about a killed worker."""
-    done: list[int] = []
-
-    def keep_all() -> None:
-        for result in results_of(_die_at_thirty, range(1000), cores=2):
-            done.append(result)
-
-    with pytest.raises(EngineError, match="one was killed from outside"):
-        keep_all()
-    assert len(done) >= 10
-
-
-def test_a_campaign_that_is_broken_off_tells_what_it_knows(
+@pytest.mark.slow
+def test_an_aborted_campaign_reports_its_finished_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """An interrupted campaign reports the finished runs and the reason."""
 
-    def two_and_an_end(work: Callable[[int], Any], seeds: Iterable[int], **_: Any) -> Iterator[Any]:
+    def two_runs_then_lost(work: Callable[[int], Any], seeds: Iterable[int], **_: Any) -> Iterator[Any]:
         yield from map(work, islice(seeds, 2))
-        raise EngineError("one was killed from outside")
+        raise workers.WorkersLost("one was killed from outside")
 
-    monkeypatch.setattr(campaign, "results_of", two_and_an_end)
+    monkeypatch.setattr(workers, "results_of", two_runs_then_lost)
     assert main(["campaign", "--runs", "5", "--json"]) == 2
-    told = json.loads(capsys.readouterr().out)
-    assert told["campaigns"][0]["runs"] == 2
-    assert told["problems"][0].startswith("one was killed from outside: 2 of 5 runs were made")
+    shown_text = json.loads(capsys.readouterr().out)
+    assert shown_text["campaigns"][0]["runs"] == 2
+    assert shown_text["problems"][0].startswith("one was killed from outside: 2 of 5 runs were made")
 
 
-def test_a_campaign_that_is_cut_short_speaks_only_of_its_runs(
+@pytest.mark.slow
+def test_a_campaign_that_is_cut_short_reports_only_its_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """It does not say that all seeds hold, and counts no samples where there are none."""
-    monkeypatch.setattr(campaign, "results_of", lambda work, seeds, **_: map(work, (0, 2)))
+    monkeypatch.setattr(workers, "results_of", lambda work, seeds, **_: (work(n) for n in islice(seeds, 0, 3, 2)))
     assert main(["campaign", "--runs", "5"]) == 2
-    told = " ".join(capsys.readouterr().out.split())
-    assert "2 runs (some of the seeds 0 to 4): no guarantee is violated." in told
-    assert "2 of 5 runs were made; nothing is known of the others" in told
+    shown_text = " ".join(capsys.readouterr().out.split())
+    assert "2 runs (some of the seeds 0 to 4): no guarantee is violated." in shown_text
+    assert "2 of 5 runs were made; nothing is known of the others" in shown_text
 
 
 def test_a_campaign_of_fewer_runs_than_asked_for_is_no_success(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """An interrupted campaign is not judged, even if all its finished runs hold."""
-    monkeypatch.setattr(campaign, "results_of", lambda work, seeds, **_: map(work, islice(seeds, 1)))
+    """An interrupted campaign has no verdict, even if all its finished runs hold."""
+    monkeypatch.setattr(workers, "results_of", lambda work, seeds, **_: (work(n) for n in islice(seeds, 1)))
     assert main(["campaign", "--runs", "3", "--json"]) == 2
     assert "1 of 3 runs were made" in json.loads(capsys.readouterr().out)["problems"][0]

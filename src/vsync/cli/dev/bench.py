@@ -115,7 +115,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(table)
     for sentence in failed:
         terminal.say(sentence)
-    return Outcome(exit=Exit.NOT_JUDGED if failed else Exit.HOLDS, fields=fields, error="; ".join(failed) or None)
+    return Outcome(exit=Exit.NOT_CHECKED if failed else Exit.HOLDS, fields=fields, error="; ".join(failed) or None)
 
 
 # ------------------------------------------------------------------------------------------------------ helpers

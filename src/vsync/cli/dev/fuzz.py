@@ -90,7 +90,7 @@ def _outcome(arguments: argparse.Namespace, report: Report) -> Outcome:
     if report.found:
         verdict = Exit.VIOLATED
     elif silent:
-        verdict = Exit.NOT_JUDGED
+        verdict = Exit.NOT_CHECKED
         error = f"expected inputs of each verdict, but {', '.join(silent)} gave one only: take more inputs"
     else:
         verdict = Exit.HOLDS

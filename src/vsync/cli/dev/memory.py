@@ -29,7 +29,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     kinds = arguments.kinds or list(ROUNDS)
     if unknown := [kind for kind in kinds if kind not in ROUNDS]:
-        return Outcome(exit=Exit.NOT_JUDGED, error=f"expected one of {', '.join(ROUNDS)}; {unknown[0]} came")
+        return Outcome(exit=Exit.NOT_CHECKED, error=f"expected one of {', '.join(ROUNDS)}; {unknown[0]} came")
     after = sorted({max(1, arguments.rounds * point // POINTS) for point in range(1, POINTS + 1)})
     kept: dict[str, list[Kept]] = {kind: [] for kind in kinds}
     with terminal.progress("measured", len(kinds) * len(after)) as meter:

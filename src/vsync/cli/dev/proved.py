@@ -26,8 +26,8 @@ from vsync.prove.tla import module_name, write
 MORE_EFFORT = 4
 """The `--effort` that the command suggests if z3 has reached its bound."""
 
-_EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_JUDGED}
-_STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_JUDGED: "yellow"}
+_EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
+_STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_CHECKED: "yellow"}
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -232,7 +232,7 @@ def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *,
         for proof in proofs
     ]
     refuted = not stopped and all(each.answer for each in tried)
-    return Outcome(exit=Exit.HOLDS if refuted else Exit.NOT_JUDGED, fields={"proofs": fields}, error=stopped)
+    return Outcome(exit=Exit.HOLDS if refuted else Exit.NOT_CHECKED, fields={"proofs": fields}, error=stopped)
 
 
 def _told_of_planted(tried: Sequence[_Tried], *, whole: bool) -> Iterator[RenderableType]:

@@ -1,54 +1,110 @@
-"""The kill matrix: the result of the last hunt for each mutant of the code, stored in a file beside this module.
+"""The kill matrix: which checks kill each mutant of the code. It is stored in `matrix.json`, a line for each mutant:
 
-`vsync dev mutants --write` renews it, or with names only the rows of these mutants. The tests repeat the recorded runs.
+    "forwards_nothing": {"violates": ["VirtualSynchrony"], "killed_by": {"guarantees": 14, "settling": 53}},
 
-    {"mutants": [{"mutant": "installs_after_flush",
-                  "runs": 12,                                # judged by the streaming judge
-                  "guarantees": {"VirtualSynchrony": 10},    # in how many of them each is violated
-                  "sightings": [{"judge": "guarantees", "by": ["VirtualSynchrony"], "run": 3, "runs": 3,
-                                 "seconds": 0.4, "sentence": "..."}]}]}
+`vsync dev mutants --write` renews it, and the tests kill each mutant again. The numbers are the runs that killed it
+last time. They only save time: the tests try them first, and search on if they miss. `vsync dev mutants --hints` brings
+them up to date after a change of the simulator.
 """
 
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
-import attrs
+import msgspec
 
 from vsync.dev.mutants.catalogue import CODE
-from vsync.dev.mutants.hunt import Row, Sighting
+from vsync.dev.mutants.search import (
+    ASSERTIONS,
+    CHECKS,
+    GUARANTEES,
+    SETTLING,
+    STATE_MACHINE,
+    MutantResult,
+    MutantRun,
+    kill_by_state_machine,
+    killing_run,
+)
+from vsync.engines.models import load_models
 from vsync.errors import InputError
+from vsync.locate import spec_directory
 from vsync.traces.writer import write_whole
 
 MATRIX: Final = Path(__file__).with_name("matrix.json")
 
 
+class Row(msgspec.Struct, frozen=True, kw_only=True):
+    """The guarantees that a mutant violates, and the checks that kill it, each with a run to try first."""
+
+    violates: tuple[str, ...]
+    killed_by: dict[str, int]
+
+    @classmethod
+    def of(cls, result: MutantResult) -> Row:
+        """The part of a search's result that is worth storing."""
+        return cls(violates=tuple(result.guarantees), killed_by={kill.check: kill.run for kill in result.kills})
+
+    @property
+    def simulated_checks(self) -> tuple[str, ...]:
+        """The checks of which a seeded run must fail one: the guarantees, or else assertions and settling, or none."""
+        if GUARANTEES in self.killed_by:
+            return (GUARANTEES,)
+        return (ASSERTIONS, SETTLING) if self.killed_by.keys() & {ASSERTIONS, SETTLING} else ()
+
+
 def read_matrix(path: Path = MATRIX) -> dict[str, Row]:
-    """Returns the rows of the matrix by the names of the mutants; raises InputError if the file is no matrix."""
+    """Return the rows by the names of the mutants. Raises InputError if the file is no matrix."""
     try:
-        rows = [_row(row) for row in json.loads(path.read_text(encoding="utf-8"))["mutants"]]
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InputError(
-            f"expected the kill matrix at {path}, came {error!r}: renew it with `vsync dev mutants --write`"
-        ) from error
-    return {row.mutant: row for row in rows}
+        return msgspec.json.decode(path.read_bytes(), type=dict[str, Row])
+    except (OSError, msgspec.DecodeError) as error:
+        raise InputError(f"cannot read the kill matrix {path} ({error}): run `vsync dev mutants --write`") from error
 
 
-def write_matrix(rows: Iterable[Row], path: Path = MATRIX) -> None:
-    """Write a matrix in the order of the catalogue. If a mutant has two rows, the later one counts."""
-    known = {row.mutant: row for row in rows}
-    text = json.dumps({"mutants": [row_as_json(known[name]) for name in CODE if name in known]}, indent=1)
-    write_whole(path, text + "\n")
+def write_matrix(rows: Mapping[str, Row], path: Path = MATRIX) -> None:
+    """Write the rows of the mutants that exist, sorted by name."""
+    lines = (f'"{name}": {json.dumps(msgspec.to_builtins(rows[name]))}' for name in sorted(rows) if name in CODE)
+    write_whole(path, "{\n" + ",\n".join(lines) + "\n}\n")
 
 
-def row_as_json(row: Row) -> dict[str, Any]:
-    """A row as a JSON object."""
-    return attrs.asdict(row)
+def kill_again(name: str, row: Row) -> MutantRun | None:
+    """Return a seeded run that kills a mutant as its row says, or None if no seed does."""
+    hint = next(run for check, run in row.killed_by.items() if check in row.simulated_checks)
+    return killing_run(CODE[name], row.simulated_checks, hint)
 
 
-def _row(fields: Mapping[str, Any]) -> Row:
-    sightings = tuple(Sighting(**{**sighting, "by": tuple(sighting["by"])}) for sighting in fields["sightings"])
-    return Row(**{**fields, "sightings": sightings})
+def with_new_hints(name: str, row: Row) -> Row | None:
+    """Return the row with runs that kill the mutant today, or None if the row is no longer true."""
+    hints = dict(row.killed_by)
+    if row.simulated_checks:
+        if (run := kill_again(name, row)) is None:
+            return None
+        hints = {check: hint for check, hint in hints.items() if check not in row.simulated_checks}
+        hints |= {check: run.seed for check in row.simulated_checks if check in run.failures}
+    if CODE[name].search:
+        if (kill := kill_by_state_machine(CODE[name], hints.get(STATE_MACHINE))) is None:
+            return None
+        hints[STATE_MACHINE] = kill.run
+    return Row(violates=row.violates, killed_by={check: hints[check] for check in CHECKS if check in hints})
+
+
+def markdown_table() -> str:
+    """Return the matrix as a table: for each state machine, how many mutants each check is the first to kill."""
+    rows = read_matrix()
+    planted = Counter(model.checks for model in load_models(spec_directory()) if model.kind == "planted bug")
+    machines = sorted({mutant.machine for mutant in CODE.values()})
+
+    def line(title: str, names: Iterable[str], of_specification: object) -> str:
+        first = Counter(next(iter(rows[name].killed_by), "") for name in names)
+        cells = (title, first.total(), *(first[check] or "" for check in (*CHECKS, "")), of_specification)
+        return f"| {' | '.join(map(str, cells))} |\n"
+
+    table = f"| state machine | mutants | {' | '.join(CHECKS)} | none | planted bugs of the specification |\n"
+    table += f"|{'---|' * (len(CHECKS) + 4)}\n"
+    for machine in machines:
+        table += line(machine, (name for name in rows if CODE[name].machine == machine), planted[machine] or "")
+    shown = sum(planted[machine] for machine in machines)
+    return table + line("total", rows, f"{shown}, and {planted.total() - shown} in other modules")

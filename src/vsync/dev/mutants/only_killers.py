@@ -17,7 +17,7 @@ from rich.text import Text
 
 from vsync.check.checker import check_file
 from vsync.check.properties import GUARANTEES
-from vsync.dev.mutants.hunt import Row
+from vsync.dev.mutants.matrix import Row
 from vsync.locate import traces_directory
 
 NOT_IN_CODE: Final[dict[str, str]] = {
@@ -41,7 +41,7 @@ def found(rows: Mapping[str, Row]) -> dict[str, OnlyKiller]:
     traces = _bad_traces()
     return {
         name: OnlyKiller(
-            code=tuple(row.mutant for row in rows.values() if set(row.guarantees) == {name}),
+            code=tuple(mutant for mutant, row in rows.items() if set(row.violates) == {name}),
             traces=tuple(trace for trace, violated in traces.items() if violated == {name}),
             reason=_reason(name, rows),
         )
@@ -51,14 +51,14 @@ def found(rows: Mapping[str, Row]) -> dict[str, OnlyKiller]:
 
 def _reason(name: str, rows: Mapping[str, Row]) -> str:
     """The reason why a guarantee is the only killer of no mutant; empty if there is such a mutant."""
-    if any(set(row.guarantees) == {name} for row in rows.values()):
+    if any(set(row.violates) == {name} for row in rows.values()):
         return ""
     if name in NOT_IN_CODE:
         return NOT_IN_CODE[name]
-    with_it = sorted(row.mutant for row in rows.values() if name in row.guarantees)
+    with_it = sorted(mutant for mutant, row in rows.items() if name in row.violates)
     if not with_it:
         return "none of these mutants breaks it"
-    others = {other for mutant in with_it for other in rows[mutant].guarantees} - {name}
+    others = {other for mutant in with_it for other in rows[mutant].violates} - {name}
     return f"the mutants that break it ({', '.join(with_it)}) also break {', '.join(sorted(others))}"
 
 

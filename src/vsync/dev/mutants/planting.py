@@ -27,7 +27,7 @@ class Planting:
     def setattr(self, owner: Any, name: str, value: Any) -> None:
         """Set the attribute ``name`` of the class or module ``owner`` to ``value``. The attribute must exist."""
         if not hasattr(owner, name):
-            raise AttributeError(f"expected something to replace, but {owner!r} has no {name}: correct the mutant")
+            raise AttributeError(f"{owner!r} has no attribute {name!r} to replace: correct the mutant")
         self._before.append((owner, name, vars(owner).get(name, _ABSENT)))
         setattr(owner, name, value)
 
@@ -76,14 +76,14 @@ MUTANTS: dict[str, Mutant] = {}
 """Every mutant of the state machines, by its name."""
 
 
-def mutant(machine: str, search: str, killer: str) -> Callable[[Patch], Patch]:
-    """Register a patch under its name; its docstring describes the bug."""
+def mutant(machine: str, search: str, killer: str, catalogue: dict[str, Mutant] = MUTANTS) -> Callable[[Patch], Patch]:
+    """Register a patch in a catalogue under its name; its docstring describes the bug."""
 
     def register(patch: Patch) -> Patch:
         name = patch.__name__
         assert patch.__doc__ is not None, f"{name} does not say what is broken"
-        assert name not in MUTANTS, f"two mutants are called {name}"
-        MUTANTS[name] = Mutant(
+        assert name not in catalogue, f"two mutants are called {name}"
+        catalogue[name] = Mutant(
             name=name, machine=machine, broken=patch.__doc__, search=search, killer=killer, patch=patch
         )
         return patch

@@ -38,12 +38,12 @@ class Kill(Protocol):
     def broken(self) -> Broken: ...
 
 
-def hunted_by(mutant: Mutant, first: int = 1, runs: int | None = None) -> Kill | None:
+def search_for(mutant: Mutant, first: int = 1, runs: int | None = None) -> Kill | None:
     """Searches for a mutant with the state machine that it names, in `runs` runs beginning with number `first`.
 
     Only a violation of the mutant's `killer` counts. Raises EngineError if the state machines are missing.
     """
-    kill: Kill | None = module("hunters").hunted_mutant(mutant, first, runs)
+    kill: Kill | None = module("mutant_killers").search_for(mutant, first, runs)
     return kill
 
 
@@ -64,7 +64,7 @@ def module(name: str) -> Any:
     if not _loaded():
         reason = missing()
         if reason:
-            raise EngineError(f"expected the state machines of the tests, but {reason}")
+            raise EngineError(f"the state machines of the tests are not available: {reason}")
         for package in (SUPPORT, PACKAGE):
             _load_package(package)
     return importlib.import_module(f"{PACKAGE}.{name}")
@@ -73,7 +73,7 @@ def module(name: str) -> Any:
 def _loaded() -> bool:
     """Whether the tests' package is already loaded, as when the tests run. Other packages may have the same name."""
     folders = getattr(sys.modules.get(PACKAGE), "__path__", ())
-    return any((Path(folder) / "hunters.py").is_file() for folder in folders)
+    return any((Path(folder) / "mutant_killers.py").is_file() for folder in folders)
 
 
 def _load_package(name: str) -> None:

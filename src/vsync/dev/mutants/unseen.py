@@ -1,4 +1,4 @@
-"""Mutants that no judge finds, with the reason and the test that finds them.
+"""Mutants that no check finds, with the reason and the test that finds them.
 
 `tests/models/dev/test_mutants.py` finds each by a scenario of `traces/scenarios`, a schedule of moves, or a test of one
 state machine.

@@ -48,7 +48,7 @@ def campaign_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool
     return attrs.evolve(run, trace=sample)
 
 
-def replay_nodes(reader: TraceReader) -> tuple[Recorded, Difference | None]:
+def replay_trace(reader: TraceReader) -> tuple[Recorded, Difference | None]:
     """Make the run of a trace again from its header; return it with the first line that differs, if one does.
 
     Errors: ``InputError`` if the header has no seed or no such configuration.
@@ -71,3 +71,6 @@ def replay_nodes(reader: TraceReader) -> tuple[Recorded, Difference | None]:
         if expected != came and not (expected is None and reader.truncated):
             return recorded, Difference(line=last, expected=expected, came=came)
     return recorded, None
+
+
+replay_nodes = replay_trace  # TEMPORARY

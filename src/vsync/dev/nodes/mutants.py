@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from vsync.dev.mutants.planting import Mutant, Patch, Planting
+from vsync.dev.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
@@ -29,12 +29,7 @@ MUTANTS: dict[str, Mutant] = {}
 
 
 def _mutant(kind: str, killer: str) -> Callable[[Patch], Patch]:
-    def register(patch: Patch) -> Patch:
-        name, broken = patch.__name__, patch.__doc__ or ""
-        MUTANTS[name] = Mutant(name=name, machine=kind, broken=broken, search="nodes", killer=killer, patch=patch)
-        return patch
-
-    return register
+    return mutant(kind, "nodes", killer, MUTANTS)
 
 
 async def _nothing(*_: Any) -> None:

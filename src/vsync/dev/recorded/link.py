@@ -7,16 +7,12 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-import attrs
-
 from vsync.actions import ActionTaken
 from vsync.dev.recorded.draft import Draft, Line, module
 from vsync.dev.recorded.recipes import Part, made_wrongly, recorded, tampered
 from vsync.dev.recorded.regular import RegularRun
 from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
 from vsync.sim import moves
-from vsync.sim.configuration import Configuration
-from vsync.sim.simulation import Simulation
 from vsync.sim.world import action_line
 from vsync.types import Address, Kind
 from vsync.wire.link_format import FRAGMENT_BYTES_MAX
@@ -59,20 +55,35 @@ def fragment_is_lost() -> list[Line]:
     return run.lines
 
 
-ROUGH: Final = Configuration(
-    sites=2, processes=2, clients=0, groups=1, multicasts=2, abcasts=0, uniform=0, gbcasts=0, configurations=0,
-    flushes=0, process_crashes=0, site_crashes=0, wrong_suspicions=0, joins=0, leaves=0, recoveries=0, delays=0,
-    storm_ms=100, migrations=0, links=True, loss=20, duplication=15, reordering=50, corruption=5, all_steps=True,
-)  # fmt: skip
-ROUGH_SEED: Final = 22
-
-
-@recorded("link/lossy_network", "vsync simulate", seed=ROUGH_SEED, **attrs.asdict(ROUGH))
+@recorded(
+    "link/lossy_network",
+    "vsync.sim.world: two processes exchange messages while datagrams are lost, duplicated, corrupted and reordered",
+    **ALL_STEPS,
+)
 def lossy_network() -> list[Line]:
-    """Datagrams are lost, repeated, damaged and out of order."""
-    lines: list[Line] = []
-    Simulation(ROUGH, ROUGH_SEED, on_line=lines.append).run()
-    return lines
+    """For 300 ms, the number of a datagram decides its fate."""
+    run = RegularRun(2, ALL_STEPS)
+    run.start(FIRST, SECOND)
+    run.make(moves.CreateGroup(process=FIRST, name="g"))
+    run.go_on(100)
+    in_flight, handled = run.world.datagrams.in_flight, run.world.datagrams.sent
+    for now_ms in range(100, 400):
+        if now_ms % 40 == 20:
+            run.multicast(FIRST, SECOND, payload="m" * FRAGMENT_BYTES_MAX)
+            run.multicast(SECOND, FIRST, payload="m")
+        for number in range(run.world.datagrams.sent, handled, -1):  # the youngest first, so that it overtakes
+            if datagram := in_flight.get(number):
+                this: dict[str, Any] = {"source": datagram.source, "destination": datagram.destination}
+                fates = (
+                    moves.LoseDatagram(datagram=number, **this),
+                    moves.DuplicateDatagram(datagram=number, **this),
+                    moves.DamageDatagram(datagram=number, left=len(datagram.data), bit=number, **this),
+                )
+                handled = max(handled, number)
+                run.make(fates[number % 6] if number % 6 < 3 else moves.ArriveDatagram(datagram=number, **this))
+        run.go_on(now_ms + 1)
+    run.go_on(2000)
+    return run.lines
 
 
 @recorded(

@@ -79,14 +79,12 @@ RUNS: Final[dict[str, Run]] = {}
 MISTAKES: Final[dict[str, Mistake]] = {}
 
 
-def recorded(
-    name: str, source: str, *, seed: int | None = None, **configuration: Any
-) -> Callable[[Callable[[], list[Line]]], Run]:
+def recorded(name: str, source: str, **configuration: Any) -> Callable[[Callable[[], list[Line]]], Run]:
     """Register a run; the arguments after the name go into the header of its trace."""
 
     def register(make: Callable[[], list[Line]]) -> Run:
-        header = Header(source=source, configuration=configuration, seed=seed)
-        RUNS[name] = Run(name=name, header=header, make=cache(make))
+        header = Header(source=source, configuration=configuration)
+        RUNS[name] = Run(name=name, header=header, make=make)
         return RUNS[name]
 
     return register
@@ -99,7 +97,7 @@ def tampered(
 
     def register(change: Callable[[Draft], Line]) -> Callable[[Draft], Line]:
         def make() -> tuple[list[Line], Line]:
-            draft = Draft(run.make())
+            draft = Draft(_lines_of(run.make))
             draft.keep(part.keeps)
             line = change(draft)
             if part.ends_soon:
@@ -128,17 +126,17 @@ def made_wrongly(
 def written(recipe: Recipe) -> bytes:
     """Return the content of the file that a recipe gives.
 
-    Errors: ``InputError`` if the run does not contain what is to be changed.
+    Raises ``InputError`` if the run does not contain what is to be changed.
     """
     header = header_fields(recipe.header)
     if isinstance(recipe, Run):
-        return _encoded(header, recipe.make())
+        return _encoded(header, _lines_of(recipe.make))
     try:
         lines, forbidden = recipe.make()
     except InputError as problem:
         raise InputError(f"{recipe.file}: {problem}") from problem
     number = next(number for number, line in enumerate(lines, start=2) if line is forbidden)
-    return _encoded({**header, "forbidden": {"line": number, "module": _judge(lines, number)}}, lines)
+    return _encoded({**header, "forbidden": {"line": number, "module": _trace_module(lines, number)}}, lines)
 
 
 def state_of(directory: Path, recipe: Recipe) -> str:
@@ -151,23 +149,29 @@ def state_of(directory: Path, recipe: Recipe) -> str:
 
 def write(directory: Path, recipe: Recipe) -> str:
     """Write the file of a recipe into a directory of traces: "written", or "same" if that changes nothing."""
-    if state_of(directory, recipe) == "same":
+    path, content = directory / recipe.file, written(recipe)
+    if path.is_file() and path.read_bytes() == content:
         return "same"
-    path = directory / recipe.file
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(written(recipe))
+    path.write_bytes(content)
     return "written"
+
+
+@cache
+def _lines_of(make: Callable[[], list[Line]]) -> list[Line]:
+    """Make a run only once, however many forbidden traces are derived from it."""
+    return make()
 
 
 def _encoded(header: Mapping[str, Any], lines: list[Line]) -> bytes:
     return b"".join(map(encoded, (header, *lines)))
 
 
-def _judge(lines: list[Line], number: int) -> str:
-    """Return the Trace module that judges the line with this number."""
+def _trace_module(lines: list[Line], number: int) -> str:
+    """Return the Trace module that checks the line with this number."""
     for writer in WRITERS:
         steps = writer.steps(lines)
         parts = [steps] if isinstance(steps, Steps) else steps
         if any(number == line for part in parts for line, _ in part.steps):
             return writer.module
-    raise InputError(f"expected a line that a Trace module judges, but none judges line {number}: {lines[number - 2]}")
+    raise InputError(f"no Trace module checks line {number}, so TLC cannot reject it: {lines[number - 2]}")

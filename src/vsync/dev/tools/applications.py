@@ -1,4 +1,4 @@
-"""Trials of the two applications: each step of twenty questions under the crash that it is made for; the floor.
+"""Workloads on the paper's two applications: each step of twenty questions under its crash, and the chip factory.
 
 Paper: Birman and Joseph 1987, sections 1 and 5.
 """
@@ -14,7 +14,8 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from vsync.dev.tools.stage import Strike, crash_some, demand, has_members, played
+from vsync.dev.tools.scripting import InjectFaults, require, wait_for_members
+from vsync.examples.demo_cluster import crash_nodes, simulated_cluster
 from vsync.examples.fab import floor
 from vsync.examples.fab.plant import WAFERS, Plant
 from vsync.examples.nodes import STEPS
@@ -36,7 +37,7 @@ async def survives(step: int, node: Node, chance: Random, kill: Act, start: Act)
 
     async def check() -> None:
         answers = await ask(node, PAPER[0])
-        demand(answers == (PAPER[1] if step > 1 else ["sometimes"]), f"the paper's query gets {answers}")
+        require(answers == (PAPER[1] if step > 1 else ["sometimes"]), f"the paper's query gets {answers}")
 
     async def work() -> None:
         for model in map(str, range(3)):
@@ -46,27 +47,27 @@ async def survives(step: int, node: Node, chance: Random, kill: Act, start: Act)
                     await Item(Client(node, NAME), "relation").update(("plane", "red", "tiny", 1, "Paper", model))
                     acknowledged.append(model)
 
-    async def strike() -> None:
+    async def inject() -> None:
         await asyncio.sleep(chance.uniform(0, 0.2 if step >= 5 else 0.03))
         victims = range(1, nodes + 1) if step == 6 else [chance.choice(await node.lookup(NAME)).site]
         await kill(*victims)
         if step in (1, 2, 6):
             await start(*chance.sample(victims, len(victims)))
 
-    await has_members(node, NAME, nodes)
+    await wait_for_members(node, NAME, nodes)
     if step == 7:
         await _overload(node)
-    await asyncio.gather(work(), strike())
+    await asyncio.gather(work(), inject())
     await check()
     for model in acknowledged:
-        demand(await ask(node, Query(f"model ={model}", 1)) == ["sometimes"], f"the update {model} is lost")
+        require(await ask(node, Query(f"model ={model}", 1)) == ["sometimes"], f"the update {model} is lost")
     if step in (3, 4, 5):
-        await has_members(node, NAME, nodes)
+        await wait_for_members(node, NAME, nodes)
     return Counter({"crashes": 1, "acknowledged updates": len(acknowledged)})
 
 
 async def _overload(node: Node) -> None:
-    """Ask one member until another has its number."""
+    """Ask one member until another one takes over its share."""
     answering = set[object]()
     while len(answering) < 2:
         asked = [Client(node, NAME).ask("query", Query("price >9000"), wants=1) for _ in range(21)]
@@ -75,7 +76,7 @@ async def _overload(node: Node) -> None:
 
 
 def twenty(step: int, seed: int) -> Counter[str]:
-    """One step under the simulator."""
+    """Run one step of twenty questions under the simulator."""
 
     async def script(node: Node, cluster: Cluster) -> Counter[str]:
         async def kill(*numbers: int) -> None:
@@ -86,13 +87,13 @@ def twenty(step: int, seed: int) -> Counter[str]:
 
         return await survives(step, node, cluster.chance, kill, start)
 
-    return played(seed, STEPS[step].nodes, STEPS[step].main, script)
+    return simulated_cluster(seed, STEPS[step].nodes, STEPS[step].main, script)
 
 
-def fab(seed: int, strike: Strike = crash_some) -> Counter[str]:
+def fab(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
     """Processes and nodes crash. Each wafer is coated once, and booked once."""
     launchers: dict[int, Launcher] = {}
-    seen = Counter[str]()
+    counts = Counter[str]()
 
     async def serve(node: Node) -> None:
         launchers[node.number] = floor.launcher(plant, node)
@@ -104,15 +105,15 @@ def fab(seed: int, strike: Strike = crash_some) -> Counter[str]:
                 await asyncio.sleep(0.4 * cluster.chance.random())
                 if running := [each for launcher in launchers.values() for each in launcher.processes]:
                     cluster.chance.choice(running).abort()
-                    seen["processes crashed"] += 1
+                    counts["processes crashed"] += 1
 
-        await has_members(node, "scheduler", 3)
-        async with beside(crash_processes, lambda: strike(cluster, (1, 2, 3), 1, 0.6)):
-            await seen_last.observe(node)
+        await wait_for_members(node, "scheduler", 3)
+        async with beside(crash_processes, lambda: inject(cluster, (1, 2, 3), 1, 0.6)):
+            await observer.observe(node)
 
     with tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
-        plant, seen_last = Plant(Path(scratch), 0.1), floor.Floor()
-        played(seed, 3, serve, script)
-        coats, shipped = list(map(plant.coats, WAFERS)), seen_last.stages["shipped"]
-    demand(set(coats) == {1} and shipped == len(WAFERS), f"the wafers have {coats} coats, and {shipped} are booked")
-    return seen + Counter(wafers=shipped)
+        plant, observer = Plant(Path(scratch), 0.1), floor.Floor()
+        simulated_cluster(seed, 3, serve, script)
+        coats, shipped = list(map(plant.coats, WAFERS)), observer.stages["shipped"]
+    require(set(coats) == {1} and shipped == len(WAFERS), f"the wafers have {coats} coats, and {shipped} are booked")
+    return counts + Counter(wafers=shipped)

@@ -1,7 +1,8 @@
-"""The trials by name, and one run of one of them."""
+"""The workloads of `vsync dev tools` by name, and one run of one of them."""
 
 from __future__ import annotations
 
+import contextlib
 import json
 import logging
 from collections import Counter
@@ -9,51 +10,62 @@ from collections.abc import Callable, Collection
 from functools import partial
 from typing import Final
 
-from vsync.dev.tools import applications, live, steps, trials
-from vsync.dev.tools.stage import cut_some
+from attrs import frozen
+
+from vsync.dev.tools import applications, live, steps, workloads
+from vsync.dev.tools.scripting import partition_nodes
 from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.examples.nodes import STEPS
 
-TRIALS: Final[dict[str, Callable[[int], Counter[str]]]] = {
-    "cohorts": trials.cohorts,
-    "semaphores": trials.semaphores,
-    "bank": trials.bank,
-    "migration": trials.migration,
+SIMULATED: Final[dict[str, Callable[[int], Counter[str]]]] = {
+    "cohorts": workloads.cohorts,
+    "semaphores": workloads.semaphores,
+    "bank": workloads.bank,
+    "migration": workloads.migration,
     "fab": applications.fab,
-    "cohorts-cut": partial(trials.cohorts, strike=cut_some),
-    "bank-cut": partial(trials.bank, strike=cut_some),
-    "fab-cut": partial(applications.fab, strike=cut_some),
+    "cohorts-cut": partial(workloads.cohorts, inject=partition_nodes),
+    "bank-cut": partial(workloads.bank, inject=partition_nodes),
+    "fab-cut": partial(applications.fab, inject=partition_nodes),
     **{f"twenty{step}": partial(applications.twenty, step) for step in STEPS},
 }
 LIVE: Final = {f"live{step}": partial(live.twenty, step) for step in STEPS}
 """Twenty questions on real processes."""
 
 
-def tried(run: tuple[str, int]) -> tuple[str, int, Counter[str], str]:
-    """The name and the seed of a run, what has happened in it, and what is wrong. So is any error that a node logs."""
-    errors: list[str] = []
+@frozen(kw_only=True)
+class WorkloadRun:
+    """One run: counts of what happened, why it failed (or ""), and the distinct steps of the tools, if recorded."""
 
-    def note(record: logging.LogRecord) -> bool:
+    name: str
+    seed: int
+    counts: Counter[str]
+    failure: str
+    steps: set[str]
+
+
+def run_workload(name_and_seed: tuple[str, int], *, record_steps: bool = False) -> WorkloadRun:
+    """Run a workload with a seed. It fails if it raises, or if a node logs an error."""
+    name, seed = name_and_seed
+    errors: list[str] = []
+    counts = Counter[str]()
+
+    def collect(record: logging.LogRecord) -> bool:
         if record.levelno >= logging.ERROR or getattr(record, "event", "") == "an entry has failed":
             errors.append(record.getMessage())
         return False
 
-    logging.getLogger("vsync").addFilter(note)
-    try:
-        return *run, (TRIALS | LIVE)[run[0]](run[1]), "".join(errors[:1])
-    except Exception as error:
-        return *run, Counter(), "".join(errors[:1]) or repr(error)
-    finally:
-        logging.getLogger("vsync").removeFilter(note)
-
-
-def tried_with_steps(run: tuple[str, int]) -> tuple[str, int, Counter[str], str, set[str]]:
-    """The same, and the different steps that the machines of the tools have taken."""
-    with steps.recorded() as taken:
-        return *tried(run), taken
+    logging.getLogger("vsync").addFilter(collect)
+    with steps.recorded() if record_steps else contextlib.nullcontext(set[str]()) as taken:
+        try:
+            counts = (SIMULATED | LIVE)[name](seed)
+        except Exception as error:
+            errors.append(repr(error))
+        finally:
+            logging.getLogger("vsync").removeFilter(collect)
+    return WorkloadRun(name=name, seed=seed, counts=counts, failure="".join(errors[:1]), steps=taken)
 
 
 def forbidden(taken: Collection[str]) -> list[str]:
-    """Those of these steps that the specification does not allow."""
+    """Return those of these steps that the specification does not allow."""
     verdicts = check_protocol_with_tlc([json.loads(step)] for step in taken)
     return [step for step, verdict in zip(taken, verdicts, strict=True) if not (verdict.accepted and verdict.steps)]

@@ -8,52 +8,39 @@ Paper: Birman and Joseph 1987, sections 5 and 7.
 from __future__ import annotations
 
 import asyncio
-import contextlib
-import tempfile
 import time
 from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import Awaitable, Callable
 from random import Random
 from typing import Final
 
 from vsync import tools
 from vsync.dev.live.member import end_with_the_parent
 from vsync.dev.tools.applications import survives
-from vsync.dev.tools.stage import SECONDS_MAX, has_members
+from vsync.dev.tools.scripting import wait_for_members
+from vsync.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
 from vsync.examples.nodes import STEPS
 from vsync.examples.twenty import front_end, relation
 from vsync.node import Node, run
-from vsync.node.local import LocalCluster
-from vsync.node.settings import Settings
 from vsync.tools.beside import beside
 from vsync.tools.boards import Table
 
-EXAMPLE: Final = ("-m", "vsync.examples.nodes")
 NODES: Final = 4
 AT_ONCE: Final = 32
-
-
-@contextlib.asynccontextmanager
-async def running(servers: int, *arguments: str) -> AsyncIterator[tuple[Node, LocalCluster]]:
-    """So many processes of `python ARGUMENTS`, each a node with a directory; and a last node in this process."""
-    with tempfile.TemporaryDirectory(prefix="vsync-tools-") as scratch:
-        async with LocalCluster(arguments, servers + 1, directory=scratch + "/{number}") as cluster:
-            await cluster.start(*range(1, servers + 1))
-            nodes = tuple(cluster.addresses.values())
-            async with Node(Settings(address=nodes[-1], cluster=nodes, directory=scratch)) as node:
-                async with asyncio.timeout(SECONDS_MAX), beside(cluster.line):
-                    await node.ready()
-                yield node, cluster
+__all__ = ["EXAMPLE"]  # TEMPORARY
+running = real_cluster  # TEMPORARY
 
 
 def twenty(step: int, seed: int) -> Counter[str]:
-    """The trial of one step, with SIGKILL."""
+    """Run one step of twenty questions on real processes, with SIGKILL."""
 
-    async def trial() -> Counter[str]:
-        async with running(STEPS[step].nodes, *EXAMPLE, "twenty", str(step)) as (node, cluster):
-            return await asyncio.wait_for(survives(step, node, Random(seed), cluster.kill, cluster.start), SECONDS_MAX)
+    async def workload() -> Counter[str]:
+        async with real_cluster(STEPS[step].nodes, *EXAMPLE, "twenty", str(step)) as (node, cluster):
+            return await asyncio.wait_for(
+                survives(step, node, Random(seed), cluster.kill, cluster.start), TIMEOUT_SECONDS
+            )
 
-    return asyncio.run(trial())
+    return asyncio.run(workload())
 
 
 class Measured:
@@ -73,7 +60,7 @@ class Measured:
             await STEPS[5].main(self.node)
 
     def calls(self) -> dict[str, Callable[[], Awaitable[object]]]:
-        """What is measured."""
+        """The calls that are measured, by name."""
 
         async def hold() -> None:
             async with self.doors.hold("door"):
@@ -93,11 +80,11 @@ class Measured:
 
 
 async def rates(seconds: float) -> dict[str, list[float]]:
-    """How many calls of each kind one of four nodes completes a second: one at a time, and ``AT_ONCE``."""
-    async with running(NODES - 1, "-m", __name__) as (node, _), beside((measured := Measured(node)).serve):
-        async with asyncio.timeout(SECONDS_MAX):
+    """How many calls of each kind one of four nodes completes per second, with 1 and ``AT_ONCE`` in flight."""
+    async with real_cluster(NODES - 1, "-m", __name__) as (node, _), beside((measured := Measured(node)).serve):
+        async with asyncio.timeout(TIMEOUT_SECONDS):
             for name, number in (("durable", NODES), (relation.NAME, STEPS[5].nodes)):
-                await has_members(node, name, number)
+                await wait_for_members(node, name, number)
         return {name: [await _rate(call, n, seconds) for n in (1, AT_ONCE)] for name, call in measured.calls().items()}
 
 

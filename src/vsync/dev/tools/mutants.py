@@ -1,30 +1,22 @@
-"""Planted bugs of the tools, each with the trial that finds it, and the words with which that does.
+"""Planted bugs of the tools, each with the workload that finds it, and words of that failure.
 
 Spec: the planted bugs of CoordinatorCohort, Semaphores, Recovery, Transactions and Migration.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from functools import partial
 from typing import Any
 
-from vsync.dev.mutants.planting import Mutant, Patch, Planting
+from vsync.dev.mutants.planting import Mutant, Planting, mutant
 from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, service
 from vsync.tools.log import Batch, LogFile
 
 MUTANTS: dict[str, Mutant] = {}
+_mutant = partial(mutant, catalogue=MUTANTS)
 
 
-def _mutant(machine: str, trial: str, words: str) -> Callable[[Patch], Patch]:
-    def register(patch: Patch) -> Patch:
-        name, broken = patch.__name__, patch.__doc__ or ""
-        MUTANTS[name] = Mutant(name=name, machine=machine, broken=broken, search=trial, killer=words, patch=patch)
-        return patch
-
-    return register
-
-
-@_mutant("CoordinatorCohort", "cohorts", "one before it runs")
+@_mutant("CoordinatorCohort", "cohorts", "out of turn")
 def the_oldest_coordinates(plant: Planting) -> None:
     """The caller's site plays no part in the choice."""
     plant.setattr(cohorts, "line_of", lambda participants, *_: list(participants))
@@ -32,11 +24,11 @@ def the_oldest_coordinates(plant: Planting) -> None:
 
 @_mutant("CoordinatorCohort", "cohorts", "two results")
 def ignores_the_copy(plant: Planting) -> None:
-    """A cohort goes on watching a coordinator that has replied."""
+    """A cohort keeps watching a coordinator that has replied."""
     plant.setattr(cohorts._Cohort, "copied", lambda self, answer: None)
 
 
-@_mutant("CoordinatorCohort", "cohorts", "a participant runs")
+@_mutant("CoordinatorCohort", "cohorts", "a participant is alive")
 def gives_up_at_the_first_failure(plant: Planting) -> None:
     """A caller does not wait for the cohorts."""
     plant.setattr(replies.CallMachine, "gone", lambda self, member: self.awaited and self.awaited.clear())
@@ -57,11 +49,11 @@ def last_come_first_served(plant: Planting) -> None:
 
 @_mutant("Semaphores", "semaphores", "hold")
 def joiners_know_of_no_holder(plant: Planting) -> None:
-    """The lines are not part of the state."""
+    """The wait queues are not part of the state."""
     plant.setattr(service.Kept, "load", lambda self, data: None)
 
 
-@_mutant("Recovery", "bank", "three times")
+@_mutant("Recovery", "bank", "the replicas have")
 def logs_no_updates(plant: Planting) -> None:
     """Only checkpoints reach the disk."""
     append = LogFile.append
@@ -70,12 +62,12 @@ def logs_no_updates(plant: Planting) -> None:
 
 @_mutant("Recovery", "twenty6", "is lost")
 def restarts_without_the_log(plant: Planting) -> None:
-    """Who restarts the group begins anew."""
+    """The member that restarts the group begins with an empty state."""
     reload = recovery.Recovery._reload
     plant.setattr(recovery.Recovery, "_reload", lambda self, stored, start: reload(self, Batch(stored.mark), start))
 
 
-@_mutant("Transactions", "bank", "three times")
+@_mutant("Transactions", "bank", "the replicas have")
 def a_child_frees_its_locks(plant: Planting) -> None:
     """The parent inherits nothing."""
     end = locks.LocksMachine.end

@@ -1,6 +1,8 @@
-"""Trials of the tools: each is a run under faults drawn from a seed, which raises if a guarantee is broken.
+"""Workloads on single tools: each runs under faults drawn from a seed, and raises if a guarantee is violated.
 
-It returns what has happened in it, so that a campaign can show that it was not idle.
+Unlike those of `vsync.dev.workloads`, they look inside the tools, and check what no client history shows: the order in
+which cohorts act, fairness of semaphores, nested transactions, migration. Each returns counts of what happened, so that
+a campaign can show that it was not idle.
 
 Spec: CoordinatorCohort, Semaphores, Recovery, Transactions, Migration.
 Paper: Birman and Joseph 1987, sections 3 and 6.
@@ -14,7 +16,8 @@ from collections import Counter, defaultdict
 from random import Random
 
 from vsync import tools
-from vsync.dev.tools.stage import Strike, crash_some, demand, has_members, played, until
+from vsync.dev.tools.scripting import InjectFaults, require, wait_for_members, wait_until
+from vsync.examples.demo_cluster import crash_nodes, simulated_cluster
 from vsync.node import Node
 from vsync.node.bodies import decoder_of
 from vsync.node.events import StateLost
@@ -25,12 +28,12 @@ from vsync.tools.caller import Caller
 from vsync.tools.envelopes import Envelope, is_envelope
 from vsync.types import Address
 
-THREE = (1, 2, 3)
+SERVERS = (1, 2, 3)
 
 
-def cohorts(seed: int, strike: Strike = crash_some) -> Counter[str]:
+def cohorts(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
     """A caller gets one result, or an error if all participants have failed. They act in the paper's order."""
-    chance, seen = Random(seed), Counter[str]()
+    chance, counts = Random(seed), Counter[str]()
     lines: dict[int, list[Address]] = {}
     repliers: dict[int, set[Address]] = defaultdict(set)
     results: dict[int, set[str]] = defaultdict(set)
@@ -49,7 +52,7 @@ def cohorts(seed: int, strike: Strike = crash_some) -> Counter[str]:
         @tools.coordinated(service, participants=participants, got_reply=got_reply)
         async def act(request: Request[int]) -> str:
             first = next(each for each in lines[request.body] if each in service.members)
-            seen["out of turn" if first != service.me else "take-overs"] += service.me != lines[request.body][0]
+            counts["out of turn" if first != service.me else "take-overs"] += service.me != lines[request.body][0]
             await asyncio.sleep(0.04 * chance.random())
             return str(service.me)
 
@@ -60,14 +63,15 @@ def cohorts(seed: int, strike: Strike = crash_some) -> Counter[str]:
             await asyncio.sleep(0.15 * chance.random())
             try:
                 results[number].add(await Client(node, "s").call("act", number))
-                seen["results"] += 1
+                counts["results"] += 1
             except tools.Unanswered:
-                demand(
-                    set(await node.lookup("s")).isdisjoint(lines.get(number, ())), "an error, but a participant runs"
+                require(
+                    set(await node.lookup("s")).isdisjoint(lines.get(number, ())),
+                    "a call failed although a participant is alive",
                 )
-                seen["errors"] += 1
+                counts["errors"] += 1
 
-        await has_members(node, "s", 3)
+        await wait_for_members(node, "s", 3)
         caller = Caller.of(await node.process())
         takes = caller.takes
 
@@ -77,22 +81,24 @@ def cohorts(seed: int, strike: Strike = crash_some) -> Counter[str]:
             return takes(sender, body)
 
         caller.takes = overhear  # type: ignore[method-assign]  # it discards a second reply, but none may come
-        await asyncio.gather(strike(cluster, THREE, 2, 0.08), *map(call, range(8)))
+        await asyncio.gather(inject(cluster, SERVERS, 2, 0.08), *map(call, range(8)))
         await node.gbcast(await node.ready(), None)
         await node.flush()
-        demand(all(len(each) == 1 for each in repliers.values()), f"two results have come: {repliers}")
+        require(all(len(each) == 1 for each in repliers.values()), f"two results were sent: {repliers}")
         left = await node.lookup("s")
-        demand(all(results[k] == {each} for who, k, each in copies if who in left), f"two results: {results}, {copies}")
+        require(
+            all(results[k] == {each} for who, k, each in copies if who in left), f"two results: {results}, {copies}"
+        )
 
     copies: list[tuple[Address, int, str]] = []
-    played(seed, 3, serve, script)
-    demand(not seen.pop("out of turn", 0), "a participant has acted although one before it runs")
-    return seen
+    simulated_cluster(seed, 3, serve, script)
+    require(not counts.pop("out of turn", 0), "a participant acted out of turn")
+    return counts
 
 
 def semaphores(seed: int) -> Counter[str]:
-    """No more hold a semaphore than it has permits, in the order in which they asked; and all who stay get it."""
-    chance, seen, permits = Random(seed), Counter[str](), 1 + seed % 2
+    """A semaphore has no more holders than permits, is granted first come first served, and starves nobody."""
+    chance, counts, permits = Random(seed), Counter[str](), 1 + seed % 2
     holders: set[Address] = set()
     waiting: list[Address] = []  # whose P has arrived everywhere
     done: set[Node] = set()
@@ -105,40 +111,40 @@ def semaphores(seed: int) -> Counter[str]:
         doors = tools.Semaphores(service := Service(node, "s"))
         async with service:
             for _ in range(3):
-                before = {each: seen[f"{each}"] for each in waiting}
+                before = {each: counts[f"{each}"] for each in waiting}
                 try:
                     async with beside(note_arrival):
                         await doors.acquire("door", permits=permits)
                 finally:
                     waiting[:] = [each for each in waiting if each != service.me]
-                    seen[f"{service.me}"] += 1
-                passed = [each for each, turns in before.items() if seen[f"{each}"] == turns]
-                demand(
+                    counts[f"{service.me}"] += 1
+                passed = [each for each, turns in before.items() if counts[f"{each}"] == turns]
+                require(
                     len(passed) + len(holders) < permits, f"{service.me} enters; {holders} hold, {passed} came first"
                 )
                 holders.add(service.me)
-                seen.update(["grants", "holders crashed"])
+                counts.update(["grants", "holders crashed"])
                 try:
                     await asyncio.sleep(0.08 * chance.random())
                 finally:
                     holders.remove(service.me)
-                seen["holders crashed"] -= 1
+                counts["holders crashed"] -= 1
                 doors.release("door")
             done.add(node)
             await service.serve()
 
     async def script(node: Node, cluster: Cluster) -> None:
-        await until(lambda: holders)
-        await crash_some(cluster, THREE, 1, 0.25)
-        await until(lambda: all(cluster.nodes[number] in done for number in THREE))
+        await wait_until(lambda: holders)
+        await crash_nodes(cluster, SERVERS, 1, 0.25)
+        await wait_until(lambda: all(cluster.nodes[number] in done for number in SERVERS))
 
-    played(seed, 3, serve, script)
-    return Counter({name: seen[name] for name in ("grants", "holders crashed")})
+    simulated_cluster(seed, 3, serve, script)
+    return Counter({name: counts[name] for name in ("grants", "holders crashed")})
 
 
-def bank(seed: int, strike: Strike = crash_some) -> Counter[str]:
-    """Nested transactions keep the sum of the accounts. None is lost that has committed, even if all members fail."""
-    chance, seen = Random(seed), Counter[str]()
+def bank(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
+    """Nested transactions keep the sum of the accounts. No committed one is lost, even if all members fail."""
+    chance, counts = Random(seed), Counter[str]()
 
     async def serve(node: Node) -> None:
         accounts = tools.Store(service := Service(node, "s"), "accounts", int)
@@ -160,7 +166,7 @@ def bank(seed: int, strike: Strike = crash_some) -> Counter[str]:
                             await add(transaction, target, 1)
                             await transaction.put(name, 1)
                     return
-                seen["deadlocks"] += 1
+                counts["deadlocks"] += 1
                 await asyncio.sleep(0.2 * chance.random())
 
         service.entry(
@@ -179,26 +185,26 @@ def bank(seed: int, strike: Strike = crash_some) -> Counter[str]:
                     return
                 await asyncio.sleep(0.2)
 
-        await has_members(node, "s", 3)
-        await asyncio.gather(strike(cluster, THREE, 2, 0.4), *map(transfer, "1234"))
+        await wait_for_members(node, "s", 3)
+        await asyncio.gather(inject(cluster, SERVERS, 2, 0.4), *map(transfer, "1234"))
         await cluster.ready()
-        await has_members(node, "s", 3)
+        await wait_for_members(node, "s", 3)
         copies = (await Client(node, "s").ask("all")).bodies
-        demand(copies == [dict(expected)] * 3, f"expected {expected} three times; {copies} came")
+        require(copies == [dict(expected)] * 3, f"the replicas have {copies}, not {dict(expected)}")
 
     expected = Counter[str]()
-    played(seed, 3, serve, script)
-    return seen + Counter(commits=4)
+    simulated_cluster(seed, 3, serve, script)
+    return counts + Counter(commits=4)
 
 
 def migration(seed: int) -> Counter[str]:
     """Members move to the script's node while their own nodes crash. No member sees a successor beside its old one."""
-    chance, seen = Random(seed), Counter[str]()
+    chance, counts = Random(seed), Counter[str]()
     pairs: list[set[Address]] = []
 
     def member(node: Node) -> tools.Migration:
         def look(view: object) -> None:
-            seen["both"] += any(pair <= set(service.members) for pair in pairs)
+            counts["both"] += any(pair <= set(service.members) for pair in pairs)
 
         service = Service(node, "s")
         service.on_view(look)
@@ -206,20 +212,20 @@ def migration(seed: int) -> Counter[str]:
         return tools.Migration(service)
 
     async def script(node: Node, cluster: Cluster) -> None:
-        await has_members(node, "s", 3)
+        await wait_for_members(node, "s", 3)
         old = chance.choice(await node.lookup("s"))
         pairs.append({old, await node.ready()})
-        crashing = asyncio.ensure_future(crash_some(cluster, THREE, 1, 0.12))
+        crashing = asyncio.ensure_future(crash_nodes(cluster, SERVERS, 1, 0.12))
         with contextlib.suppress(tools.CallFailed, StateLost):
             async with member(node).replacing(old) as service:
-                demand(service.me in service.members, "the successor has no place")
+                require(service.me in service.members, "the successor has no place")
                 await crashing
                 await cluster.ready()
                 places = (await service.ask("places")).bodies
-                demand(all(each == places[0] for each in places), f"the members differ on the places: {places}")
-                seen["migrations"] += 1
+                require(all(each == places[0] for each in places), f"the members differ on the places: {places}")
+                counts["migrations"] += 1
         await crashing
 
-    played(seed, 3, lambda node: member(node).service.serve(), script)
-    demand(not seen.pop("both"), "a successor has a place beside its old member")
-    return seen
+    simulated_cluster(seed, 3, lambda node: member(node).service.serve(), script)
+    require(not counts.pop("both"), "a successor has a place beside its old member")
+    return counts

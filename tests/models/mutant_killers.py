@@ -9,12 +9,12 @@ from models.protocols.test_link import LinkSearch
 from models.protocols.test_site_views import SiteViewsSearch
 from models.protocols.test_state_transfer import StateTransferSearch
 from models.site.test_site import SystemSearch
-from support.mutant_search import Kill, hunted
+from support.mutant_search import Kill, first_kill
 from support.state_machine import Search
 from vsync.dev.mutants.planting import Mutant
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
-HUNTERS: dict[str, tuple[type[Search], int]] = {
+KILLERS: dict[str, tuple[type[Search], int]] = {
     "cbcast": (CbcastSearch, 40),
     "site views": (SiteViewsSearch, 40),
     "system": (SystemSearch, 40),
@@ -28,10 +28,10 @@ HUNTERS: dict[str, tuple[type[Search], int]] = {
 RUNS_MAX = 3000
 
 
-def hunted_mutant(mutant: Mutant, first: int = 1, runs: int | None = None) -> Kill | None:
-    """The first of these runs that breaks the rule by which the mutant must be noticed."""
+def search_for(mutant: Mutant, first: int = 1, runs: int | None = None) -> Kill | None:
+    """Return the first of these runs that breaks the rule that the mutant names."""
     if not mutant.search:
         return None
-    search, steps = HUNTERS[mutant.search]
+    search, steps = KILLERS[mutant.search]
     with mutant.applied():
-        return hunted(search, mutant.killer, first=first, runs=runs or RUNS_MAX, steps=steps)
+        return first_kill(search, mutant.killer, first=first, runs=runs or RUNS_MAX, steps=steps)
