@@ -12,6 +12,8 @@ MODULES: dict[str, str] = {
     "sim.coverage": "dev.coverage",
     "sim.metered": "dev.metered",
     "sim.reached": "dev.statements",
+    "dev.live.under_faults": "dev.live.faults_member",
+    "dev.live.peers.floor": "dev.live.peers.baseline",
     "dev.reached": "dev.statements",
     "dev.mutants.hunt": "dev.mutants.search",
     "dev.tools.trials": "dev.tools.workloads",

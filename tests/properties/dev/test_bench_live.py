@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import json
+import math
 import signal
 import subprocess
 import sys
@@ -14,16 +16,20 @@ from attrs import evolve
 
 import vsync
 from vsync.cli import main
-from vsync.dev.live import compared, speed, transfer, transfer_member
+from vsync.dev.live import compared, paired, speed, transfer, transfer_member
+from vsync.dev.live.paired import Ratio
+from vsync.dev.tools.live import rates
 from vsync.errors import EngineError
 
 
 @pytest.fixture(autouse=True)
 def short(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(transfer, "QUIET_SECONDS", 0.05)
-    monkeypatch.setattr(speed, "LONE_MESSAGES", 20)
+    monkeypatch.setattr(speed, "LATENCY_MESSAGES", 20)
 
 
+@pytest.mark.slow
+@pytest.mark.sockets
 def test_every_form_of_state_reaches_a_joiner(capsys: pytest.CaptureFixture[str]) -> None:
     """Each form is transferred embedded and at daemons, and Linux reports the memory of every process."""
     assert main(["dev", "bench", "transfer", "--megabytes", "1", "--json"]) == 0
@@ -35,6 +41,8 @@ def test_every_form_of_state_reaches_a_joiner(capsys: pytest.CaptureFixture[str]
         assert sys.platform != "linux" or len(each["peak_multiples"]) == (6 if each["at_daemons"] else 3)
 
 
+@pytest.mark.slow
+@pytest.mark.sockets
 def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A joiner that loads the right chunks in the wrong order fails the checksum."""
     source = Path(transfer_member.__file__).read_text(encoding="utf-8")
@@ -46,6 +54,8 @@ def test_a_damaged_state_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyP
         asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False))
 
 
+@pytest.mark.slow
+@pytest.mark.sockets
 def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch) -> None:
     """The third process is stopped until the others have excluded it; the transfer still completes."""
     ask = transfer._ask
@@ -62,28 +72,72 @@ def test_a_stopped_process_shows_as_an_exclusion(monkeypatch: pytest.MonkeyPatch
     assert asyncio.run(transfer.measure_transfer("state", 1, at_daemons=False)).exclusions >= 1
 
 
-def test_releases_take_turns_and_their_medians_are_divided(
+def test_pairs_cancel_the_drift_of_the_host(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Given scripted measurements, each case of vsync gets ratios; neither release always runs first."""
+    """A scripted host changes its speed threefold, and has outliers. The true ratios are found all the same."""
     turns: list[bool] = []
 
-    def throughput(system: speed.System, *_: object) -> float:
-        turns.append(is_other := "-I" in system.command)
-        return 1e9 if len(turns) == 1 else 100 if is_other else 80
+    @contextlib.asynccontextmanager
+    async def running(system: speed.System, *_: object):
+        yield "-I" in system.command, None
 
-    monkeypatch.setattr(speed.System, "throughput", throughput)
-    monkeypatch.setattr(speed.System, "latency", lambda system, *_: (2, 8) if "-I" in system.command else (3, 4))
+    async def burst(is_other: bool, senders: int, *_: object) -> dict[str, float]:
+        host = (2 + math.sin(len(turns) / 50)) * (9 if len(turns) % 101 == 0 else 1)
+        turns.append(is_other)
+        if senders:
+            return {"one_sends" if senders == 1 else "all_send": host * (100 if is_other else 80)}
+        return {"p50_seconds": (2 if is_other else 3) / host, "p99_seconds": (8 if is_other else 4) / host}
+
+    monkeypatch.setattr(speed.System, "running", running)
+    monkeypatch.setattr(paired, "_burst", burst)
+    for name in ("_answers", "_flood"):
+        monkeypatch.setattr(paired, name, lambda *_: asyncio.sleep(0))
+    monkeypatch.setattr(speed.System, "throughput", lambda *_: 1.0)
+    monkeypatch.setattr(speed.System, "latency", lambda *_: (1, 2))
     monkeypatch.setattr(speed.System, "gap", lambda system, **_: speed.Gap(1, 1))
-    assert main(["dev", "bench", "live", "--beside", sys.executable, "--rounds", "3", "--json"]) == 0
-    found = json.loads(capsys.readouterr().out)["live"]
-    ratios = {"one_sends": 0.8, "all_send": 0.8, "p50_seconds": 1.5, "p99_seconds": 0.5}
-    assert all(each["ratios"] == (ratios if each["system"].startswith("vsync") else {}) for each in found)
-    assert {"vsync", "vsync with daemons"} <= {each["system"] for each in found if each["beside"]}
-    turns_per_round = 2 * sum(1 + bool(each["beside"]) for each in found) // len(compared.SIZES)
-    assert (turns[:2], turns[turns_per_round:][:2]) == ([False, True], [True, False])
+    assert main(["dev", "bench", "live", "--beside", sys.executable, "--json"]) == 0
+    report = json.loads(capsys.readouterr().out)
+    true = {"one_sends": 0.8, "all_send": 0.8, "p50_seconds": 1.5, "p99_seconds": 0.5}
+    own = [each for each in report["live"] if each["system"].startswith("vsync")]
+    assert {each["system"] for each in report["live"] if not each["ratios"]} == {"the floor"}
+    assert len(own) == 5 * len(compared.SIZES)
+    for each in (*own, report["live_overall"]):
+        assert each["ratios"] == pytest.approx(true, rel=0.02)
+        assert all(low < true[name] < high for name, (low, high) in each["intervals"].items())
+    assert 2 * sum(turns[::2]) == len(turns[::2]), "each release goes first in half of the pairs"
+    assert report["host"]["processor"]
 
 
+@pytest.mark.parametrize(("pairs", "interval"), [(5, None), (6, (1, 6)), (12, (3, 10)), (100, (40, 61))])
+def test_the_interval_is_that_of_the_sign_test(pairs: int, interval: tuple[int, int] | None) -> None:
+    """These are the tabulated ranks of a 95% confidence interval for a median."""
+    ratio = Ratio.of([(2 * rank, 2) for rank in range(pairs, 0, -1)])
+    assert (ratio.median, ratio.interval) == ((pairs + 1) / 2, interval)
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_two_real_clusters_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Both answer every kind of burst."""
+    monkeypatch.setattr(paired, "PAIRS_PER_ROUND", 2)
+    monkeypatch.setattr(paired, "BURST_MESSAGES", 5)
+    pairs = asyncio.run(paired.measure_pairs(speed.VSYNC, speed.VSYNC, "abcast", [64], 0.01))
+    assert [name for _, name in pairs] == list(compared.FIGURES)
+    assert all(len(each) == 2 and min(map(min, each)) > 0 for each in pairs.values())
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_the_tools_are_measured_beside_raw_multicasts() -> None:
+    """Each call has a rate for each round, with one call in flight and with many."""
+    samples = asyncio.run(rates(0.01, rounds=2))
+    assert {"raw ABCAST until its delivery", "the same, logged", "P and V of one semaphore"} <= samples.keys()
+    assert all(len(each) == 2 and min(each) > 0 for of_call in samples.values() for each in of_call)
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
 def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It finds vsync only in its own environment, whatever PYTHONPATH says."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "other"], check=True)

@@ -9,15 +9,17 @@ from pathlib import Path
 import pytest
 
 from vsync.cli import main
-from vsync.dev.live import faults, under_faults
+from vsync.dev.live import faults, faults_member
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import ProxiedLoop, Proxies
 from vsync.dev.workloads import WORKLOADS
 from vsync.errors import EngineError
 from vsync.node.local import LocalCluster
 
+pytestmark = [pytest.mark.slow, pytest.mark.sockets]
 
-def test_every_kind_of_fault_strikes_all_workloads(monkeypatch, capsys):
+
+def test_every_kind_of_fault_hits_all_workloads(monkeypatch, capsys):
     """All nodes come back, and nothing is violated. How soon depends on the host, and is not tested.
 
     The partitions go through proxies, so this needs neither root nor nftables, and is never skipped.
@@ -43,7 +45,7 @@ def test_partitions_between_namespaces(tmp_path, monkeypatch):
             hosts = opened.enter_context(Hosts(3))
         except EngineError as error:
             pytest.skip(f"partitions are tested through proxies only: {error}")
-        assert not faults.struck(1, 0, tmp_path, hosts=hosts, workloads=()).wrong
+        assert not faults.inject_faults(1, 0, tmp_path, hosts=hosts, workloads=()).wrong
     assert list(tmp_path.glob("round1/node?.2.jsonl"))
 
 
@@ -59,16 +61,16 @@ def test_proxies_replace_namespaces_that_cannot_be_made(tmp_path, monkeypatch, c
 
 def plant(bug, tmp_path, monkeypatch):
     """Let the nodes run their program with this code before its start."""
-    source = Path(under_faults.__file__).read_text()
+    source = Path(faults_member.__file__).read_text()
     (tmp_path / "broken.py").write_text(source.replace('if __name__ == "__main__":', f"{bug}\nif True:"))
-    monkeypatch.setattr(under_faults, "__file__", str(tmp_path / "broken.py"))
+    monkeypatch.setattr(faults_member, "__file__", str(tmp_path / "broken.py"))
     monkeypatch.setattr(faults, "KINDS", ("SIGKILL",))
 
 
 def test_a_wrong_state_is_reported(tmp_path, monkeypatch):
     """The planted bug loads the count, and not the checksum."""
     plant("Chain.load = lambda self, data: setattr(self, 'count', json.loads(data)[0])", tmp_path, monkeypatch)
-    assert "another state" in faults.struck(1, 0, tmp_path, workloads=()).wrong[0]
+    assert "a different state" in faults.inject_faults(1, 0, tmp_path, workloads=()).wrong[0]
 
 
 def test_a_wrong_history_is_reported(tmp_path, monkeypatch):
@@ -77,7 +79,7 @@ def test_a_wrong_history_is_reported(tmp_path, monkeypatch):
         "from vsync import tools\nasync def call(self, entry, body): return body[0], body[2]\ntools.Client.call = call"
     )
     plant(bug, tmp_path, monkeypatch)
-    (wrong,) = faults.struck(3, 0, tmp_path, workloads=["first-come"]).wrong
+    (wrong,) = faults.inject_faults(3, 0, tmp_path, workloads=["first-come"]).wrong
     assert wrong.startswith("first-come: linearizability is violated")
 
 

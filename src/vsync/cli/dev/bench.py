@@ -1,24 +1,29 @@
-"""`vsync dev bench`: measures the speed of judges, simulator and tests, and the memory of the streaming judge.
+"""`vsync dev bench`: measures the speed of the checker, the simulator, the protocols, real nodes and the tools.
 
-- `judge`: the streaming judge with every guarantee on a trace of `--events` events, compared with only decoding the
-  file. Each runs twice in its own process, and the faster run counts.
+- `checker` (or `judge`): the trace checker with every guarantee on a trace of `--events` events, compared with only
+  decoding the file. Each runs twice in its own process, and the faster run counts.
 - `tlc`: TLC on `--traces` traces of `--trace-events` events in one JVM, compared with one JVM for each of `--alone`
   traces. The start of the JVM is included.
 - `simulate`: service events of simulated runs, with and without recorded protocol events.
 - `hypothesis`: steps of the tests' state machine for CBCAST.
-- `machines`: multicasts that three sites in one process carry a second, with no network between them. With
-  `--beside PYTHON`, another release takes turns with this one: that of the environment of that Python.
-- `live`: three real nodes, as processes of this machine: throughput and latency. With `--peers FOLDER`, other systems
-  take turns with them; with `--beside PYTHON`, another release does, and the ratios of the medians are shown.
+- `machines`: the throughput of three sites in one process, with no network between them.
+- `live`: three real nodes, as processes of this host: throughput and latency. With `--peers FOLDER`, other systems take
+  turns with them.
 - `transfer`: a streamed state of `--megabytes` goes to a joiner, embedded and at daemons, while another group
   multicasts: the time, exclusions, the longest pause of that group, and the peak memory of each process.
+- `tools`: RPCs, updates, logged updates and locks on four real nodes, beside raw ABCASTs that are measured alike.
 
-Speeds are measured by processor time, those of TLC also by elapsed time, those of real nodes only so. A low speed is
-not a violation. If a part cannot be measured, the others still are.
+With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`, `machines`
+and `live`. For `live` they alternate in short pairs (`vsync.dev.live.paired`), which takes about six minutes.
 
-JSON: `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they were measured: objects with the fields of
-the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them. `live` and `transfer` have
-lists, too, of the classes in `vsync.dev.live`.
+Real nodes are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU time. A low speed
+is not a violation. If a part cannot be measured, the others still are.
+
+JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they were measured:
+objects with the fields of the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them.
+`live` and `transfer` have lists, too, of the classes in `vsync.dev.live`. With `--beside`, each entry of `live` has the
+median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
+rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each.
 
 Spec: TraceService.
 """
@@ -29,6 +34,7 @@ import itertools
 import shutil
 from collections.abc import Callable
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 import attrs
@@ -39,79 +45,121 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.dev.bench import machines
 from vsync.dev.bench.alone import Alone
+from vsync.dev.bench.host import this_host
 from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
 from vsync.dev.live import peers
-from vsync.dev.live.compared import COMPARED, Figures, compared
+from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
+from vsync.dev.live.paired import Ratio
 from vsync.dev.live.transfer import describe, measure_transfer
 from vsync.dev.live.transfer_member import FORMS
 from vsync.dev.tools.live import AT_ONCE, rates
 from vsync.errors import EngineError
 
 DESCRIPTION = (
-    "Measure the speed of the streaming judge, of TLC on many traces at once and one by one, of the simulator with and "
-    "without recording, of a Hypothesis state machine, and of the state machines of three sites: how many "
-    "multicasts they deliver in a second of one processor, without a network; of three real nodes; of a state "
-    "transfer between them; and of the tools."
+    "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of three sites "
+    "without a network, of three real nodes, of a state transfer, and of the tools beside raw multicasts. The report "
+    "names the processor."
 )
+EXAMPLES = ("vsync dev bench live tools --rounds 3", "vsync dev bench live --beside ../old/bin/python")
+EXIT_CODES = {0: "every part was measured, however slow", 2: "a part could not be measured, or invalid input"}
+
 Row = tuple[str, str, str]
-ONE_PROCESSOR = "one processor, three sites"
+Part = tuple[list[Row], dict[str, Any]]
+"""The rows of the table, and the keys of the JSON object."""
+ONE_PROCESSOR = "one core, three sites"
+PAIRED_ROUNDS = 3
+JSON_NAMES = {"checker": "judge", "baseline": "the floor"}
+"""The released words for a part and a system."""
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    command.add_argument("what", nargs="*", type=_part, metavar="WHAT", help=f"one of {', '.join(PARTS)} (all)")
-    command.add_argument("--only", nargs="+", choices=tuple(PARTS), default=(), help="the same as WHAT")
     command.add_argument(
-        "--events", type=positive, default=1_000_000, metavar="N", help="number of events in the long trace (1000000)"
+        "what", nargs="*", type=_part, metavar="WHAT", help=f"one of {', '.join(PARTS)} (default: all)"
     )
-    command.add_argument("--trace", type=Path, metavar="FILE", help="judge this trace instead of a generated one")
-    command.add_argument("--traces", type=positive, default=1000, metavar="N", help="how many traces TLC judges (1000)")
+    command.add_argument("--only", nargs="+", type=_part, metavar="WHAT", default=(), help="the same as WHAT")
     command.add_argument(
-        "--trace-events", type=positive, default=100, metavar="N", help="number of events in each of these traces (100)"
+        "--events",
+        type=positive,
+        default=1_000_000,
+        metavar="N",
+        help="number of events in the long trace (default: 1000000)",
     )
+    command.add_argument("--trace", type=Path, metavar="FILE", help="check this trace instead of a generated one")
     command.add_argument(
-        "--alone", type=positive, default=5, metavar="N", help="how many of them TLC also judges one by one (5)"
-    )
-    command.add_argument("--runs", type=positive, default=5, metavar="N", help="how many simulated runs (5)")
-    command.add_argument(
-        "--seconds", type=positive, default=1, metavar="N", help="seconds for each load of machines and nodes (1)"
+        "--traces", type=positive, default=1000, metavar="N", help="how many traces TLC checks (default: 1000)"
     )
     command.add_argument(
-        "--beside", type=_python, metavar="PYTHON", help="also measure that release: judge, machines, live"
+        "--trace-events",
+        type=positive,
+        default=100,
+        metavar="N",
+        help="number of events in each of these traces (default: 100)",
     )
     command.add_argument(
-        "--rounds", type=positive, default=1, metavar="N", help="measure real nodes N times; the median counts (1)"
+        "--alone",
+        type=positive,
+        default=5,
+        metavar="N",
+        help="how many of them TLC also checks one by one (default: 5)",
+    )
+    command.add_argument("--runs", type=positive, default=5, metavar="N", help="how many simulated runs (default: 5)")
+    command.add_argument(
+        "--seconds",
+        type=positive,
+        default=1,
+        metavar="N",
+        help="seconds for each load of machines and nodes (default: 1)",
+    )
+    command.add_argument(
+        "--beside", type=_python, metavar="PYTHON", help="also measure that release: checker, machines, live"
+    )
+    command.add_argument(
+        "--rounds",
+        type=positive,
+        metavar="N",
+        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside)",
     )
     command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
     command.add_argument(
-        "--megabytes", type=positive, default=64, metavar="N", help="size of the state that is transferred (64)"
+        "--megabytes",
+        type=positive,
+        default=64,
+        metavar="N",
+        help="size of the state that is transferred (default: 64)",
     )
     command.add_argument(
-        "--examples", type=positive, default=100, metavar="N", help="number of examples of the state machine (100)"
+        "--examples",
+        type=positive,
+        default=100,
+        metavar="N",
+        help="number of examples of the state machine (default: 100)",
     )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
-    fields: dict[str, Any] = {}
-    table = Table(title="Measured here and now")
+    host = this_host()
+    fields: dict[str, Any] = {"host": attrs.asdict(host)}
+    table = Table(title=str(host))
     table.add_column("what")
     table.add_column("speed", justify="right")
-    table.add_column("besides", justify="right")
+    table.add_column("details", justify="right")
     failed: list[str] = []
     chosen = {*arguments.what, *arguments.only} or PARTS.keys()
     with terminal.progress("measurements", len(chosen)) as meter:
         for name in (name for name in PARTS if name in chosen):
             meter.note(name)
             try:
-                rows, fields[name] = PARTS[name](arguments, meter)
+                rows, more = PARTS[name](arguments, meter)
             except EngineError as error:
                 failed.append(f"{name} is not measured: {error}")
                 continue
+            fields |= more
             for row in rows:
                 table.add_row(*row)
             meter.advance(done=name)
-    if fields:
+    if table.rows:
         terminal.show(table)
     for sentence in failed:
         terminal.say(sentence)
@@ -123,69 +171,71 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _part(name: str) -> str:
     """Reads the name of a part."""
-    if name not in PARTS:
-        raise argparse.ArgumentTypeError(f"expected one of {', '.join(PARTS)}; {name!r} came")
-    return name
+    for part in PARTS:
+        if name in (part, JSON_NAMES.get(part)):
+            return part
+    raise argparse.ArgumentTypeError(f"unknown benchmark {name!r}: choose from {', '.join(PARTS)}")
 
 
 def _python(name: str) -> Path:
     """Finds a program as a shell does."""
     if (found := shutil.which(name)) is None:
-        raise argparse.ArgumentTypeError(f"expected the path of a Python with vsync, or its name; {name!r} came")
+        raise argparse.ArgumentTypeError(f"there is no program {name!r}: give the path of a Python that has vsync")
     return Path(found).absolute()
 
 
-def _judge(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _checker(arguments: argparse.Namespace, meter: Meter) -> Part:
     found: Judged = judged(arguments.events, path=arguments.trace, beside=arguments.beside, on_step=meter.note)
     megabytes = f"{found.decoding.events:,} events, {found.file_bytes / 2**20:.0f} MB"
     rows = [
         (f"decoding {megabytes}", _speed(found.decoding.events_per_second), _megabytes(found.decoding)),
-        ("judging them, decoding included", _speed(found.judging.events_per_second), _megabytes(found.judging)),
-        ("judging against decoding", f"{found.ratio:.2f}", ""),
+        ("checking them, decoding included", _speed(found.judging.events_per_second), _megabytes(found.judging)),
+        ("checking / decoding", f"{found.ratio:.2f}", ""),
     ]
     if found.beside:
         rows.append(
-            ("judging them in the other environment", _speed(found.beside.events_per_second), _megabytes(found.beside))
+            ("checking them with the other release", _speed(found.beside.events_per_second), _megabytes(found.beside))
         )
-        rows.append(("this one against the other", f"{found.beside.cpu_seconds / found.judging.cpu_seconds:.1f}", ""))
-    return rows, attrs.asdict(found) | {"ratio": found.ratio}
+        rows.append(("this release / the other", f"{found.beside.cpu_seconds / found.judging.cpu_seconds:.1f}", ""))
+    return rows, {"judge": attrs.asdict(found) | {"ratio": found.ratio}}
 
 
-def _tlc(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _tlc(arguments: argparse.Namespace, meter: Meter) -> Part:
     found: Batch = tlc_in_batch(arguments.traces, arguments.trace_events, arguments.alone, on_step=meter.note)
-    by_processor = "" if found.cpu_ratio is None else f"by processor {found.cpu_ratio:.0f}"
+    by_processor = "" if found.cpu_ratio is None else f"by CPU time {found.cpu_ratio:.0f}"
     each, one = found.seconds / found.traces, found.alone_seconds / found.alone
     rows = [
         (
             f"TLC, {found.traces} traces of {found.events / found.traces:.0f} events in one JVM",
-            f"{1000 * each:.1f} ms a trace",
+            f"{1000 * each:.1f} ms per trace",
             f"{found.seconds:.1f} s{_processor(found.cpu_seconds)}",
         ),
         (
-            f"TLC, one JVM a trace, {found.alone} of them",
-            f"{1000 * one:.0f} ms a trace",
+            f"TLC, one JVM per trace, {found.alone} of them",
+            f"{1000 * one:.0f} ms per trace",
             f"{found.alone_seconds:.1f} s{_processor(found.alone_cpu_seconds)}",
         ),
-        ("in one JVM against one JVM a trace", f"{found.ratio:.0f}", by_processor),
+        ("speedup of one JVM over one JVM per trace", f"{found.ratio:.0f}", by_processor),
     ]
-    return rows, attrs.asdict(found) | {"ratio": found.ratio, "cpu_ratio": found.cpu_ratio}
+    return rows, {"tlc": attrs.asdict(found) | {"ratio": found.ratio, "cpu_ratio": found.cpu_ratio}}
 
 
-def _simulate(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _simulate(arguments: argparse.Namespace, meter: Meter) -> Part:
     recorded, plain = (simulated(recording, arguments.runs) for recording in (True, False))
     rows = [
         ("service events simulated, with recording", _speed(recorded.per_second), f"{recorded.count:,} events"),
         ("service events simulated, without", _speed(plain.per_second), f"{plain.count:,} events"),
     ]
-    return rows, {"recording": _rate(recorded), "not_recording": _rate(plain)}
+    return rows, {"simulate": {"recording": _rate(recorded), "not_recording": _rate(plain)}}
 
 
-def _hypothesis(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _hypothesis(arguments: argparse.Namespace, meter: Meter) -> Part:
     found = hypothesis_steps(arguments.examples)
-    return [("steps of Hypothesis, CBCAST", _speed(found.per_second), f"{found.count:,} steps")], _rate(found)
+    rows = [("steps of Hypothesis, CBCAST", _speed(found.per_second), f"{found.count:,} steps")]
+    return rows, {"hypothesis": _rate(found)}
 
 
-def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _machines(arguments: argparse.Namespace, meter: Meter) -> Part:
     rows: list[Row] = []
     found: list[dict[str, Any]] = []
     for load in machines.loads():
@@ -198,20 +248,40 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
         times = f"{_speed(beside.per_second)} beside: {fields['ratio']:.1f} times" if beside else ONE_PROCESSOR
         rows.append((str(load), _speed(here.per_second), times))
         found.append(fields)
-    return rows, found
+    return rows, {"machines": found}
 
 
-def _live(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _live(arguments: argparse.Namespace, meter: Meter) -> Part:
     rows: list[Row] = []
     others = peers.installed(arguments.peers) if arguments.peers else ()
-    found = list(compared(others, arguments.seconds, meter.note, arguments.rounds, arguments.beside))
+    rounds = arguments.rounds or (PAIRED_ROUNDS if arguments.beside else 1)
+    found = compare(others, arguments.seconds, meter.note, rounds, arguments.beside)
     for each in found:
         rows += _live_rows(each)
         if each.beside:
-            rows += _live_rows(each.beside)
-            one, three, usual, high = (f"{each.ratios[name]:.2f}" if name in each.ratios else "-" for name in COMPARED)
-            rows.append(("this release / the other", f"one {one}, all {three}", f"latency: {usual}, p99 {high}"))
-    return rows, [attrs.asdict(each) | {"ratios": each.ratios} for each in found]
+            rows += _live_rows(each.beside) + _ratio_rows("this release / the other", each.ratios)
+    fields: dict[str, Any] = {"live": list(map(_live_json, found))}
+    if overall := overall_ratios(found):
+        rows += _ratio_rows("all cases, this release / the other", overall)
+        fields["live_overall"] = _ratios_json(overall)
+    return rows, fields
+
+
+def _ratio_rows(what: str, ratios: dict[str, Ratio]) -> list[Row]:
+    one, three, p50, p99 = (ratios[name] for name in FIGURES)
+    return [(f"{what}, one sends", str(one), f"latency: {p50}"), (f"{what}, all send", str(three), f"p99: {p99}")]
+
+
+def _live_json(figures: Figures) -> dict[str, Any]:
+    system = JSON_NAMES.get(figures.system, figures.system)
+    return attrs.asdict(figures) | {"system": system} | _ratios_json(figures.ratios)
+
+
+def _ratios_json(ratios: dict[str, Ratio]) -> dict[str, Any]:
+    return {
+        "ratios": {name: ratio.median for name, ratio in ratios.items()},
+        "intervals": {name: ratio.interval for name, ratio in ratios.items()},
+    }
 
 
 def _live_rows(figures: Figures) -> list[Row]:
@@ -228,7 +298,7 @@ def _live_rows(figures: Figures) -> list[Row]:
     return rows
 
 
-def _transfer(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
+def _transfer(arguments: argparse.Namespace, meter: Meter) -> Part:
     rows: list[Row] = []
     fields: list[dict[str, Any]] = []
     for form, at_daemons in itertools.product(FORMS, (False, True)):
@@ -241,12 +311,15 @@ def _transfer(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], A
             peak = f"{found.peak_megabytes[process]:,.0f} MB"
             rows.append((f"  peak memory, {process}", peak, f"{multiple:.2f} x the state"))
         fields.append(attrs.asdict(found) | {"peak_multiples": found.peak_multiples})
-    return rows, fields
+    return rows, {"transfer": fields}
 
 
-def _tools(arguments: argparse.Namespace, meter: Meter) -> tuple[list[Row], Any]:
-    found = asyncio.run(rates(arguments.seconds))
-    return [(name, _speed(one), f"{AT_ONCE} at once: {_speed(many)}") for name, (one, many) in found.items()], found
+def _tools(arguments: argparse.Namespace, meter: Meter) -> Part:
+    samples = asyncio.run(rates(arguments.seconds, arguments.rounds or 1))
+    medians = {name: [*map(median, of_call)] for name, of_call in samples.items()}
+    ranges = {name: [(min(each), max(each)) for each in of_call] for name, of_call in samples.items()}
+    rows = [(name, _speed(one), f"{AT_ONCE} in flight: {_speed(many)}") for name, (one, many) in medians.items()]
+    return rows, {"tools": medians, "tools_ranges": ranges}
 
 
 def _rate(rate: Rate) -> dict[str, Any]:
@@ -254,7 +327,7 @@ def _rate(rate: Rate) -> dict[str, Any]:
 
 
 def _processor(seconds: float | None) -> str:
-    return "" if seconds is None else f", processor {seconds:.1f} s"
+    return "" if seconds is None else f", CPU {seconds:.1f} s"
 
 
 def _megabytes(measured: Alone) -> str:
@@ -262,11 +335,11 @@ def _megabytes(measured: Alone) -> str:
 
 
 def _speed(per_second: float) -> str:
-    return f"{per_second:,.0f} a second"
+    return f"{per_second:,.0f}/s"
 
 
-PARTS: dict[str, Callable[[argparse.Namespace, Meter], tuple[list[Row], Any]]] = {
-    "judge": _judge,
+PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
+    "checker": _checker,
     "tlc": _tlc,
     "simulate": _simulate,
     "hypothesis": _hypothesis,

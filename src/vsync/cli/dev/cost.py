@@ -18,10 +18,10 @@ from rich.table import Table
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.dev.bench.chart import Panel, chart
 from vsync.dev.cost import Growth, PrimitiveCost, growth, primitives
 from vsync.dev.tools.table1 import table1
 from vsync.errors import InputError
-from vsync.show.chart import Panel, chart
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (

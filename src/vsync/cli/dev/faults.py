@@ -21,7 +21,7 @@ from rich.text import Text
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.live.faults import Report, struck
+from vsync.dev.live.faults import Report, inject_faults
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import Proxies
 from vsync.dev.workloads import WORKLOADS
@@ -62,7 +62,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         hosts = _open_network(arguments, terminal, opened)
         scratch = opened.enter_context(tempfile.TemporaryDirectory(prefix="vsync-faults-"))
         with terminal.progress("faults", arguments.faults) as meter:
-            report = struck(arguments.faults, arguments.seed, Path(scratch), meter.advance, hosts, workloads)
+            report = inject_faults(arguments.faults, arguments.seed, Path(scratch), meter.advance, hosts, workloads)
         if report.wrong:
             terminal.say(f"The traces, histories and logs are kept in {shutil.copytree(scratch, f'{scratch}-kept')}.")
     _show(report, terminal)

@@ -2,31 +2,39 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from statistics import median
 from typing import Final
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
-from vsync.dev.bench.machines import KINDS, SIZES
 from vsync.dev.live.hosts import Hosts
-from vsync.dev.live.peers import FLOOR
+from vsync.dev.live.paired import Pair, Ratio, measure_pairs
+from vsync.dev.live.peers import BASELINE
 from vsync.dev.live.speed import VSYNC, Gap, System
 from vsync.node.keys import write_key
 
-Way = tuple[System, str]
+KINDS: Final = ("abcast", "cbcast", "uniform")
+SIZES: Final = (64, 1000)
+FIGURES: Final = ("one_sends", "all_send", "p50_seconds", "p99_seconds")
+BURSTS_PER_SECOND: Final = 5
+
+Case = tuple[System, str]
 """A system, and a kind of multicast."""
-Sample = tuple[float, float, float, float]
-"""What one round measures of a way: the fields in ``COMPARED``."""
-COMPARED: Final = ("one_sends", "all_send", "p50_seconds", "p99_seconds")
 
 
 @frozen
 class Figures:
-    """Messages a second; the time of a lone one; for small ABCASTs, the gap when the leading member is killed."""
+    """Throughput in messages per second; latency; for small ABCASTs, the gap when the leading member is killed.
+
+    ``ranges`` has the least and the greatest sample of each figure. If another release was measured, ``beside`` has its
+    figures, and ``pairs`` the paired samples.
+    """
 
     system: str
     kind: str
@@ -37,23 +45,36 @@ class Figures:
     p99_seconds: float
     site_killed: Gap | None
     process_killed: Gap | None
-    beside: Figures | None = None  # the same for another release
+    ranges: dict[str, tuple[float, float]]
+    beside: Figures | None = None
+    pairs: dict[str, list[Pair]] = field(factory=dict)
 
     @property
-    def ratios(self) -> dict[str, float]:
+    def ratios(self) -> dict[str, Ratio]:
         """Each throughput and latency, divided by that of the other release. Empty if there is none."""
-        others = {name: getattr(self.beside, name) for name in COMPARED} if self.beside else {}
-        return {name: getattr(self, name) / other for name, other in others.items() if other}
+        return {name: Ratio.of(pairs) for name, pairs in self.pairs.items()}
 
 
-def compared(
+def overall_ratios(measured: Sequence[Figures]) -> dict[str, Ratio]:
+    """The ratio of each figure to the other release, over the pairs of all cases."""
+    pairs = {name: [pair for each in measured for pair in each.pairs.get(name, ())] for name in FIGURES}
+    return {name: Ratio.of(of_figure) for name, of_figure in pairs.items() if of_figure}
+
+
+def compare(
     others: Sequence[System], seconds: int, note: Callable[[str], None], rounds: int = 1, beside: Path | None = None
-) -> Iterator[Figures]:
+) -> list[Figures]:
     """Measure vsync, the baseline and these other systems. If one of them needs hosts, all get them.
 
-    Arguments: each load lasts so many ``seconds``; throughputs and latencies are the medians of so many ``rounds``;
-    ``beside`` is a Python with another release of vsync, which is measured next to this one for each figure.
-    Errors: ``EngineError`` if a system does not run.
+    Args:
+        others: The other systems.
+        seconds: How long each load lasts; beside another release, a fifth of this.
+        note: Called with a description of each measurement before it begins.
+        rounds: How often each cluster is started and measured. The figures are medians.
+        beside: A Python with another release of vsync, which takes turns with this one (`vsync.dev.live.paired`).
+
+    Raises:
+        EngineError: A system does not run.
     """
     network = Hosts(3) if any(each.needs_hosts for each in others) else contextlib.nullcontext()
     with network as hosts, tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:
@@ -62,29 +83,51 @@ def compared(
         with_tls = evolve(plain, name="vsync with TLS", keys=str(key))
         at_daemons = evolve(plain, name="vsync with daemons", sockets=scratch)
         own = [*((plain, kind) for kind in KINDS), (with_tls, "abcast"), (at_daemons, "abcast")]
-        cases = [[(each, kind), *([(each.of_release(beside), kind)] if beside else [])] for each, kind in own]
-        cases += [[(evolve(each, hosts=hosts), "abcast")] for each in (FLOOR, *others)]
-        for size in SIZES:
-            # Every other round reverses the releases, so that neither always runs first.
-            orders = ([way for case in cases for way in case[:: (-1) ** number]] for number in range(rounds))
-            measured = [_round(ways, size, seconds, note) for ways in orders]
-            for case in cases:
-                this, *other = (_figures(way, size, [each[way] for each in measured]) for way in case)
-                yield evolve(this, beside=other[0]) if other else this
+        rest = [(evolve(each, hosts=hosts), "abcast") for each in (BASELINE, *others)]
+        found = _beside_release(own, beside, seconds, rounds, note) if beside else []
+        found += _in_turns(rest if beside else own + rest, seconds, rounds, note)
+    return sorted(found, key=lambda figures: figures.size)
 
 
-def _round(ways: Sequence[Way], size: int, seconds: int, note: Callable[[str], None]) -> dict[Way, Sample]:
-    note(f"real members, {size:,} bytes, throughput")
-    one, three = ([system.throughput(kind, senders, size, seconds) for system, kind in ways] for senders in (1, 3))
-    note(f"real members, {size:,} bytes, latency")
-    return {(system, kind): (one[at], three[at], *system.latency(kind, size)) for at, (system, kind) in enumerate(ways)}
+def _in_turns(cases: Sequence[Case], seconds: int, rounds: int, note: Callable[[str], None]) -> list[Figures]:
+    """Take each figure of all systems in a row, each in a new cluster."""
+    samples = {(case, size): defaultdict[str, list[float]](list) for size in SIZES for case in cases}
+    for size in SIZES * rounds:
+        note(f"real members, {size:,} bytes")
+        for name, senders in (("one_sends", 1), ("all_send", 3)):
+            for system, kind in cases:
+                samples[(system, kind), size][name].append(system.throughput(kind, senders, size, seconds))
+        for system, kind in cases:
+            for name, latency in zip(FIGURES[2:], system.latency(kind, size), strict=True):
+                samples[(system, kind), size][name].append(latency)
+    return [_figures(*case, size, of_case) for (case, size), of_case in samples.items()]
 
 
-def _figures(way: Way, size: int, samples: Sequence[Sample]) -> Figures:
-    """Take the medians of the rounds; for small ABCASTs, also measure the gaps after a kill."""
-    system, kind = way
-    is_killed = system.outlives_a_member and kind == "abcast" and size == SIZES[0]
+def _beside_release(
+    cases: Sequence[Case], python: Path, seconds: int, rounds: int, note: Callable[[str], None]
+) -> list[Figures]:
+    """Measure in pairs. Each round starts new processes, as some processes are luckier than others."""
+    pairs = {(case, size): defaultdict[str, list[Pair]](list) for size in SIZES for case in cases}
+    for system, kind in [*cases] * rounds:
+        note(f"{system.name}, {kind}, beside the other release")
+        measuring = measure_pairs(system, system.of_release(python), kind, SIZES, seconds / BURSTS_PER_SECOND)
+        for (size, name), more in asyncio.run(measuring).items():
+            pairs[(system, kind), size][name] += more
+    found = []
+    for ((system, kind), size), of_case in pairs.items():
+        this, other = (
+            _figures(release, kind, size, {name: [pair[side] for pair in of_case[name]] for name in FIGURES})
+            for side, release in enumerate((system, system.of_release(python)))
+        )
+        found.append(evolve(this, beside=other, pairs=dict(of_case)))
+    return found
+
+
+def _figures(system: System, kind: str, size: int, samples: dict[str, list[float]]) -> Figures:
+    """Take the medians of the samples; for small ABCASTs, also measure the gaps after a kill."""
+    is_killed = system.survives_a_crash and kind == "abcast" and size == SIZES[0]
     site_killed = system.gap() if is_killed else None
     process_killed = system.gap(of_the_site=False) if is_killed and system.sockets else None
-    one, three, usual, high = map(median, zip(*samples, strict=True))
-    return Figures(system.name, kind, size, one, three, usual, high, site_killed, process_killed)
+    one, three, p50, p99 = (median(samples[name]) for name in FIGURES)
+    ranges = {name: (min(samples[name]), max(samples[name])) for name in FIGURES}
+    return Figures(system.name, kind, size, one, three, p50, p99, site_killed, process_killed, ranges)

@@ -1,8 +1,8 @@
 """Faults of real processes, drawn from a seed: nodes are killed and started again, stopped, or partitioned.
 
-All members of one group keep a checksum of the uniform ABCASTs so far. Whoever has read so many must have the same,
-also just before it is killed: so nothing that anybody has read is lost. The next fault comes when that group is whole
-again. The workloads run beside it, and may still be recovering then; their histories are checked at the end.
+All members of one group keep a checksum of the uniform ABCASTs so far. Members that have read equally many must agree,
+even one that is killed right afterwards: so no message that was read is lost. The next fault comes when all have
+rejoined. The workloads run beside that group, and may still be recovering then; their histories are checked at the end.
 
 A long run consists of rounds, each with a new cluster and other variants of the workloads.
 
@@ -25,11 +25,12 @@ from typing import Final
 from attrs import Factory, define
 
 from vsync.check.checker import check_file
-from vsync.dev.live import under_faults
+from vsync.dev.live import faults_member
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import Proxies
 from vsync.dev.workloads import WORKLOADS, Fault, Workload
 from vsync.errors import EngineError
+from vsync.jobs.runner import run_seeds
 from vsync.node.keys import write_key
 from vsync.node.local import LocalCluster
 from vsync.testing import History
@@ -66,11 +67,11 @@ class Report:
     gaps: dict[str, list[float]] = Factory(dict)
     events: int = 0
     wrong: list[str] = Factory(list)
-    slow: list[str] = Factory(list)  # the gaps that are too long; they end no run
+    slow: list[str] = Factory(list)  # the gaps that are too long; they do not end the run
     operations: dict[str, dict[str, int]] = Factory(dict)
 
 
-def struck(
+def inject_faults(
     faults: int,
     seed: int,
     folder: Path,
@@ -87,12 +88,14 @@ def struck(
     kinds = KINDS + NETWORK_KINDS if hosts else KINDS
     # Each kind comes once before any comes again, so that a short run has them all.
     plan = [kind for _ in range(0, faults, len(kinds)) for kind in chance.sample(kinds, len(kinds))][:faults]
-    for first in range(0, faults, ROUND_FAULTS):
+
+    def run_round(first: int) -> list[str]:
         one_round = _Round(folder / f"round{first // ROUND_FAULTS + 1}", chance, hosts, workloads, report)
         asyncio.run(one_round.run(plan[first : first + ROUND_FAULTS], on_fault))
         one_round.check()
-        if report.wrong:
-            break
+        return report.wrong
+
+    run_seeds(run_round, range(0, faults, ROUND_FAULTS), max_failures=1)
     return report
 
 
@@ -107,11 +110,11 @@ class _Round:
         self.hosts = hosts
         self.report = report
         self.seed = chance.getrandbits(32)
-        self.workloads = under_faults.make_workloads(names, self.seed, folder)  # these only record the faults
+        self.workloads = faults_member.make_workloads(names, self.seed, folder)  # these only record the faults
         settings = {key: str(value) for each in self.workloads.values() for key, value in each.settings.items()}
         settings |= {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
         settings["directory"] = str(folder / "data{number}")
-        self.cluster = LocalCluster([under_faults.__file__, str(folder), str(self.seed), *names], 3, **settings)
+        self.cluster = LocalCluster([faults_member.__file__, str(folder), str(self.seed), *names], 3, **settings)
         if hosts:
             hosts.place(self.cluster)
         self.total_failures: list[float] = []  # their times; the chain begins again after each
@@ -257,13 +260,13 @@ class _Round:
                 return
 
     def _recorded(self) -> dict[str, Workload]:
-        return under_faults.make_workloads(self.workloads, self.seed, self.folder, History.load)
+        return faults_member.make_workloads(self.workloads, self.seed, self.folder, History.load)
 
     def _note(self, number: int, line: str) -> tuple[float, int]:
         at, members, count, checksum = json.loads(line)
         expected = self.checksums.setdefault((bisect(self.total_failures, at), count), checksum)
         if checksum != expected and not self.report.wrong:
-            self.report.wrong.append(f"after {count} messages, node {number} has another state than others had")
+            self.report.wrong.append(f"after {count} messages, node {number} has a different state than the others had")
         if number in self.gaps:
             self.gaps[number] = max(self.gaps[number], at - self.last[number][0])
         self.last[number] = at, members, count

@@ -14,6 +14,7 @@ from vsync.errors import EngineError
 from vsync.node.local import LocalCluster
 
 SWITCH: Final = 0
+PORT: Final = 7000
 NEEDS: Final = "network namespaces need Linux, root, and the packages util-linux, iproute2 and nftables"
 
 
@@ -23,7 +24,7 @@ def ip_of(number: int) -> str:
 
 
 class Hosts:
-    """So many hosts, numbered from 1, while the block lasts.  Errors: ``EngineError`` if they cannot be made."""
+    """So many hosts, numbered from 1, while the block lasts. Raises EngineError if they cannot be made."""
 
     def __init__(self, count: int) -> None:
         self.numbers = range(1, count + 1)
@@ -43,10 +44,10 @@ class Hosts:
     def __exit__(self, *_: object) -> None:
         self._open.close()
 
-    def place(self, cluster: LocalCluster) -> None:
+    def place(self, cluster: LocalCluster, port: int = PORT) -> None:
         """Give each node of a cluster its host, before it starts."""
         for number in cluster.addresses:
-            cluster.addresses[number] = f"{ip_of(number)}:7000"
+            cluster.addresses[number] = f"{ip_of(number)}:{port}"
             cluster.commands[number] = [*self._at(number), *cluster.commands[number]]
 
     def lose(self, number: int, senders: Iterable[int], percent: int = 100) -> None:

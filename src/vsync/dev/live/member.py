@@ -6,7 +6,9 @@ Each prints JSON, one value a line, and runs until it is killed, or its standard
 from __future__ import annotations
 
 import asyncio
+import json
 import os
+import struct
 import sys
 import threading
 import time
@@ -18,12 +20,12 @@ from vsync.node import Group, Message, Node, View, run
 
 WARM_UP_SECONDS: Final = 0.5
 PAUSE_SECONDS: Final = 0.002
-"""Between two messages that go alone."""
+"""The pause between two messages whose latency is measured."""
 STEADY_SECONDS: Final = 0.01
 
 
 async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) -> None:
-    """Multicast as fast as possible, and print how many messages are read a second."""
+    """Multicast as fast as possible, and print how many messages are read per second."""
 
     async def send() -> None:
         multicast, body = _multicast(group, kind), bytes(int(size))
@@ -38,7 +40,7 @@ async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) ->
 
     read = 0
     async with node.join("g", messages=bytes) as group, asyncio.TaskGroup() as tasks:
-        await _complete(group, node)
+        await _wait_for_all(group, node)
         tasks.create_task(send())
         tasks.create_task(measure())
         async for _ in group:
@@ -48,7 +50,7 @@ async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) ->
 async def lone(kind: str, size: str, count: str, node: Node) -> None:
     """The first node multicasts the time, now and then; all print how many seconds each message took to be read."""
     async with node.join("g", messages=tuple[float, bytes]) as group:
-        await _complete(group, node)
+        await _wait_for_all(group, node)
         took = []
         for _ in range(int(count)):
             if node.number == 1:
@@ -61,6 +63,53 @@ async def lone(kind: str, size: str, count: str, node: Node) -> None:
         await asyncio.Event().wait()
 
 
+async def bursts(kind: str, node: Node) -> None:
+    """Stay in one group, and answer each command on the standard input with the result of a short measurement."""
+
+    async def flood(size: int, senders: int, seconds: float) -> tuple[int, float, float]:
+        """Return how many messages were read, and from when to when. An empty message is a sender's last."""
+
+        async def send() -> None:
+            body, is_over = bytes(size), []
+            loop.call_later(seconds, is_over.append, True)
+            while not is_over:
+                await multicast(body)
+            await multicast(b"")
+
+        read, began = 0, time.monotonic()
+        async with asyncio.TaskGroup() as tasks:
+            if node.number <= senders:
+                tasks.create_task(send())
+            async for event in group:
+                assert isinstance(event, Message), "a member was excluded: the host is too busy"
+                read += 1
+                if not event.body and not (senders := senders - 1):
+                    break
+        return read, began, time.monotonic()
+
+    async def latency(size: int, count: int) -> list[float]:
+        took = []
+        for _ in range(count):
+            if node.number == 1:
+                await asyncio.sleep(PAUSE_SECONDS / 2)
+                await multicast(struct.pack("d", time.monotonic()).ljust(size))
+            event = await anext(group)
+            assert isinstance(event, Message), "a member was excluded: the host is too busy"
+            took.append(round(time.monotonic() - struct.unpack_from("d", event.body)[0], 7))
+        return took
+
+    loop, commands = asyncio.get_running_loop(), asyncio.Queue[str]()
+    end_with_the_parent(lambda line: loop.call_soon_threadsafe(commands.put_nowait, line))
+    measures: dict[str, Callable[..., Awaitable[object]]] = {"flood": flood, "latency": latency}
+    async with node.join("g", messages=bytes) as group:
+        await _wait_for_all(group, node)
+        multicast = _multicast(group, kind)
+        print(json.dumps("ready"))
+        while True:
+            name, *arguments = json.loads(await commands.get())
+            print(json.dumps(await measures[name](*arguments)))
+
+
 async def steady(node: Node) -> None:
     """Multicast at a steady pace. Print for each message whether this member leads, as 1 or 0; for a view, `view`."""
 
@@ -70,13 +119,13 @@ async def steady(node: Node) -> None:
             await asyncio.sleep(STEADY_SECONDS)
 
     async with node.join("g") as group, asyncio.TaskGroup() as tasks:
-        await _complete(group, node)
+        await _wait_for_all(group, node)
         tasks.create_task(send())
         async for event in group:
             print(int(node.number == 1) if isinstance(event, Message) else "view")
 
 
-async def _complete(group: Group, node: Node) -> None:
+async def _wait_for_all(group: Group, node: Node) -> None:
     async for event in group:
         if isinstance(event, View) and len(event.members) == len(node.cluster):
             return
@@ -86,21 +135,25 @@ def _multicast(group: Group, kind: str) -> Callable[[object], Awaitable[None]]:
     return partial(group.abcast, uniform=True) if kind == "uniform" else getattr(group, kind)
 
 
-def end_with_the_parent() -> None:
-    """End this process when its standard input ends."""
+def end_with_the_parent(on_line: Callable[[str], object] = lambda line: None) -> None:
+    """End this process when its standard input ends. Until then, a thread passes each line to `on_line`."""
 
     def wait() -> None:
-        os.read(0, 1)
+        with open(0, "rb", buffering=0, closefd=False) as lines:
+            for line in lines:
+                on_line(line.decode())
         os._exit(0)
 
     threading.Thread(target=wait, daemon=True).start()
 
 
 if __name__ == "__main__":
-    end_with_the_parent()
+    if sys.argv[1] != "bursts":
+        end_with_the_parent()
     programs: dict[str, Callable[..., Awaitable[None]]] = {
         "flood": flood,
         "lone": lone,
+        "bursts": bursts,
         "steady": steady,
     }
     run(partial(programs[sys.argv[1]], *sys.argv[2:]))

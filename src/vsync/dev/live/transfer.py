@@ -61,7 +61,7 @@ def describe(form: str, at_daemons: bool) -> str:
 async def measure_transfer(form: str, megabytes: int, *, at_daemons: bool) -> Transfer:
     """Start three nodes on loopback, and transfer a state of so many megabytes (2**20 bytes) in one of the ``FORMS``.
 
-    Errors: ``EngineError`` if a process fails, or the state does not arrive, or differs from the donor's.
+    Raises EngineError if a process fails, or the state does not arrive, or differs from the donor's.
     """
     limit = SECONDS_MAX + SECONDS_MAX_PER_MEGABYTE * megabytes
     with tempfile.TemporaryDirectory(prefix="vsync-bench-") as scratch:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Awaitable, Callable
 from random import Random
 from typing import Final
@@ -21,7 +21,7 @@ from vsync.dev.tools.scripting import wait_for_members
 from vsync.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
 from vsync.examples.nodes import STEPS
 from vsync.examples.twenty import front_end, relation
-from vsync.node import Node, run
+from vsync.node import Group, Message, Node, run
 from vsync.tools.beside import beside
 from vsync.tools.boards import Table
 
@@ -53,11 +53,27 @@ class Measured:
         self.doors = tools.Semaphores(self.plain)
         self.item, self.logged = (tools.Replicated(each, "table", Table) for each in (self.plain, self.durable))
         tools.Recovery(self.durable)
+        self._raw: Group | None = None
+        self._undelivered: deque[asyncio.Future[None]] = deque()
 
     async def serve(self) -> None:
-        """Be a member of both, and of twenty questions."""
-        async with self.plain, self.durable:
+        """Be a member of both services, of a plain group, and of twenty questions."""
+
+        async def read() -> None:
+            async for event in raw:
+                if isinstance(event, Message) and event.sender == raw.me:
+                    self._undelivered.popleft().set_result(None)
+
+        async with self.node.spawn() as own, own.join("raw") as raw, beside(read), self.plain, self.durable:
+            self._raw = raw
             await STEPS[5].main(self.node)
+
+    async def _abcast(self, *, uniform: bool) -> None:
+        """Multicast without any tool, and wait for the own delivery, as an update does."""
+        assert self._raw is not None
+        self._undelivered.append(delivered := asyncio.get_running_loop().create_future())
+        await self._raw.abcast(bytes(64), uniform=uniform)
+        await delivered
 
     def calls(self) -> dict[str, Callable[[], Awaitable[object]]]:
         """The calls that are measured, by name."""
@@ -68,6 +84,8 @@ class Measured:
 
         rows, row = tools.Item(tools.Client(self.node, relation.NAME), "relation"), relation.read_file()[0]
         return {
+            "raw ABCAST until its delivery": lambda: self._abcast(uniform=False),
+            "raw uniform ABCAST until its delivery": lambda: self._abcast(uniform=True),
             "RPC with all replies": lambda: self.plain.ask("rank"),
             "updates of replicated data": lambda: self.item.update({"key": bytes(64)}),
             "the same, logged": lambda: self.logged.update({"key": bytes(64)}),
@@ -79,13 +97,17 @@ class Measured:
         }
 
 
-async def rates(seconds: float) -> dict[str, list[float]]:
-    """How many calls of each kind one of four nodes completes per second, with 1 and ``AT_ONCE`` in flight."""
+async def rates(seconds: float, rounds: int = 1) -> dict[str, tuple[list[float], list[float]]]:
+    """Calls per second at one of four nodes, by kind: a sample per round with one in flight, and with ``AT_ONCE``."""
     async with real_cluster(NODES - 1, "-m", __name__) as (node, _), beside((measured := Measured(node)).serve):
         async with asyncio.timeout(TIMEOUT_SECONDS):
             for name, number in (("durable", NODES), (relation.NAME, STEPS[5].nodes)):
                 await wait_for_members(node, name, number)
-        return {name: [await _rate(call, n, seconds) for n in (1, AT_ONCE)] for name, call in measured.calls().items()}
+        samples = {name: (list[float](), list[float]()) for name in measured.calls()}
+        for name, call in [*measured.calls().items()] * rounds:
+            for rates_so_far, in_flight in zip(samples[name], (1, AT_ONCE), strict=True):
+                rates_so_far.append(await _rate(call, in_flight, seconds))
+        return samples
 
 
 async def _rate(call: Callable[[], Awaitable[object]], at_once: int, seconds: float) -> float:

@@ -10,11 +10,12 @@ from vsync.errors import InputError
 from vsync.node.local import PYTHON
 
 HERE: Final = Path(__file__).parent
-FLOOR: Final = System("the floor", (*PYTHON, str(HERE / "floor.py")), outlives_a_member=False)
+BASELINE: Final = System("baseline", (*PYTHON, str(HERE / "baseline.py")), survives_a_crash=False)
+FLOOR = BASELINE  # TEMPORARY
 
 
 def installed(folder: Path) -> list[System]:
-    """The systems that `install.sh` has put into this folder.  Errors: ``InputError`` if there is none."""
+    """The systems that `install.sh` has put into this folder. Raises InputError if there is none."""
     at = folder.resolve()
     systems = {
         "cpg": System("Corosync", ("sh", str(HERE / "corosync.sh"), str(at / "cpg")), needs_hosts=True),
@@ -23,4 +24,4 @@ def installed(folder: Path) -> list[System]:
     }
     if found := [system for file, system in systems.items() if (at / file).exists()]:
         return found
-    raise InputError(f"{folder}: expected other systems there, but found none: run `sh {HERE / 'install.sh'} {folder}`")
+    raise InputError(f"no other system is installed in {folder}: run `sh {HERE / 'install.sh'} {folder}`")

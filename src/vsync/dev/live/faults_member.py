@@ -1,4 +1,4 @@
-"""The program of the nodes that `vsync dev faults` strikes: `python under_faults.py FOLDER SEED [WORKLOAD...]`.
+"""The program of the nodes under `vsync dev faults`: `python faults_member.py FOLDER SEED [WORKLOAD...]`.
 
 It runs the chain of checksums and each workload as a process of its own at one node. The workloads append their
 histories to files in the folder. It runs until it is killed, or its standard input ends.
@@ -29,7 +29,7 @@ from vsync.node.running import served
 from vsync.testing import History
 
 CHAIN_SECONDS: Final = 0.03
-"""Between two messages of a member."""
+"""The pause between two messages of a member."""
 
 
 class Chain:

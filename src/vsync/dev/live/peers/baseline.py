@@ -1,4 +1,4 @@
-"""The floor: a two-phase order of packed messages, and nothing else. No views, causes, failures or application.
+"""The baseline: two-phase ordering of batched messages, and nothing else. No views, causality, failures or API.
 
 Spec: Abcast, without failures.
 """
@@ -16,11 +16,11 @@ from msgspec.msgpack import decode, encode
 from vsync.dev.live.member import PAUSE_SECONDS, WARM_UP_SECONDS, end_with_the_parent
 from vsync.node.settings import split
 
-PACKED, UNDER_WAY = 256, 4
+BATCH, IN_FLIGHT = 256, 4
 LENGTH_BYTES: Final = 4
 
 
-class Floor:
+class Baseline:
     """A member. A packet is the name of a method, and its arguments."""
 
     def __init__(self, nodes: list[str], me: int) -> None:
@@ -29,43 +29,43 @@ class Floor:
         self.connected = asyncio.Event()
         self.clock = self.sent = self.read = 0
         self.held: dict[tuple[int, int], tuple[int, bool, float, list[bytes]]] = {}
-        self.bids: dict[int, list[int]] = {}
-        self.room = asyncio.Semaphore(UNDER_WAY)
+        self.proposals: dict[int, list[int]] = {}
+        self.window = asyncio.Semaphore(IN_FLIGHT)
         self.took: asyncio.Queue[float] = asyncio.Queue()
 
     def multicast(self, bodies: list[bytes]) -> None:
         self.sent += 1
-        self.bids[self.sent] = []
-        self._tell(None, "hold", self.me, self.sent, time.perf_counter(), bodies)
+        self.proposals[self.sent] = []
+        self._send(None, "hold", self.me, self.sent, time.perf_counter(), bodies)
 
     def hold(self, sender: int, number: int, at: float, bodies: list[bytes]) -> None:
         self.clock += 1
         self.held[sender, number] = self.clock, False, at, bodies
-        self._tell(sender, "bid", number, self.clock)
+        self._send(sender, "propose", number, self.clock)
 
-    def bid(self, number: int, priority: int) -> None:
-        self.bids[number].append(priority)
-        if len(self.bids[number]) == len(self.nodes):
-            self._tell(None, "fix", self.me, number, max(self.bids.pop(number)))
+    def propose(self, number: int, priority: int) -> None:
+        self.proposals[number].append(priority)
+        if len(self.proposals[number]) == len(self.nodes):
+            self._send(None, "commit", self.me, number, max(self.proposals.pop(number)))
 
-    def fix(self, sender: int, number: int, priority: int) -> None:
+    def commit(self, sender: int, number: int, priority: int) -> None:
         self.clock = max(self.clock, priority)
         self.held[sender, number] = priority, True, *self.held[sender, number][2:]
-        for name, (_, is_fixed, at, bodies) in sorted(self.held.items(), key=lambda item: (item[1][0], item[0])):
-            if not is_fixed:
+        for name, (_, is_committed, at, bodies) in sorted(self.held.items(), key=lambda item: (item[1][0], item[0])):
+            if not is_committed:
                 break
             del self.held[name]
             for _body in bodies:
                 self.read += 1
             self.took.put_nowait(time.perf_counter() - at)
             if name[0] == self.me:
-                self.room.release()
+                self.window.release()
 
     async def flood(self, kind: str, senders: str, size: str, seconds: str) -> None:
         async def send() -> None:
             while self.me < int(senders):
-                await self.room.acquire()
-                self.multicast([bytes(int(size)) for _ in range(PACKED)])
+                await self.window.acquire()
+                self.multicast([bytes(int(size)) for _ in range(BATCH)])
 
         sending = asyncio.create_task(send())
         await asyncio.sleep(WARM_UP_SECONDS)
@@ -103,7 +103,7 @@ class Floor:
             )
             getattr(self, method)(*arguments)
 
-    def _tell(self, to: int | None, method: str, *arguments: Any) -> None:
+    def _send(self, to: int | None, method: str, *arguments: Any) -> None:
         """Send a packet to one member; None means all."""
         packet = encode((method, *arguments))
         for other, writer in self.writers.items():
@@ -116,4 +116,4 @@ class Floor:
 if __name__ == "__main__":
     end_with_the_parent()
     cluster = os.environ["VSYNC_CLUSTER"].split(",")
-    asyncio.run(Floor(cluster, cluster.index(os.environ["VSYNC_ADDRESS"])).run(*sys.argv[1:]))
+    asyncio.run(Baseline(cluster, cluster.index(os.environ["VSYNC_ADDRESS"])).run(*sys.argv[1:]))
