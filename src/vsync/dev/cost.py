@@ -27,7 +27,7 @@ GROUP_SIZE = 8
 MEMBERSHIPS = 2
 MULTICASTS = 100
 #: Packets that do not help to deliver a multicast, but only to drop it once it is stable.
-AFTERWARDS = ("Delivered", "Stability")
+STABILITY_PACKETS = ("Delivered", "Stability")
 
 
 @frozen(kw_only=True)
@@ -59,7 +59,7 @@ class Growth:
     Per multicast: all ``messages`` and ``bytes`` sent for it, and ``stability_messages`` among them. Per copy of a
     multicast: ``ordering_bytes``, and the number of other messages ``carried`` with it. ``view_messages`` and
     ``view_ms`` (virtual time) count from the suspicion by all sites until all have installed the view. ``latency_ms``
-    is the latency of a packet. ``heartbeats`` is how many datagrams an idle site sends a second, on average.
+    is the latency of a packet. ``heartbeats`` is how many datagrams an idle site sends per second, on average.
     ``change_messages`` are those of a change of a group when no multicast has been made since the last one.
     """
 
@@ -98,10 +98,10 @@ def growth(sizes: Sequence[int] = (4, 8, 16, 32, 64)) -> Iterator[Growth]:
 
 def _primitive(kind: str, number: int, crash: bool) -> PrimitiveCost:
     run = MeteredRun(measuring_bytes=False)
-    sites = _found(run, number)
+    sites = _bootstrap(run, number)
     group = _one_group(run, sites)
     sender, victim = sites[-1], sites[1]
-    run.set_meter()
+    run.reset_meter()
     begun_ms = run.now_ms
     if crash:
         run.make(moves.CrashSite(site=victim))
@@ -110,7 +110,7 @@ def _primitive(kind: str, number: int, crash: bool) -> PrimitiveCost:
         for site in sites:
             if site != victim:
                 run.make(moves.Suspect(site=site, suspected=victim))
-    run.run()
+    run.settle()
     remote = [d for d in run.meter.deliveries if d.process != str(sender.process(1))]
     expected = number - (2 if crash else 1)
     assert len(remote) == expected, f"{kind}: {len(remote)} of {expected} have delivered"
@@ -120,7 +120,7 @@ def _primitive(kind: str, number: int, crash: bool) -> PrimitiveCost:
         destinations=number - 1,
         before=max(d.depth for d in remote),
         messages=run.meter.messages.total(),
-        afterwards=sum(run.meter.messages[kind] for kind in AFTERWARDS),
+        afterwards=sum(run.meter.messages[kind] for kind in STABILITY_PACKETS),
         latency=(max(d.at_ms for d in remote) - begun_ms) / run.latency_ms,
     )
 
@@ -130,7 +130,7 @@ def _one_group(run: MeteredRun, sites: Sequence[Address]) -> Address:
     for site in sites:
         run.make(moves.StartProcess(process=site.process(1)))
         run.make(moves.JoinGroup(process=site.process(1), name="g"))
-        run.run()
+        run.settle()
     return run.world.groups()[0]
 
 
@@ -139,29 +139,29 @@ def _one_group(run: MeteredRun, sites: Sequence[Address]) -> Address:
 
 def _growth(number: int) -> Growth:
     run = MeteredRun()
-    sites = _found(run, number)
+    sites = _bootstrap(run, number)
     _overlapping_groups(run, sites)
-    run.set_meter()
+    run.reset_meter()
     _multicast(run, MULTICASTS)
     multicasting = run.meter
     copies = multicasting.messages["Data"]
     for process, group in run.world.memberships()[-2:]:
-        run.set_meter()
+        run.reset_meter()
         run.make(moves.LeaveGroup(process=process, group=group))
-        run.run()
+        run.settle()
     changing = run.meter
-    run.set_meter()
+    run.reset_meter()
     begun_ms = run.now_ms
     run.make(moves.CrashSite(site=sites[-1]))
     for site in sites[:-1]:
         run.make(moves.Suspect(site=site, suspected=sites[-1]))
-    run.run()
+    run.settle()
     assert len(run.meter.installs) == number - 1, "not all sites have installed the next view"
     return Growth(
         sites=number,
         latency_ms=run.latency_ms,
         messages=multicasting.messages.total() / MULTICASTS,
-        stability_messages=sum(multicasting.messages[kind] for kind in AFTERWARDS) / MULTICASTS,
+        stability_messages=sum(multicasting.messages[kind] for kind in STABILITY_PACKETS) / MULTICASTS,
         bytes=multicasting.bytes.total() / MULTICASTS,
         ordering_bytes=multicasting.ordering_bytes / copies,
         carried=multicasting.carried / copies,
@@ -173,7 +173,7 @@ def _growth(number: int) -> Growth:
 
 
 def heartbeats(number: int) -> float:
-    """How many datagrams each of so many idle sites sends a second, on average."""
+    """How many datagrams each of so many idle sites sends per second, on average."""
     sites = DrivenSites(number, pace=Pace())
     sites.run(450)
     before = sites.datagrams
@@ -193,7 +193,7 @@ def _overlapping_groups(run: MeteredRun, sites: Sequence[Address]) -> None:
         for name, members in ((f"near {first}", near), (f"far {first}", far)):
             for site in members:
                 run.make(moves.JoinGroup(process=site.process(1), name=name))
-    run.run()
+    run.settle()
 
 
 def _multicast(run: MeteredRun, count: int) -> None:
@@ -202,12 +202,12 @@ def _multicast(run: MeteredRun, count: int) -> None:
     step = max(len(memberships) // 7, 1) | 1
     for index, (process, group) in enumerate(islice(cycle(memberships[::step] or memberships), count)):
         run.make(moves.Multicast(process=process, to=(group,), payload=f"m{index}"))
-        run.run(until_ms=run.now_ms + run.latency_ms)
-    run.run()
+        run.go_on(run.now_ms + run.latency_ms)
+    run.settle()
 
 
-def _found(run: MeteredRun, number: int) -> list[Address]:
+def _bootstrap(run: MeteredRun, number: int) -> list[Address]:
     sites = [Address.of_site(each) for each in range(1, number + 1)]
     run.make(moves.Found(sites=tuple(sites)))
-    run.run()
+    run.settle()
     return sites

@@ -1,7 +1,7 @@
-"""How much a site keeps after so many rounds of the same: it must not grow with the past.
+"""The memory of a site after many rounds of the same workload: it must not grow with the history.
 
-After each round, all is as it was before: everything multicast is delivered, whoever came has gone. What a site keeps
-may then depend on who is there, not on who or what ever was.
+Each round restores the initial situation: every multicast is delivered, and whoever joined has left. The memory of a
+site may then depend on the present members and groups, but not on past ones.
 
 Spec: MCAbcast!NumbersHeldInv, MCCbcastLists!RememberedInv.
 """
@@ -22,11 +22,11 @@ ADA, EVE = ONE.process(1), TWO.process(1)
 QUIET_MS = 500
 
 TOLERATED_BYTES = 400
-"""Larger numbers take more bytes, and a site may note a few things more at one time than at another."""
+"""Larger numbers take more bytes, and a site may hold a few more entries at one time than at another."""
 
 
 def abcast(sites: DrivenSites, number: int) -> None:
-    """A process multicasts to its group in total order: to half of the rounds, uniformly."""
+    """A process multicasts to its group in total order: uniformly in every other round."""
     _multicast(sites, ADA, "all", "uniform" if number % 2 else "abcast")
 
 
@@ -48,7 +48,7 @@ def incarnation(sites: DrivenSites, number: int) -> None:
 
 
 def group(sites: DrivenSites, number: int) -> None:
-    """A process founds a group, another joins it, and both leave."""
+    """A process creates a group, another joins it, and both leave."""
     name = f"group {number}"
     for process in (ADA, EVE):
         _join(sites, process, name)
@@ -66,8 +66,8 @@ ROUNDS: Final[dict[str, Callable[[DrivenSites, int], None]]] = {
 
 
 @frozen(kw_only=True)
-class Kept:
-    """What site 1 keeps after so many rounds, in bytes, if it were written down; ``parts`` are its parts."""
+class SiteSize:
+    """The pickled size of site 1 after so many rounds, in bytes: in all, and by its ``parts``."""
 
     rounds: int
     bytes: int
@@ -77,8 +77,8 @@ class Kept:
         return asdict(self)
 
 
-def measured(kind: str, after: tuple[int, ...]) -> Iterator[Kept]:
-    """Make rounds of this kind, and yield what is kept after these numbers of them, which ascend."""
+def measured(kind: str, after: tuple[int, ...]) -> Iterator[SiteSize]:
+    """Make rounds of this kind, and yield the size after each of these ascending numbers of rounds."""
     sites = DrivenSites(3)
     for process in (ADA, EVE):
         _start(sites, process)
@@ -92,19 +92,19 @@ def measured(kind: str, after: tuple[int, ...]) -> Iterator[Kept]:
             ROUNDS[kind](sites, number)
             sites.told.clear()
         done = rounds
-        yield _kept(sites, rounds)
+        yield _size(sites, rounds)
 
 
-def grows(kept: Sequence[Kept]) -> bool:
-    """Whether a site keeps more at the end than half-way. A few numbers more or less are no growth."""
+def grows(kept: Sequence[SiteSize]) -> bool:
+    """Whether a site is larger at the end than halfway, by more than the tolerance."""
     return kept[-1].bytes > kept[(len(kept) - 1) // 2].bytes + TOLERATED_BYTES
 
 
-def _kept(sites: DrivenSites, rounds: int) -> Kept:
+def _size(sites: DrivenSites, rounds: int) -> SiteSize:
     linked = sites.linked[ONE]
     parts = {name: len(pickle.dumps(part)) for name, part in (vars(linked) | vars(linked.site)).items()}
     del parts["site"]
-    return Kept(rounds=rounds, bytes=len(pickle.dumps(linked)), parts=parts)
+    return SiteSize(rounds=rounds, bytes=len(pickle.dumps(linked)), parts=parts)
 
 
 def _start(sites: DrivenSites, process: Address) -> None:

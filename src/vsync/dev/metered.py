@@ -1,7 +1,7 @@
 """Metered runs: simulations that count the messages between sites.
 
 All packets have the same latency. Each packet has a depth: the length of the longest chain of messages between sites
-that led to it since the meter was set. So the depth of a site when it delivers a multicast is the number of message
+that led to it since the meter was reset. So the depth of a site when it delivers a multicast is the number of message
 delays before the delivery.
 
 Paper: Birman and Joseph 1987, sections 3.1, 3.4 and 7 (the cost of the primitives).
@@ -9,18 +9,17 @@ Paper: Birman and Joseph 1987, sections 3.1, 3.4 and 7 (the cost of the primitiv
 
 from __future__ import annotations
 
-import heapq
 from collections import Counter, deque
-from collections.abc import Callable
+from random import Random
 from typing import Any
 
 from attrs import Factory, define, frozen
 
 from vsync.messages import Data, Payload
-from vsync.sim import moves
-from vsync.sim.moves import Move
+from vsync.sim.agenda import Agenda
+from vsync.sim.configuration import Configuration
 from vsync.sim.network import Network
-from vsync.sim.world import Line, Sent, TimerSet, World
+from vsync.sim.world import Line, World
 from vsync.types import Address
 from vsync.wire.codec import encode
 
@@ -37,7 +36,7 @@ class Delivered:
 
 @define
 class Meter:
-    """The counts since the meter was set.
+    """The counts since the meter was reset.
 
     ``messages`` and ``bytes`` are by kind of packet. ``ordering_bytes`` is the ordering information of the multicasts
     among them. ``installs`` lists the installs of site views as pairs of time and site.
@@ -59,12 +58,12 @@ class MeteredNetwork(Network):
         self.measuring_bytes = measuring_bytes
         self.meter = Meter()
         self.depths: Counter[Address] = Counter()
-        self.under_way: dict[tuple[Address, Address], deque[int]] = {}
+        self.in_flight: dict[tuple[Address, Address], deque[int]] = {}
         self._measured: tuple[Payload | None, int, int] = (None, 0, 0)  # the last packet, and its two sizes
 
     def send(self, source: Address, destination: Address, payload: Payload) -> None:
         super().send(source, destination, payload)
-        self.under_way.setdefault((source, destination), deque()).append(self.depths[source] + 1)
+        self.in_flight.setdefault((source, destination), deque()).append(self.depths[source] + 1)
         kind = type(payload).__name__
         self.meter.messages[kind] += 1
         if self.measuring_bytes:
@@ -81,86 +80,54 @@ class MeteredNetwork(Network):
         return self._measured[1:]
 
     def take(self, source: Address, destination: Address) -> Payload:
-        depth = self.under_way[source, destination].popleft()
+        depth = self.in_flight[source, destination].popleft()
         self.depths[destination] = max(self.depths[destination], depth)
         return super().take(source, destination)
 
     def deafen(self, site: Address) -> None:
         super().deafen(site)
-        for channel in [channel for channel in self.under_way if channel[1] == site]:
-            del self.under_way[channel]
+        for channel in [channel for channel in self.in_flight if channel[1] == site]:
+            del self.in_flight[channel]
 
     def shorten(self, source: Address, destination: Address, packets: int) -> None:
         super().shorten(source, destination, packets)
         kept = self.waiting(source, destination)
-        depths = self.under_way.get((source, destination), deque())
+        depths = self.in_flight.get((source, destination), deque())
         while len(depths) > kept:
             depths.pop()
 
 
-class MeteredRun:
+class MeteredRun(Agenda):
     """A simulation whose packets all take ``latency_ms``, and whose timers fire as late as possible.
 
-    Arguments: the latency in virtual milliseconds; whether to count bytes, too, which is slower.
+    With ``measuring_bytes`` it counts bytes, too, which is slower.
     """
 
     def __init__(self, *, latency_ms: int = 10, measuring_bytes: bool = True) -> None:
+        world = World(recording=False, on_line=self._observe)
+        super().__init__(world, Configuration(latency_ms_max=latency_ms), Random(0), Counter())
         self.latency_ms = latency_ms
-        self.network = MeteredNetwork(measuring_bytes)
-        self.world = World(recording=False, on_line=self._line)
-        self.world.network = self.network
-        self.now_ms = 0
-        self.agenda: list[tuple[int, int, Callable[[], Move | None]]] = []
-        self.entries = 0
+        self.network = world.network = MeteredNetwork(measuring_bytes)
 
     @property
     def meter(self) -> Meter:
-        """The counts since the meter was set."""
+        """The counts since the meter was reset."""
         return self.network.meter
 
-    def set_meter(self) -> None:
+    def reset_meter(self) -> None:
         """Reset all counts and depths to zero."""
         self.network.meter = Meter()
         self.network.depths.clear()
 
-    def make(self, move: Move) -> None:
-        """Make a move now."""
-        for news in self.world.make(move, at_ms=self.now_ms):
-            match news:
-                case Sent(source=source, destination=destination):
-                    self._at(self.now_ms + self.latency_ms, self._arrival(source, destination))
-                case TimerSet(owner=owner, timer=timer):
-                    fire = moves.Fire(owner=owner, timer=timer.timer)
-                    self._at(self.now_ms + timer.max_ms, self._firing(fire))
-                case _:
-                    raise AssertionError(f"no state is transferred in a metered run; {news} came")
+    def settle(self) -> None:
+        """Run until nothing is left to happen."""
+        while self.entries:
+            self.go_on(self.entries[0][0])
 
-    def run(self, until_ms: int | None = None) -> None:
-        """Run until this time, or until nothing is left to happen."""
-        while self.agenda and (until_ms is None or self.agenda[0][0] <= until_ms):
-            time_ms, _, due = heapq.heappop(self.agenda)
-            self.now_ms = time_ms
-            if (move := due()) is not None:
-                self.make(move)
-        self.now_ms = max(self.now_ms, until_ms or 0)
+    def _between(self, least: int, most: int) -> int:
+        return most
 
-    # -- Helpers --------------------------------------------------------------------------------
-
-    def _at(self, time_ms: int, due: Callable[[], Move | None]) -> None:
-        self.entries += 1
-        heapq.heappush(self.agenda, (time_ms, self.entries, due))
-
-    def _arrival(self, source: Address, destination: Address) -> Callable[[], Move | None]:
-        def due() -> Move | None:
-            there = self.network.waiting(source, destination)
-            return moves.Arrive(source=source, destination=destination) if there else None
-
-        return due
-
-    def _firing(self, fire: moves.Fire) -> Callable[[], Move | None]:
-        return lambda: fire if (fire.owner, fire.timer) in self.world.timers else None
-
-    def _line(self, line: Line) -> None:
+    def _observe(self, line: Line) -> None:
         event: Any = line.get("event")
         if event == "deliver":
             depth = self.network.depths[Address.parse(line["process"]).at]

@@ -1,6 +1,6 @@
 """The code follows paths through TLC's state graph of the specification, and is compared in each state.
 
-Here a few of each model; `vsync paths` runs all of them.
+These tests run a few paths of each model; `vsync dev paths` runs all of them.
 
 Spec: Paths*.
 """
@@ -45,6 +45,8 @@ def few(name: str) -> Schedules:
     return schedules_of(MODELS[name], FEW)
 
 
+@pytest.mark.java
+@pytest.mark.slow
 @pytest.mark.parametrize("name", QUICK)
 def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     """In every state of a path, the variables and the possible steps are those of the specification."""
@@ -53,6 +55,8 @@ def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
     assert first_difference(schedules) is None
 
 
+@pytest.mark.java
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mutant", "model", "specified", "implemented"),
     [
@@ -61,7 +65,7 @@ def test_the_machines_follow_the_paths_of_the_specification(name: str) -> None:
         ("forgets_views_that_others_lack", "PathsSiteViewsJoin", "also Install(", "also Install and Forget("),
     ],
 )
-def test_a_mutant_is_found_out_by_what_it_offers(mutant: str, model: str, specified: str, implemented: str) -> None:
+def test_a_mutant_is_found_by_what_it_offers(mutant: str, model: str, specified: str, implemented: str) -> None:
     """A mutant that would act too early is found by its possible steps, before it takes one."""
     found = killed_by(MUTANTS[mutant], [few(model)])
     assert found is not None
@@ -70,6 +74,8 @@ def test_a_mutant_is_found_out_by_what_it_offers(mutant: str, model: str, specif
     assert found.difference.implemented.startswith(implemented)
 
 
+@pytest.mark.java
+@pytest.mark.slow
 def test_a_difference_names_the_step_the_variable_and_both_values(monkeypatch: pytest.MonkeyPatch) -> None:
     """If a mutant forgets that it has confirmed a view, the report names the variable `readies` and the process."""
     confirm = FlushMachine.confirm
@@ -90,6 +96,7 @@ def test_a_difference_names_the_step_the_variable_and_both_values(monkeypatch: p
     assert f"step {found.difference.number}, Confirm({process}, 2): readies[{process}]: specification" in str(found)
 
 
+@pytest.mark.slow
 def test_mutants_are_those_of_the_machines() -> None:
     """A mutant is tried on the models of the module that it changes."""
     breaks = {name: {m.checks for m in models} for name, (_, models) in mutants_of(MODELS.values()).items()}
@@ -132,8 +139,8 @@ class Switch(Stage):
         return {"x": self.x}
 
 
-def test_what_schedules_begin_with_alike_is_compared_once(tmp_path: Path) -> None:
-    """A common beginning of paths is compared once; a difference after it is reported as a step of the whole path."""
+def test_a_common_prefix_is_compared_once(tmp_path: Path) -> None:
+    """A common prefix of paths is compared once; a difference after it is reported as a step of the whole path."""
     dump = tmp_path / "graph.dot"
     dump.write_text(DUMP)
     up, down = (("Up", "p1"), 1), (("Down", "p1"), 0)

@@ -42,19 +42,20 @@ def test_an_abcast_that_waits_for_nobody_is_noticed(monkeypatch: pytest.MonkeyPa
     assert before()["abcast", False] == 1
 
 
-def test_the_command_tells_and_draws(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.slow
+def test_the_command_reports_and_draws(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The JSON has both tables; the chart is valid, and has all sizes and values."""
     path = tmp_path / "growth.svg"
     assert main(["cost", "--json", "--sites", "8", "4", "-o", str(path)]) == 0
-    said = json.loads(capsys.readouterr().out)
-    assert [one["sites"] for one in said["growth"]] == [4, 8]
-    assert said["growth"][0]["messages"] < said["growth"][1]["messages"]
-    assert len(said["primitives"]) == 8
+    report = json.loads(capsys.readouterr().out)
+    assert [one["sites"] for one in report["growth"]] == [4, 8]
+    assert report["growth"][0]["messages"] < report["growth"][1]["messages"]
+    assert len(report["primitives"]) == 8
     texts = [text.text for text in ElementTree.parse(path).iter() if text.tag.endswith("text")]
     assert {"4", "8", "bytes per multicast"} <= set(texts)
 
 
 def test_a_size_without_a_majority_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
-    """Two sites are refused, because one of them cannot go on when the other crashes."""
+    """Two sites are refused, because one of them cannot continue when the other crashes."""
     assert main(["cost", "--sites", "2"]) == 2
     assert "at least 3 sites" in capsys.readouterr().err

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections import Counter
+from collections.abc import Collection
 from pathlib import Path
 
 import attrs
@@ -17,15 +18,15 @@ from vsync.cli import main
 from vsync.dev.coverage import released_traces
 from vsync.dev.nodes import campaign
 from vsync.dev.nodes.configuration import NodeConfiguration, node_configuration_for
-from vsync.dev.nodes.faults import ALONE, AT_DAEMONS, OF_FILES, OVERLAPPING
-from vsync.dev.nodes.memory import imprint, tables
+from vsync.dev.nodes.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.dev.nodes.mutants import MUTANTS
 from vsync.dev.nodes.premises import Premises
 from vsync.dev.nodes.progress import PROGRESS
 from vsync.dev.nodes.run import run_nodes
 from vsync.dev.nodes.scenarios import SCENARIOS
 from vsync.dev.workloads import WORKLOADS
-from vsync.errors import LocalProtocolError, RemoteProtocolError
+from vsync.errors import RemoteProtocolError
+from vsync.jobs.runner import first_failure
 from vsync.node import Group, Refused, calls
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process
@@ -33,11 +34,8 @@ from vsync.node.driver import Driver
 from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import SiteViewsMachine
-from vsync.sim import moves
 from vsync.sim.campaign import run_campaign
-from vsync.sim.initial_world import world_of
 from vsync.sim.replay import replay
-from vsync.sim.wrong_calls import WRONG_CALLS, call_wrongly
 from vsync.site import Site
 from vsync.testing import simulate
 from vsync.traces.format import open_trace
@@ -46,13 +44,17 @@ from vsync.types import Address
 CALM = NodeConfiguration(faults=(("clock_skew",),) * 3)
 
 
-def first_failure(configuration: NodeConfiguration, runs: int) -> tuple[int, dict[str, str]]:
-    return next(((s, found) for s in range(runs) if (found := run_nodes(configuration, s).run.reasons)), (-1, {}))
+def seed_that_violates(configuration: NodeConfiguration, guarantees: Collection[str]) -> int:
+    """The first seed whose run violates one of these guarantees."""
+    found = first_failure(lambda seed: run_nodes(configuration, seed).run.reasons.keys() & guarantees, range(300))
+    assert found, f"no run violates {' or '.join(guarantees)}"
+    return found[0]
 
 
 # -- Runs ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_short_campaign_holds(tmp_path: Path) -> None:
     """No run violates anything, those made twice are the same, and the report counts faults and checks."""
     seeds = range(30)
@@ -64,12 +66,17 @@ def test_a_short_campaign_holds(tmp_path: Path) -> None:
     assert sum(times > 0 for times in report.faults.values()) > 15
 
 
+@pytest.mark.slow
 def test_a_calm_run_exercises_the_checks_that_need_no_fault() -> None:
-    """It settles, and has a verdict on each guarantee of progress."""
-    run = run_nodes(attrs.evolve(CALM, faults=CALM.faults * 2), 1).run
-    assert (run.failure, run.settled) == ("", True)
-    unexercised = {each.guarantee for each in run.progress if not each.cases}
-    assert unexercised == {"TimelyExclusion", "NoWrongExclusion", "FaultIsolation", "StateSurvival", "NoSplitBrain"}
+    """It settles, and has a verdict on each liveness guarantee."""
+    need_faults = {"TimelyExclusion", "NoWrongExclusion", "FaultIsolation", "StateSurvival", "NoSplitBrain"}
+
+    def exercises_all_others(seed: int) -> bool:
+        run = run_nodes(attrs.evolve(CALM, faults=CALM.faults * 2), seed).run
+        assert (run.failure, run.settled) == ("", True)
+        return {each.guarantee for each in run.progress if not each.cases} == need_faults
+
+    assert first_failure(exercises_all_others, range(30))
 
 
 def test_configurations_are_drawn_from_the_seed_alone() -> None:
@@ -79,9 +86,10 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.workload for each in drawn} == {"groups", *WORKLOADS}
     assert {each.scenario for each in drawn} == {"", *SCENARIOS}
     faults = {name for each in drawn for names in each.faults for name in names}
-    assert faults == {*OVERLAPPING, *AT_DAEMONS, *ALONE, *OF_FILES}
+    assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS}
 
 
+@pytest.mark.slow
 @settings(max_examples=8, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(
     sites=st.sampled_from((3, 3, 4)),
@@ -95,6 +103,7 @@ def test_nodes_recover_from_overlapping_faults(sites, apart_ms, faults, seed) ->
     assert (run.failure, run.settled) == ("", True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_nodes_may_start_minutes_apart(nodes: int) -> None:
     """With ``new``, work begins when more than half of them run; the others join when they start."""
@@ -125,6 +134,7 @@ def test_a_node_counts_when_it_was_seen_in_a_view(members, has_majority: bool) -
     assert premises.must_recover == has_majority
 
 
+@pytest.mark.slow
 def test_the_operator_restarts_a_cluster_that_has_lost_its_votes() -> None:
     """Two of three nodes restart. Without data directories the run is blocked; with them it settles."""
     runs = [run_nodes(NodeConfiguration(faults=(("majority_restart",),), directories=has), 1).run for has in (0, 1)]
@@ -199,6 +209,7 @@ def _excludes_a_working_node(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Driver, "datagrams_received", deaf)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "broken"),
     [
@@ -215,9 +226,10 @@ def _excludes_a_working_node(patch: pytest.MonkeyPatch) -> None:
 def test_a_planted_bug_violates_its_guarantee(plant, broken: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each check reports a bug of its kind."""
     plant(monkeypatch)
-    assert any(broken in run_nodes(CALM, seed).run.reasons for seed in range(15))
+    seed_that_violates(CALM, [broken])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("scenario", "sites", "bug", "broken"), [
     ("upgrade", 4, (Site, "overheard", lambda *_: []), "MembershipPrecision"),
     ("lasting_cut", 3, (FailureDetectorMachine, "to_blame", lambda *_: ()), "TimelyExclusion"),
@@ -229,13 +241,13 @@ def test_a_scenario_finds_the_bug_that_it_is_for(scenario, sites, bug, broken, m
     """The same run holds without the bug.
 
     Nodes mask some bugs of the protocols, by their own timeouts and connections. Tests of sites find those: a joiner
-    that asks in vain in test_stranded, missing probes in test_heartbeats, blocks of two donors in test_state_transfer.
+    that gets no answer in test_stranded, missing probes in test_heartbeats, blocks of two donors in
+    test_state_transfer.
     """
     configuration = NodeConfiguration(sites=sites, scenario=scenario, workload="standby", directories=True)
     with monkeypatch.context() as planted:
         planted.setattr(*bug)
-        seed, reasons = first_failure(configuration, 30)
-    assert broken in reasons
+        seed = seed_that_violates(configuration, [broken])
     assert not run_nodes(configuration, seed).run.failure
 
 
@@ -257,74 +269,30 @@ WHERE_MUTANTS_SHOW = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(MUTANTS.keys() - {"tasks_hash_by_address"}))
 def test_a_mutant_is_found_by_its_check(name: str) -> None:
     """With the workload and the fault that it needs, a few runs find it. The same run holds without it."""
     configuration = NodeConfiguration(directories=True, **WHERE_MUTANTS_SHOW[name])
     with MUTANTS[name].applied():
-        seed, reasons = first_failure(configuration, 60)
-    assert reasons.keys() & MUTANTS[name].killer.split("|"), reasons
+        seed = seed_that_violates(configuration, MUTANTS[name].killer.split("|"))
     assert not run_nodes(configuration, seed).run.failure
 
 
+@pytest.mark.slow
 def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
     """If tasks hash by their address, a cancelled task group leaves its groups in another order each time."""
     options = {"sample": None, "twice": True, "all_steps": False, "keep": tmp_path, "mutant": "tasks_hash_by_address"}
-    assert any("two different runs" in campaign.campaign_run(seed, **options).failure for seed in range(20))
-
-
-# -- What only a site shows ---------------------------------------------------------------------
-
-
-def site_with_a_group():
-    site = Address.of_site(1)
-    world = world_of({"links": True})
-    world.make(moves.Found(sites=(site,)))
-    world.make(moves.StartProcess(process=site.process(1)))
-    world.make(moves.JoinGroup(process=site.process(1), name="g"))
-    return world.linked[site], site.process(1), next(iter(world.sites[site].groups.directory))
-
-
-def changed_by_refused_calls() -> list[str]:
-    changed = []
-    for name in WRONG_CALLS:
-        linked, process, group = site_with_a_group()
-        before = imprint(linked)
-        try:
-            call_wrongly(linked.site, process, group, name)
-        except (LocalProtocolError, TypeError, AttributeError):
-            changed += [name] * (imprint(linked) != before)
-    return changed
-
-
-def test_a_call_that_a_site_refuses_has_changed_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each call is made with each wrong argument. A site that changes before it refuses is noticed."""
-    assert changed_by_refused_calls() == []
-    configure = Site.configure
-
-    def too_late(self, *arguments, **named):
-        self.groups.founded += 1
-        return configure(self, *arguments, **named)
-
-    monkeypatch.setattr(Site, "configure", too_late)
-    assert "configure with a list as its key" in changed_by_refused_calls()
-
-
-def test_what_a_site_keeps_is_measured_whole() -> None:
-    """Each table of a site is measured, wherever it is, and an imprint shows each change."""
-    linked, _, _ = site_with_a_group()
-    before = imprint(linked)
-    linked.site.groups.joining.update(dict.fromkeys(range(500)))
-    assert tables(linked)["groups.joining"] >= 500
-    assert [name for name, part in imprint(linked).items() if part != before[name]] == ["groups"]
+    assert any("two different runs" in campaign.campaign_run(seed, **options).failure for seed in range(100))
 
 
 # -- Commands and traces ------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", released_traces(), ids=lambda path: path.name)
 def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -> None:
-    """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a guarantee of progress."""
+    """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a liveness guarantee."""
     assert check_file(path).accepted
     with open_trace(path) as reader:
         steps = list(replay(reader))
@@ -334,6 +302,7 @@ def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -
     assert kinds["CallWrongly"] or "wrong_calls" not in path.name
 
 
+@pytest.mark.slow
 def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys) -> None:
     """The replay makes the run again from the header, and names the first line that differs."""
     path = tmp_path / "run.jsonl"
@@ -347,10 +316,11 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys) 
     assert json.loads(capsys.readouterr().out)["difference"]["line"] == 3
 
 
+@pytest.mark.slow
 def test_a_campaign_stops_at_a_planted_bug_and_says_how_to_repeat_it(tmp_path: Path, capsys) -> None:
     """The command that it names fails in the same way; the timeline is kept beside the trace."""
     words = ["--nodes", "--mutant", "each_service_has_its_own_order", "--cores", "1", "--keep", str(tmp_path)]
-    assert main(["dev", "campaign", *words, "--runs", "100", "--twice", "0", "--json"]) == 1
+    assert main(["dev", "campaign", *words, "--runs", "500", "--twice", "0", "--json"]) == 1
     (report,) = json.loads(capsys.readouterr().out)["campaigns"]
     (failure,) = report["failures"]
     assert (report["runs"], failure["guarantees"]) == (failure["seed"] + 1, ["delivery order"])

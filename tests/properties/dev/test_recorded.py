@@ -17,6 +17,7 @@ from vsync.locate import traces_directory
 OLD = sorted((Path(__file__).parent / "recorded_by_version_1").glob("*.jsonl"))
 
 
+@pytest.mark.slow
 def test_the_files_are_what_the_recipes_make() -> None:
     """Each recorded trace in the tree is, byte for byte, what its recipe gives."""
     states = {file: state_of(traces_directory(), recipe) for file, recipe in recipes().items()}
@@ -30,7 +31,7 @@ def test_each_recorded_trace_has_its_recipe() -> None:
     assert {path.relative_to(traces_directory()).as_posix() for path in recorded} == set(recipes())
 
 
-def test_a_file_that_differs_is_written_anew(tmp_path: Path) -> None:
+def test_a_file_that_differs_is_written_again(tmp_path: Path) -> None:
     """A recipe notices a missing file and one that differs, and writes it."""
     run = RUNS["site_views/coordinator_crashes"]
     assert state_of(tmp_path, run) == "missing"
@@ -51,19 +52,21 @@ def test_a_change_without_its_place_is_an_error() -> None:
 def test_the_command_compares_and_knows_its_traces(capsys: pytest.CaptureFixture[str]) -> None:
     """The command compares the traces that are named, and refuses a name that it does not know."""
     assert main(["dev", "recorded", "site_views"]) == 0
-    assert "as their recipes make them" in capsys.readouterr().out
+    assert "up to date" in capsys.readouterr().out
     assert main(["dev", "recorded", "site_view"]) != 0
-    assert "did you mean site_views?" in capsys.readouterr().err
+    assert "Did you mean site_views?" in capsys.readouterr().err
 
 
-def test_of_an_older_version_the_service_events_are_judged() -> None:
-    """In traces that version 1 of the protocols recorded, TLC judges the service events, and no steps.
+@pytest.mark.java
+@pytest.mark.slow
+def test_only_service_events_of_an_older_version_are_checked() -> None:
+    """In traces that version 1 of the protocols recorded, TLC checks the service events, and no steps.
 
     In one of them a member joins, and is the only one left before the others have installed the view with it.
     """
-    judged = check_by_spec(OLD, cores=1)
+    results = check_by_spec(OLD, cores=1)
     assert len(OLD) == 3
-    for path, each in zip(OLD, judged, strict=True):
+    for path, each in zip(OLD, results, strict=True):
         broken = {name for _, name in each.service.first_events}
         assert broken == ({"PrimaryComponentMembership"} if path.stem == "coordinator_crashes" else set())
         assert each.protocol is None

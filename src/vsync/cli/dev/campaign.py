@@ -52,6 +52,11 @@ DESCRIPTION = (
     "partitions, packet loss. Every run is checked, and the traces of failing runs are kept."
 )
 EXAMPLES = ("vsync dev campaign --runs 200", "vsync dev campaign --runs 200 --sample 20")
+EXIT_CODES = {
+    0: "every run passed",
+    1: "a run failed, or TLC and the checker disagree",
+    2: "the campaign is incomplete, or invalid input",
+}
 RUNS = 1000
 TWICE = 50
 KEEP = Path("vsync-failures")
@@ -104,7 +109,11 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
     add_campaign_arguments(command, runs=RUNS, sample=0)
     command.add_argument(
-        "--twice", type=at_least(0), default=TWICE, metavar="N", help=f"make every N-th run twice, 0 for none ({TWICE})"
+        "--twice",
+        type=at_least(0),
+        default=TWICE,
+        metavar="N",
+        help=f"make every N-th run twice, 0 for none (default: {TWICE})",
     )
     command.add_argument("--dask", default="", metavar="ADDRESS", help="have the workers of this Dask scheduler run it")
     command.add_argument("--all-steps", action="store_true", help="record steps of links and failure detectors, too")
@@ -115,19 +124,23 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 
 def add_campaign_arguments(command: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
     """Declares what every campaign needs, with these defaults."""
-    command.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs ({runs})")
+    command.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs (default: {runs})")
     command.add_argument(
         "--sample",
         type=at_least(0),
         default=sample,
         metavar="N",
-        help=f"how many of them TLC checks, too ({sample})",
+        help=f"how many of them TLC checks, too (default: {sample})",
     )
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (0)")
+    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (default: 0)")
     command.add_argument(
-        "--keep", type=Path, default=KEEP, metavar="DIR", help=f"the directory for traces of failing runs ({KEEP})"
+        "--keep",
+        type=Path,
+        default=KEEP,
+        metavar="DIR",
+        help=f"the directory for traces of failing runs (default: {KEEP})",
     )
-    command.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (all)")
+    command.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (default: all)")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

@@ -28,6 +28,9 @@ DESCRIPTION = (
     "Count in simulated runs how many messages between sites each kind of multicast takes, and measure how messages, "
     "bytes and the time of a view change grow with the number of sites."
 )
+EXIT_CODES = {
+    0: "the cost was measured",
+}
 SIZES = (4, 8, 16, 32, 64)
 
 
@@ -38,7 +41,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         type=positive,
         nargs="+",
         metavar="N",
-        help=f"the numbers of sites to measure ({' '.join(map(str, SIZES))})",
+        help=f"the numbers of sites to measure (default: {' '.join(map(str, SIZES))})",
     )
     command.add_argument(
         "--no-growth", action="store_true", help="only count the messages of each kind of multicast (one second)"
@@ -55,9 +58,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return _table1(terminal)
     sizes = () if arguments.no_growth else tuple(sorted(set(arguments.sites or SIZES)))
     if sizes and sizes[0] < 3:
-        raise InputError(f"expected systems of at least 3 sites, so that a majority outlives a crash; came {sizes[0]}")
+        raise InputError(f"--sites {sizes[0]} is too few: a majority survives a crash only with at least 3 sites")
     if arguments.output and len(sizes) < 2:
-        raise InputError("expected at least two sizes to draw how cost grows: name them with --sites")
+        raise InputError("a chart needs at least two sizes: name them with --sites")
     each = list(primitives())
     terminal.show(_primitives_table(each))
     grown = []
@@ -68,13 +71,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if grown:
         terminal.show(_growth_table(grown))
     if arguments.output:
-        write_whole(arguments.output, drawn(grown))
+        write_whole(arguments.output, growth_chart(grown))
         terminal.say(f"The growth is drawn in {arguments.output}.")
     fields = {"primitives": [one.as_json() for one in each], "growth": [one.as_json() for one in grown]}
     return Outcome(exit=Exit.HOLDS, fields=fields)
 
 
-def drawn(grown: list[Growth]) -> str:
+def growth_chart(grown: list[Growth]) -> str:
     """Returns the chart of these systems, as SVG."""
     latency_ms = grown[0].latency_ms
     return chart(
@@ -114,7 +117,7 @@ def _primitives_table(each: list[PrimitiveCost]) -> Table:
 
 
 def _growth_table(grown: list[Growth]) -> Table:
-    table = Table(title="Growth: groups of eight that overlap, multicasts that follow upon each other")
+    table = Table(title="Growth: groups of eight that overlap, back-to-back multicasts")
     for title in (
         "sites", "messages", "for stability", "bytes", "ordering bytes", "carried", "group change",
         "view: messages", "view: ms", "heartbeats",

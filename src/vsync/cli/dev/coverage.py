@@ -35,15 +35,24 @@ DESCRIPTION = (
     "no run reaches, and the expressions of the specification that TLC never evaluates for their traces. "
     "coverage.toml must explain each of them."
 )
+EXIT_CODES = {
+    0: "everything is covered or explained",
+    1: "there is a gap or an outdated explanation",
+    2: "TLC rejected a trace, or invalid input",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    command.add_argument("--runs", type=positive, metavar="N", help="how many seeded runs (until no gap is left)")
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the first seed (0)")
-    command.add_argument("--sample", type=int, default=0, metavar="N", help="how many of the runs TLC checks, too (0)")
+    command.add_argument(
+        "--runs", type=positive, metavar="N", help="how many seeded runs (default: until no gap is left)"
+    )
+    command.add_argument("--seed", type=int, default=0, metavar="N", help="the first seed (default: 0)")
+    command.add_argument(
+        "--sample", type=int, default=0, metavar="N", help="how many of the runs TLC checks, too (default: 0)"
+    )
     command.add_argument("--explained", action="store_true", help="also list the gaps that coverage.toml explains")
-    command.add_argument("--cores", type=positive, help="how many cores TLC may use (all)")
+    command.add_argument("--cores", type=positive, help="how many cores TLC may use (default: all)")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

@@ -32,12 +32,19 @@ DESCRIPTION = (
     "The others must soon continue, all must have the same state, their traces must keep every guarantee, and "
     "the client histories must pass their checks."
 )
+EXIT_CODES = {
+    0: "nothing was violated",
+    1: "a check failed, or recovery from a fault took too long",
+    2: "the nodes could not be run, or invalid input",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    command.add_argument("--faults", type=positive, default=20, metavar="N", help="how many faults (20)")
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed from which they are drawn (0)")
+    command.add_argument("--faults", type=positive, default=20, metavar="N", help="how many faults (default: 20)")
+    command.add_argument(
+        "--seed", type=int, default=0, metavar="N", help="the seed from which they are drawn (default: 0)"
+    )
     command.add_argument(
         "--network",
         action="store_true",
@@ -83,7 +90,7 @@ def _open_network(
 
 
 def _show(report: Report, terminal: Terminal) -> None:
-    table = Table("fault", "times", "median", "longest", title="For how long the others read nothing")
+    table = Table("fault", "times", "median", "longest", title="Delivery gap at the other nodes")
     for kind, gaps in sorted(report.gaps.items()):
         table.add_row(kind, str(len(gaps)), f"{1000 * statistics.median(gaps):,.0f} ms", f"{1000 * max(gaps):,.0f} ms")
     operations = sum(count for counts in report.operations.values() for count in counts.values())

@@ -3,8 +3,7 @@
     vsync dev fuzz --inputs 1000000 --seed 1
 
 An input follows from seed and number alone: `--first N --inputs 1` repeats a finding. `--planted BUG` breaks the
-decoder first, in one of the ways of `vsync.dev.fuzz.planted`, to see that it is found. Exit code 2 also means that a
-decoder has refused everything or accepted everything.
+decoder first, in one of the ways of `vsync.dev.fuzz.planted`, to see that it is found.
 
 JSON: `inputs` (how many were given: it stops after 100 findings), `seed`, `first`, `planted`, `seconds`, `accepted`,
 `refused`, `findings` (how many by symptom, and the first ones with decoder, number, way, symptom, sentence and input in
@@ -14,33 +13,42 @@ one byte of an input of at least 1 kB, and in all).
 
 import argparse
 import contextlib
-from collections.abc import Callable
 from typing import Any
 
 from rich.table import Table
 from rich.text import Text
 
+from vsync.cli.options import at_least
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.dev.fuzz.fuzzer import STEP, TIMEOUT_MS, Finding, Report, fuzz
 from vsync.dev.fuzz.planted import BUGS
 
 DESCRIPTION = "Give the decoders of messages and packets random and mutated inputs."
+EXIT_CODES = {
+    0: "no input exposed a bug",
+    1: "an input exposed a bug",
+    2: "a decoder accepted all inputs or refused all, or invalid input",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    command.add_argument("--inputs", type=_at_least(1), default=100_000, metavar="N", help="how many inputs (100000)")
     command.add_argument(
-        "--seed", type=_at_least(0), default=1, metavar="N", help="the seed of the random generator (1)"
+        "--inputs", type=at_least(1), default=100_000, metavar="N", help="how many inputs (default: 100000)"
     )
-    command.add_argument("--first", type=_at_least(0), default=0, metavar="N", help="number of the first input (0)")
+    command.add_argument(
+        "--seed", type=at_least(0), default=1, metavar="N", help="the seed of the random generator (default: 1)"
+    )
+    command.add_argument(
+        "--first", type=at_least(0), default=0, metavar="N", help="number of the first input (default: 0)"
+    )
     command.add_argument(
         "--timeout-ms",
-        type=_at_least(1),
+        type=at_least(1),
         default=TIMEOUT_MS,
         metavar="N",
-        help=f"time limit for an input ({TIMEOUT_MS})",
+        help=f"time limit for an input (default: {TIMEOUT_MS})",
     )
     command.add_argument(
         "--planted", choices=sorted(BUGS), metavar="BUG", help=f"plant a bug in the decoder: {', '.join(sorted(BUGS))}"
@@ -52,7 +60,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     planted = BUGS[arguments.planted].applied() if arguments.planted else contextlib.nullcontext()
     with planted, terminal.progress("inputs", arguments.inputs) as meter:
 
-        def tell(done: int, findings: int) -> None:
+        def advance(done: int, findings: int) -> None:
             meter.advance(STEP)
             meter.note(f"{findings} findings" if findings else "")
 
@@ -61,7 +69,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             arguments.seed,
             first=arguments.first,
             timeout_ms=arguments.timeout_ms,
-            on_progress=tell,
+            on_progress=advance,
         )
     outcome = _outcome(arguments, report)
     terminal.show(_table(report))
@@ -71,27 +79,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return outcome
 
 
-def _at_least(least: int) -> Callable[[str], int]:
-    def number(text: str) -> int:
-        try:
-            value = int(text)
-        except ValueError:
-            value = least - 1
-        if value < least:
-            raise argparse.ArgumentTypeError(f"expected a number from {least}, but {text!r} came")
-        return value
-
-    return number
-
-
 def _outcome(arguments: argparse.Namespace, report: Report) -> Outcome:
-    silent = report.one_sided
+    one_sided = report.one_sided
     error = None
     if report.found:
         verdict = Exit.VIOLATED
-    elif silent:
+    elif one_sided:
         verdict = Exit.NOT_CHECKED
-        error = f"expected inputs of each verdict, but {', '.join(silent)} gave one only: take more inputs"
+        error = f"{', '.join(one_sided)} accepted all inputs or refused all: use more --inputs"
     else:
         verdict = Exit.HOLDS
     return Outcome(exit=verdict, error=error, fields=_as_json(arguments, report))
@@ -118,7 +113,7 @@ def _as_json(arguments: argparse.Namespace, report: Report) -> dict[str, Any]:
 
 
 def _table(report: Report) -> Table:
-    table = Table("Decoder", "Way")
+    table = Table("Decoder", "Mutation")
     table.add_column("Accepted", justify="right")
     table.add_column("Refused", justify="right")
     for name, how in dict.fromkeys((name, how) for name, how, _ in sorted(report.verdicts)):
@@ -141,9 +136,9 @@ def _last_line(report: Report, outcome: Outcome) -> Text:
         f"{report.inputs} inputs, {report.count(accepted=True)} accepted, {report.count(accepted=False)} refused, "
         f"{found} findings, "
         f"{report.seconds:.0f} s, slowest {report.slowest_ms:.0f} ms, "
-        f"at most {report.memory_per_byte:.0f} bytes of memory a byte"
+        f"at most {report.memory_per_byte:.0f} bytes of memory per input byte"
     )
     if outcome.exit is Exit.HOLDS:
         return Text(f"HOLDS: {sums}.", style="bold green")
     reason = outcome.error or ", ".join(f"{symptom} {count} times" for symptom, count in sorted(report.found.items()))
-    return Text(f"{outcome.exit.verdict.upper()}: {reason} ({sums}).", style="bold red")
+    return Text(f"{outcome.exit.name.replace('_', ' ')}: {reason} ({sums}).", style="bold red")

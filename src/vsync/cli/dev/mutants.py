@@ -33,8 +33,7 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.models import add_spec_directory, checked, exit_of
-from vsync.cli.models import chosen as chosen_models
+from vsync.cli.models import add_spec_directory, check_models, exit_of, select_models
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
@@ -54,6 +53,11 @@ DESCRIPTION = (
     "Plant bugs in the code and run it with seeded faults; plant bugs in the specification and check its models. Show "
     "which check finds each bug. All bugs are tried, or those that you name."
 )
+EXIT_CODES = {
+    0: "every mutant is killed, or survives for a known reason",
+    1: "a mutant has an unexpected result, or the matrix is outdated",
+    2: "TLC or a state machine gave no verdict, or invalid input",
+}
 
 UNFINISHED = "vsync-mutants.json"
 """Where `--write` keeps its results so far, in the working directory."""
@@ -75,9 +79,13 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("--spec", action="store_true", help="mutants of the specification only")
     command.add_argument("--full", action="store_true", help="include the slow models")
     command.add_argument(
-        "--runs", type=positive, default=RUNS, metavar="N", help=f"the largest number of runs for each mutant ({RUNS})"
+        "--runs",
+        type=positive,
+        default=RUNS,
+        metavar="N",
+        help=f"the largest number of runs for each mutant (default: {RUNS})",
     )
-    command.add_argument("--seed", type=int, default=1, metavar="N", help="the seed of the first run (1)")
+    command.add_argument("--seed", type=int, default=1, metavar="N", help="the seed of the first run (default: 1)")
     command.add_argument(
         "--all-checks", "--all-judges", action="store_true", help="try every check, also after one has found the bug"
     )
@@ -87,7 +95,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("--resume", action="store_true", help="continue an interrupted run")
     command.add_argument("--write", action="store_true", help="store the results in the matrix that the tests use")
     command.add_argument("--hints", action="store_true", help="only renew the seeds that the tests try first")
-    command.add_argument("--cores", type=positive, help="how many cores to use (all)")
+    command.add_argument("--cores", type=positive, help="how many cores to use (default: all)")
     add_spec_directory(command)
 
 
@@ -103,7 +111,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         return _renew_hints(mutants, _cores(arguments), terminal)
     began = time.monotonic()
     found = _search_all(mutants, arguments, terminal)
-    results = checked(models, terminal, cores=arguments.cores) if models else []
+    results = check_models(models, terminal, cores=arguments.cores) if models else []
     rows = {each.mutant: Row.of(each) for each in found}
     killers = only_killers.found(rows)
     if mutants:
@@ -140,7 +148,7 @@ def _selected(arguments: argparse.Namespace) -> tuple[list[Mutant], list[Model]]
     of_code = [name for name in arguments.name if name in known]
     mutants = chosen(of_code) if of_code or not arguments.name else []
     full = arguments.full or bool(arguments.name)
-    _, every = chosen_models(arguments.spec_directory, (), full=full)
+    _, every = select_models(arguments.spec_directory, (), full=full)
     of_spec = {name for model in every for name in (model.name, model.checks)}
     for name in arguments.name:
         if name not in known | of_spec:

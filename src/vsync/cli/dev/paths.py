@@ -2,11 +2,8 @@
 
 TLC computes the state graph of each model. The command chooses *schedules*, lists of actions that together take every
 step of the graph, and runs them on the code, one action at a time. After each action, every variable of the
-specification and every packet under way must have TLC's value, and the code must offer exactly the steps that the
+specification and every packet in flight must have TLC's value, and the code must offer exactly the steps that the
 specification allows. With `--mutants`, the schedules also run on code with planted bugs, those of `vsync.dev.mutants`.
-
-The verdict is "violated" if a schedule differs, if a mutant survives all schedules without a known reason, or if one is
-found that has such a reason. It is "not judged" if TLC cannot explore a model.
 
 JSON: `models`, a list of objects: `model`, `checks`, `note`, `states`, `edges`, `covered` (edges that the
 schedules take), `schedules`, `steps`, `seconds`, and `difference`, null or an object with `schedule`, `step` (a
@@ -31,7 +28,15 @@ from vsync.cli.layout import counted
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
-from vsync.dev.paths.conformance import UNSEEN, Found, Schedules, first_difference, killed_by, mutants_of, schedules_of
+from vsync.dev.paths.conformance import (
+    UNSEEN,
+    Divergence,
+    Schedules,
+    first_difference,
+    killed_by,
+    mutants_of,
+    schedules_of,
+)
 from vsync.dev.paths.models import MODELS, PathModel
 from vsync.dev.paths.stage import step_text
 from vsync.errors import InputError
@@ -40,14 +45,19 @@ DESCRIPTION = (
     "Let TLC compute the state graph of small models, run paths that cover it on the implementation, and compare each "
     "state. All models are used, or those that you name."
 )
+EXIT_CODES = {
+    0: "the code conforms",
+    1: "code and specification differ, or a mutant has an unexpected result",
+    2: "TLC could not explore a model, or invalid input",
+}
 
 
 @attrs.frozen(kw_only=True)
 class Result:
-    """What became of the schedules of a model."""
+    """The result of running the schedules of a model."""
 
     schedules: Schedules
-    found: Found | None
+    found: Divergence | None
     seconds: float
 
 
@@ -56,13 +66,13 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("name", nargs="*", metavar="MODULE", help="a module, or a model")
     command.add_argument("--list", action="store_true", help="only list the models")
     command.add_argument("--mutants", action="store_true", help="also run the paths on code with planted bugs")
-    command.add_argument("--schedules", type=positive, metavar="N", help="at most N paths of each model (all)")
+    command.add_argument("--schedules", type=positive, metavar="N", help="at most N paths of each model (default: all)")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     refuse_beside(arguments, "--list", ["--mutants", "--schedules"], why="it runs no schedule")
-    models = chosen(arguments.name)
+    models = _selected(arguments.name)
     if arguments.list:
         table = Table("Model", "Checks", "Bounds")
         for model in models:
@@ -73,36 +83,36 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     results: list[Result] = []
     with terminal.progress("models", len(models)) as meter:
         for model in models:
-            results.append(_followed(model, arguments.schedules, meter))
+            results.append(_run_model(model, arguments.schedules, meter))
     terminal.show(_table(results), Text(_summary(results)))
     fields: dict[str, Any] = {"models": [_result_json(result) for result in results]}
     exits = [Exit.VIOLATED if result.found else Exit.HOLDS for result in results]
     if arguments.mutants and Exit.VIOLATED not in exits:
-        killed = _hunt(mutants, results, terminal)
-        wrong = (
+        killed = _run_mutants(mutants, results, terminal)
+        unexpected = (
             []
             if arguments.name or arguments.schedules
-            else [name for name in killed if not _as_known(name, killed[name])]
+            else [name for name in killed if not _as_expected(name, killed[name])]
         )
-        terminal.show(_mutants_table(killed), Text(_mutants_summary(killed, wrong)))
+        terminal.show(_mutants_table(killed), Text(_mutants_summary(killed, unexpected)))
         fields["mutants"] = [_mutant_json(name, mutants[name][1], found) for name, found in killed.items()]
-        exits.append(Exit.VIOLATED if wrong else Exit.HOLDS)
+        exits.append(Exit.VIOLATED if unexpected else Exit.HOLDS)
     return Outcome(exit=Exit.worst(exits), fields=fields)
 
 
-def chosen(names: Sequence[str]) -> list[PathModel]:
-    """Returns the models that are meant, all of them without names. Raises InputError for an unknown name."""
+def _selected(names: Sequence[str]) -> list[PathModel]:
+    """Returns the models that these names select, all of them without names. Raises InputError for an unknown name."""
     known = {model.name for model in MODELS.values()} | {model.checks for model in MODELS.values()}
     for name in names:
         if name not in known:
             near = difflib.get_close_matches(name, known, n=1)
-            hint = f"did you mean {near[0]}?" if near else f"choose from {', '.join(sorted(known))}"
-            raise InputError(f"expected a model for paths, or a module that has one, came {name!r}: {hint}")
+            hint = f"Did you mean {near[0]}?" if near else f"Choose from {', '.join(sorted(known))}."
+            raise InputError(f"unknown model or module {name!r}. {hint}")
     return [model for model in MODELS.values() if not names or {model.name, model.checks} & set(names)]
 
 
-def _followed(model: PathModel, limit: int | None, meter: Meter) -> Result:
-    """Has the schedules of a model made and run."""
+def _run_model(model: PathModel, limit: int | None, meter: Meter) -> Result:
+    """Makes and runs the schedules of a model."""
     started = time.monotonic()
     meter.note(f"{model.name}: TLC")
     schedules = schedules_of(model, limit)
@@ -112,10 +122,12 @@ def _followed(model: PathModel, limit: int | None, meter: Meter) -> Result:
     return result
 
 
-def _hunt(mutants: dict[str, Any], results: Iterable[Result], terminal: Terminal) -> dict[str, Found | None]:
-    """Returns for each mutant where the first schedule that finds it out differs."""
+def _run_mutants(
+    mutants: dict[str, Any], results: Iterable[Result], terminal: Terminal
+) -> dict[str, Divergence | None]:
+    """Returns for each mutant the first divergence that it causes, if any."""
     by_model = {result.schedules.model.name: result.schedules for result in results}
-    killed: dict[str, Found | None] = {}
+    killed: dict[str, Divergence | None] = {}
     with terminal.progress("mutants", len(mutants)) as meter:
         for name, (mutant, models) in mutants.items():
             meter.note(name)
@@ -124,8 +136,8 @@ def _hunt(mutants: dict[str, Any], results: Iterable[Result], terminal: Terminal
     return killed
 
 
-def _as_known(name: str, found: Found | None) -> bool:
-    """A mutant is killed, unless it is known to be out of reach."""
+def _as_expected(name: str, found: Divergence | None) -> bool:
+    """Whether a mutant is killed, or survives for a known reason."""
     return (found is None) == (name in UNSEEN)
 
 
@@ -144,13 +156,13 @@ def _table(results: Iterable[Result]) -> Table:
 
 def _summary(results: Sequence[Result]) -> str:
     total = sum(len(result.schedules.walks) for result in results)
-    wrong = [result.schedules.model.name for result in results if result.found]
-    if wrong:
-        return f"The implementation differs from the specification in {', '.join(wrong)}."
+    unexpected = [result.schedules.model.name for result in results if result.found]
+    if unexpected:
+        return f"The implementation differs from the specification in {', '.join(unexpected)}."
     return f"The implementation conforms to {counted(total, 'schedule')} of {counted(len(results), 'model')}."
 
 
-def _mutants_table(killed: dict[str, Found | None]) -> Table:
+def _mutants_table(killed: dict[str, Divergence | None]) -> Table:
     table = Table("Mutant", "Model", "Schedule", "Step", "Variable", "Specification", "Implementation")
     for name, found in killed.items():
         if found is None:
@@ -169,10 +181,10 @@ def _short(text: str) -> str:
     return text if len(text) <= 80 else f"{text[:77]}..."
 
 
-def _mutants_summary(killed: dict[str, Found | None], wrong: Sequence[str]) -> str:
+def _mutants_summary(killed: dict[str, Divergence | None], unexpected: Sequence[str]) -> str:
     dead = sum(found is not None for found in killed.values())
     text = f"{dead} of {len(killed)} mutants of these machines are killed."
-    return f"{text} Not as known: {', '.join(wrong)}." if wrong else text
+    return f"{text} Unexpected results: {', '.join(unexpected)}." if unexpected else text
 
 
 def _model_json(model: PathModel) -> dict[str, Any]:
@@ -192,7 +204,7 @@ def _result_json(result: Result) -> dict[str, Any]:
     }
 
 
-def _found_json(found: Found | None) -> dict[str, Any] | None:
+def _found_json(found: Divergence | None) -> dict[str, Any] | None:
     if found is None:
         return None
     difference = found.difference
@@ -206,7 +218,7 @@ def _found_json(found: Found | None) -> dict[str, Any] | None:
     }
 
 
-def _mutant_json(name: str, models: Iterable[PathModel], found: Found | None) -> dict[str, Any]:
+def _mutant_json(name: str, models: Iterable[PathModel], found: Divergence | None) -> dict[str, Any]:
     return {
         "mutant": name,
         "models": [model.name for model in models],

@@ -1,6 +1,6 @@
 """`vsync dev prove`: inductive invariants, checked by z3 for any number of processes, messages and views.
 
-Without names it checks all proofs. A proof is violated if z3 finds a counterexample, and not judged if z3 reaches its
+Without names it checks all proofs. A proof is violated if z3 finds a counterexample, and undecided if z3 reaches its
 bound first. `--planted` refutes the mistakes that are planted in each proof instead, each by the smallest
 counterexample to induction; the command fails if one is not refuted. Ctrl-C ends the command with the answers so far
 and exit code 2.
@@ -10,7 +10,7 @@ and `--planted` also `verdict`, `seconds`, `pairs` and `answers` (`kind`, `actio
 `steps`, `picture`); with `--planted` also `planted`, a list of `bug`, `refuted`, `action`, `broken`, `seconds` and
 `picture`, lines of text.
 
-z3 is imported only when the command runs, by `vsync.cli.dev.proved`.
+z3 is imported only when the command runs, by `vsync.cli.dev.proof_reports`.
 
 Spec: `spec/proofs/PR*.tla`.
 """
@@ -21,18 +21,23 @@ from importlib import import_module
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
-from vsync.jobs.interrupts import held_back, let_through
+from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 DESCRIPTION = (
     "Prove guarantees with z3 for any number of processes and messages: each action keeps each invariant, and the "
     "invariants imply the guarantee."
 )
 EXAMPLES = ("vsync dev prove total_order", "vsync dev prove --planted total_order")
+EXIT_CODES = {
+    0: "all proofs hold; with --planted, all mistakes are refuted",
+    1: "z3 found a counterexample",
+    2: "z3 gave no answer, a planted mistake was not refuted, or invalid input",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    command.add_argument("name", nargs="*", help="a proof (all)")
+    command.add_argument("name", nargs="*", help="a proof (default: all)")
     command.add_argument("--list", action="store_true", help="only describe the proofs, and what they leave out")
     command.add_argument("--planted", action="store_true", help="refute proofs with planted mistakes instead")
     command.add_argument("--all", action="store_true", help="also print counts, times and every counterexample")
@@ -44,16 +49,16 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--timeout",
         type=positive,
         metavar="SECONDS",
-        help="also bound the time for each question; the verdict then depends on the load of the machine",
+        help="also bound the time for each question; the verdict then depends on the load of the host",
     )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     for option in ("--list", "--write"):
-        refuse_beside(arguments, option, ["--all", "--effort"], why="z3 is asked nothing")
-    with held_back():  # code that uses z3 calls `let_through` where Ctrl-C is safe
-        proved = import_module("vsync.cli.dev.proved")
-        let_through()
-        outcome: Outcome = proved.run(arguments, terminal)
+        refuse_beside(arguments, option, ["--all", "--effort"], why="it does not run z3")
+    with deferred_signals():  # code that uses z3 calls `deliver_deferred` where Ctrl-C is safe
+        reports = import_module("vsync.cli.dev.proof_reports")
+        deliver_deferred()
+        outcome: Outcome = reports.run(arguments, terminal)
         return outcome

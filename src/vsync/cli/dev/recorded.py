@@ -1,8 +1,8 @@
-"""`vsync dev recorded`: makes the recorded traces anew, and compares them with the files or replaces these.
+"""`vsync dev recorded`: regenerates the recorded traces, and compares them with the files or replaces these.
 
 The recipes in `vsync.dev.recorded` make the traces in `traces/good` and `traces/forbidden` that have protocol events.
 After a change of a protocol, `--write` brings all of them up to date. TLC does not take part; `vsync check --spec`
-judges the files.
+checks the files.
 
 JSON: `traces`, a list of objects with `trace` (the path in `traces/`) and `state` ("same", "differs", "missing" or
 "written"); with `--list` also `says` (the source in the header).
@@ -26,10 +26,14 @@ from vsync.errors import InputError
 from vsync.locate import traces_directory
 
 DESCRIPTION = (
-    "Make the recorded traces of this package anew, and compare them with the files. All traces are made, or those "
+    "Regenerate the recorded traces of this package, and compare them with the files. All traces are made, or those "
     "that you name."
 )
 EXAMPLES = ("vsync dev recorded", "vsync dev recorded site_views --write")
+EXIT_CODES = {
+    0: "the files are up to date, or were written",
+    1: "a file is missing or outdated",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
@@ -42,7 +46,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     refuse_beside(arguments, "--list", ["--write"], why="it makes no trace")
-    chosen = meant(arguments.name)
+    chosen = _selected(arguments.name)
     if arguments.list:
         table = Table("Trace", "Source")
         for file, recipe in chosen.items():
@@ -65,16 +69,16 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.VIOLATED if found["differs"] + found["missing"] else Exit.HOLDS, fields=fields)
 
 
-def meant(names: Sequence[str]) -> dict[str, Recipe]:
-    """Returns the recipes that are meant, by file; all of them without names. Raises InputError for an unknown name."""
+def _selected(names: Sequence[str]) -> dict[str, Recipe]:
+    """Returns the named recipes by file, or all of them without names. Raises InputError for an unknown name."""
     every = recipes()
     parts = {file: {file, *file.removesuffix(".jsonl").split("/"), file.split("/", 1)[1][:-6]} for file in every}
     known = set().union(*parts.values())
     for name in names:
         if name not in known:
             near = difflib.get_close_matches(name, known, n=1)
-            hint = f"did you mean {near[0]}?" if near else "`vsync dev recorded --list` shows all"
-            raise InputError(f"expected a recorded trace or a folder of them, came {name!r}: {hint}")
+            hint = f"Did you mean {near[0]}?" if near else "`vsync dev recorded --list` shows all."
+            raise InputError(f"unknown recorded trace or folder {name!r}. {hint}")
     return {file: recipe for file, recipe in every.items() if not names or parts[file] & set(names)}
 
 
@@ -82,6 +86,6 @@ def _summary(found: Counter[str]) -> str:
     """Returns a sentence on all traces, and what to do if some differ."""
     wrong = found["differs"] + found["missing"]
     if wrong:
-        return f"{counted(wrong, 'trace')} of {found.total()} must be written anew: vsync dev recorded --write"
+        return f"{counted(wrong, 'trace')} of {found.total()} must be regenerated: run vsync dev recorded --write"
     changed = f"; {found['written']} of them were written" if found["written"] else ""
-    return f"{counted(found.total(), 'trace')} are as their recipes make them{changed}."
+    return f"{counted(found.total(), 'trace')} are up to date{changed}."

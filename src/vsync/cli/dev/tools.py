@@ -24,15 +24,22 @@ DESCRIPTION = (
     "Run workloads on the tools, twenty questions and the chip fabrication, on simulated nodes that crash. Each run is "
     "checked against the guarantees of its tools, and those of virtual synchrony."
 )
+EXIT_CODES = {
+    0: "every run passed",
+    1: "a run failed",
+    2: "the campaign is incomplete, or invalid input",
+}
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
-    choices = f"one of {', '.join(SIMULATED)} (all); or live1 to live7, on real processes with SIGKILL"
+    choices = f"one of {', '.join(SIMULATED)} (default: all); or live1 to live7, on real processes with SIGKILL"
     command.add_argument("workloads", nargs="*", metavar="WORKLOAD", help=choices)
-    command.add_argument("--runs", type=positive, default=10, metavar="N", help="how many runs of each workload (10)")
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the first seed (0)")
-    command.add_argument("--cores", type=positive, default=1, metavar="N", help="how many runs at once (1)")
+    command.add_argument(
+        "--runs", type=positive, default=10, metavar="N", help="how many runs of each workload (default: 10)"
+    )
+    command.add_argument("--seed", type=int, default=0, metavar="N", help="the first seed (default: 0)")
+    command.add_argument("--cores", type=positive, default=1, metavar="N", help="how many runs at once (default: 1)")
     command.add_argument("--spec", action="store_true", help="let TLC check the steps of the tools, too")
 
 

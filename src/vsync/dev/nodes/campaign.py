@@ -51,7 +51,7 @@ def campaign_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool
 def replay_trace(reader: TraceReader) -> tuple[Recorded, Difference | None]:
     """Make the run of a trace again from its header; return it with the first line that differs, if one does.
 
-    Errors: ``InputError`` if the header has no seed or no such configuration.
+    Raises InputError if the header has no seed or no such configuration.
     """
     header = reader.header
     given = {

@@ -7,8 +7,8 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.dev.nodes.faults import ALONE, AT_DAEMONS, OF_FILES, OVERLAPPING
-from vsync.dev.nodes.scenarios import OF_FIVE_NODES, SCENARIOS
+from vsync.dev.nodes.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.dev.nodes.scenarios import NEED_FIVE_NODES, SCENARIOS
 from vsync.dev.workloads import WORKLOADS
 from vsync.errors import InputError
 
@@ -16,14 +16,14 @@ GROUPS: Final = "groups"
 """The workload of `vsync.dev.nodes.group_calls`; the others are those of `vsync.dev.workloads`."""
 LARGE: Final = 9
 """In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
-FAVOURED: Final[dict[str, tuple[str, ...]]] = {
+MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
     GROUPS: ("isolation", "partition", "firewall", "double_crash"),
     "register": ("isolation", "at_a_bad_moment"),
     "first-come": ("at_a_bad_moment",),
     "standby": ("at_a_bad_moment", "at_a_bad_moment", "partition", "firewall"),
     "locks": ("total_failure", "lost_directory", "at_a_bad_moment"),
     "transactions": ("at_a_bad_moment", "pause", "total_failure"),
-    "recovery": ("total_failure", *OF_FILES),
+    "recovery": ("total_failure", *FILE_FAULTS),
     "state": ("majority_restart",),
 }
 """The faults that are most likely to harm each workload. They begin two rounds in five."""
@@ -60,7 +60,7 @@ class NodeConfiguration:
     mutant: str = ""
 
     def __attrs_post_init__(self) -> None:
-        known = {GROUPS, *WORKLOADS, "", *SCENARIOS, *OVERLAPPING, *AT_DAEMONS, *ALONE, *OF_FILES}
+        known = {GROUPS, *WORKLOADS, "", *SCENARIOS, *OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS}
         for name in (self.workload, self.scenario, *(name for names in self.faults for name in names)):
             if name not in known:
                 raise InputError(f"there is no workload, fault or scenario {name!r}")
@@ -77,16 +77,16 @@ def node_configuration_for(seed: int) -> NodeConfiguration:
     (sites,) = chance.choices((3, 5, LARGE), (80, 19, 4 if workload == GROUPS else 0))
 
     def one_round() -> tuple[str, ...]:
-        overlapping = OVERLAPPING + AT_DAEMONS * daemons
-        usual = ALONE + OF_FILES * directories if chance.random() < 0.2 else overlapping
-        first = chance.choice(FAVOURED.get(workload, usual) if chance.random() < 0.4 else usual)
+        overlapping = OVERLAPPING + DAEMON_FAULTS * daemons
+        usual = EXCLUSIVE + FILE_FAULTS * directories if chance.random() < 0.2 else overlapping
+        first = chance.choice(MOST_HARMFUL.get(workload, usual) if chance.random() < 0.4 else usual)
         return first, *chance.choices(overlapping, k=chance.choice((0, 1, 1, 2)) * (first in overlapping))
 
     faults = tuple(one_round() for _ in range(chance.choice((0, 1) if scenario else (1, 1, 2))))
     if workload == "first-come" and chance.random() < 0.5:  # only one such fault in ten finds two requests in a race
         faults += (("at_a_bad_moment",),) * 3
     return NodeConfiguration(
-        sites=max(sites, 5) if scenario in OF_FIVE_NODES else sites,
+        sites=max(sites, 5) if scenario in NEED_FIVE_NODES else sites,
         daemons=daemons,
         directories=directories,
         workload=workload,

@@ -1,6 +1,6 @@
 """The faults of a run on whole nodes. Each is a method that picks its victims, lasts for a while, and ends.
 
-Each also tells the premises whom it has hit. Most faults overlap with others; those in ``ALONE`` come one at a time.
+Each also records its victims in the premises. Most faults overlap with others; those in ``EXCLUSIVE`` do not.
 
 Spec: the environment of Flush, SiteViews and Groups (Crash, Lose, Suspect).
 Paper: Birman and Joseph 1987, section 2.1.
@@ -41,12 +41,12 @@ OVERLAPPING: Final = (
     "clock_skew",
     "at_a_bad_moment",
 )
-AT_DAEMONS: Final = ("application_crash", "daemon_crash", "application_pause", "daemon_pause")
-ALONE: Final = ("total_failure", "majority_restart", "rolling_restart")
-OF_FILES: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory")
+DAEMON_FAULTS: Final = ("application_crash", "daemon_crash", "application_pause", "daemon_pause")
+EXCLUSIVE: Final = ("total_failure", "majority_restart", "rolling_restart")
+FILE_FAULTS: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory")
 """These hit one node during a total failure, in which the logs of the nodes differ."""
 
-_AMID: Final = {
+_CRASH_POINTS: Final = {
     FLUSH: "crashes in the middle of a flush",
     DONOR: "crashes of who was giving a state",
     JOINER: "crashes of who was waiting for a state",
@@ -56,7 +56,7 @@ COUNTED: Final = (
     "site crashes",
     "daemon crashes",
     "losses of power",
-    *_AMID.values(),
+    *_CRASH_POINTS.values(),
     "pauses of a site",
     "pauses of a process at a daemon",
     "slow callbacks",
@@ -91,12 +91,12 @@ HARMLESS_SECONDS: Final = 0.25
 
 
 class Faults:
-    """The faults of one run. With ``steadfast``, those that overlap hit the same minority of the nodes.
+    """The faults of one run. With ``same_victims``, those that overlap hit the same minority of the nodes.
 
     ``on_fault`` is called before each fault with its kind and its victims; what it returns is called at its end.
     """
 
-    def __init__(self, progress: Progress, *, steadfast: bool, note: Callable[[str], None]) -> None:
+    def __init__(self, progress: Progress, *, same_victims: bool, note: Callable[[str], None]) -> None:
         self.progress = progress
         self.cluster = progress.cluster
         self.premises = progress.premises
@@ -106,8 +106,8 @@ class Faults:
         self.note = note
         self.may_skew_clocks = True
         self.held: set[int] = set()  # the nodes whose applications do not begin yet
-        self._steadfast = steadfast
-        self._frail = self.numbers
+        self._same_victims = same_victims
+        self._targets = self.numbers
         self._cuts: list[tuple[Sequence[Link], bool]] = []
         self._down: dict[int, Callable[[], object]] = {}  # what ends the crash of each node
         self._moments: list[asyncio.Future[int]] = []
@@ -121,7 +121,7 @@ class Faults:
             await asyncio.sleep(seconds)
             await getattr(self, name)()
 
-        self._frail = self._some((len(self.numbers) - 1) // 2 if self._steadfast else len(self.numbers))
+        self._targets = self._some((len(self.numbers) - 1) // 2 if self._same_victims else len(self.numbers))
         delays = [self.chance.choice((0.05, 1.5)) * self.chance.random() for _ in names]
         await asyncio.gather(*map(later, names, delays))
         await self.recover()
@@ -192,7 +192,7 @@ class Faults:
             await self.recover()
 
     async def at_a_bad_moment(self) -> None:
-        """A node is partitioned, or loses power, just when its client was told something that must not be undone."""
+        """A node is partitioned, or loses power, just when its client has learned something that must not be undone."""
         self._moments.append(moment := asyncio.get_running_loop().create_future())
         await asyncio.wait([moment], timeout=1.5)
         self._moments.remove(moment)
@@ -203,8 +203,8 @@ class Faults:
                 self._restart(victim, power=False) if self.chance.random() < 0.5 else self._separate([victim], "a site")
             )
 
-    def moment_has_come(self, number: int, name: str) -> None:
-        """Take note from the application of a node that a fault would do most harm now."""
+    def on_critical_moment(self, number: int, name: str) -> None:
+        """Called by the application of a node when a fault would do most harm now."""
         for moment in self._moments:
             if not moment.done():
                 moment.set_result(number)
@@ -227,7 +227,7 @@ class Faults:
         """The data directory of one node comes from a backup."""
         await self._damage("outdated directories", "*", is_outdated=True)
 
-    # -- Processes that run, but not in time ----------------------------------------------------
+    # -- Processes that run, but too slowly -----------------------------------------------------
 
     async def pause(self) -> None:
         """A node is stopped, and continued."""
@@ -275,20 +275,20 @@ class Faults:
 
     async def partition(self) -> None:
         """The nodes are partitioned into two sides, or three."""
-        if len(self._frail) > 1 and self.chance.random() < 0.3:
-            first, second = self.chance.sample(self._frail, 2)
+        if len(self._targets) > 1 and self.chance.random() < 0.3:
+            first, second = self.chance.sample(self._targets, 2)
             self.count("partitions into three sides", f"nodes {first} and {second} alone")
             self.premises.slow([first, second])
             await self._cut_for([link for link in permutations(self.numbers, 2) if first in link or second in link])
         else:
-            await self._separate(self.chance.sample(self._frail, (len(self.numbers) - 1) // 2), "two sides")
+            await self._separate(self.chance.sample(self._targets, (len(self.numbers) - 1) // 2), "two sides")
 
     async def bridge(self) -> None:
         """Two sides reach each other only through one node."""
         middle, *others = self._some(len(self.numbers))
         left, right = others[::2], others[1::2]
         self.count("partitions with a bridge", f"{left} and {right}, through node {middle}")
-        self.premises.estranged.update(others)
+        self.premises.link_ends.update(others)
         await self._cut_for([link for p in left for q in right for link in ((p, q), (q, p))])
 
     async def link_cut(self) -> None:
@@ -296,7 +296,7 @@ class Faults:
         p, q = self._some(2)
         links = [(p, q), (q, p)][: self.chance.randint(1, 2)]
         self.count(f"cuts of a link, {'both ways' if links[1:] else 'one way'}", f"from node {p} to node {q}")
-        self.premises.estranged.update((p, q))
+        self.premises.link_ends.update((p, q))
         await self._cut_for(links)
 
     async def firewall(self) -> None:
@@ -312,7 +312,7 @@ class Faults:
         """The connections of a link are reset, with whatever was in flight."""
         p, q = self._some(2)
         self.count("connection resets", f"between nodes {p} and {q}")
-        self.premises.estranged.update((p, q))
+        self.premises.link_ends.update((p, q))
         with self.cut([(p, q), (q, p)], reject=True):
             await asyncio.sleep(self.chance.uniform(0.02, 0.3))
 
@@ -335,13 +335,13 @@ class Faults:
         for number in numbers:
             if only == "application":
                 self.count("process crashes", f"node {number}")
-                self.premises.disturbed.add(number)
+                self.premises.app_faults.add(number)
             elif site := self.cluster.sites.get(number):
                 self.count(
                     "daemon crashes" if only else "site crashes" if power else "losses of power", f"node {number}"
                 )
                 if driver := site.lives.driver:
-                    self.counts.update(_AMID[what] for what in midst_of(driver.site))
+                    self.counts.update(_CRASH_POINTS[what] for what in midst_of(driver.site))
                 self.premises.failed.add(number)
                 self.premises.has_lost_votes |= not self.cluster.has_directories
             if number not in self._down:
@@ -375,7 +375,7 @@ class Faults:
     def network_down(self) -> contextlib.AbstractContextManager[None]:
         """Cut all links. TCP brings them back at different times, so any node may be the one that is missed."""
         self.count("outages of the whole network")
-        self.premises.estranged.update(self.numbers)
+        self.premises.link_ends.update(self.numbers)
         return self.cut(permutations(self.numbers, 2))
 
     # -- Helpers --------------------------------------------------------------------------------
@@ -387,7 +387,7 @@ class Faults:
         end()
 
     def _victim(self) -> int:
-        return self.chance.choice(self._frail)
+        return self.chance.choice(self._targets)
 
     def _some(self, how_many: int) -> list[int]:
         return self.chance.sample(self.numbers, how_many)
@@ -470,7 +470,7 @@ class Faults:
         if only == "application":
             seconds *= self.chance.choice((1, 3))  # a daemon is more patient than other nodes are
             self.count("pauses of a process at a daemon", f"node {number}, {seconds:.2f} s")
-            self.premises.disturbed.add(number)
+            self.premises.app_faults.add(number)
         else:
             self.count("pauses of a site", f"node {number}, {seconds:.2f} s")
             self.premises.slow([number])
@@ -502,6 +502,6 @@ class Faults:
     def _blocked(self, number: int, seconds: float) -> None:
         self.count("slow callbacks", f"node {number}, {seconds:.2f} s until {now():.3f} s")
         if seconds >= HARMLESS_SECONDS:
-            self.premises.disturbed.add(number)
+            self.premises.app_faults.add(number)
             if not self.cluster.has_daemons:
                 self.premises.slow([number])

@@ -1,4 +1,4 @@
-"""The workload "groups": processes make all calls of the group interface at random, and check what they are told.
+"""The workload "groups": processes make all calls of the group interface at random, and check the events that they get.
 
 Groups overlap, and some live at one or two nodes only, so that a partition leaves them whole on the minority's side.
 Processes also make several calls at once, send floods, crash, and make calls that must be refused.
@@ -29,13 +29,13 @@ from vsync.types import Address
 CALLS_PER_SECOND: Final = 10
 """Of all processes together."""
 CREDENTIALS: Final = "secret"
-MISTAKE: Final = "by mistake"
-"""What only refused calls contain: nobody may ever be told of it."""
+REFUSED_MARK: Final = "by invalid_call"
+"""What only refused calls contain: it must never be delivered."""
 LOCAL_SECONDS: Final = 5e-4
 """How long an event takes at most from a site to a reader that runs."""
 
 
-class Tally:
+class RunningSum:
     """The state of a member: who began it, and the sum of the messages since. ``padding`` makes it large."""
 
     def __init__(self, origin: int, padding: int) -> None:
@@ -51,19 +51,19 @@ class Tally:
 
 
 @define(eq=False)
-class Seat:
+class Membership:
     """One membership of a process, with the numbers of the messages that it has read."""
 
-    actor: Actor
+    client: Client
     group: Group
     first_view: int
     read: set[int] = field(factory=set)
     is_leaving: bool = False
 
     @property
-    def is_there(self) -> bool:
+    def is_active(self) -> bool:
         """Whether it is still a member, and wants to be."""
-        return self.actor.runs and not self.is_leaving
+        return self.client.runs and not self.is_leaving
 
 
 @define(eq=False)
@@ -71,10 +71,10 @@ class Sent:
     """A multicast: its sender, who was known to be a member of its destinations, and who had it too late."""
 
     number: int
-    sender: Actor
-    destinations: list[Seat]
+    sender: Client
+    destinations: list[Membership]
     was_excluded: bool
-    missed_flush: list[Seat] = field(factory=list)
+    missed_flush: list[Membership] = field(factory=list)
 
 
 class GroupCalls:
@@ -86,14 +86,14 @@ class GroupCalls:
         self.counts: Counter[str] = Counter()
         self.is_stopped = False
         self.numbers = count(1)
-        self.actors: dict[Actor, None] = {}
+        self.clients: dict[Client, None] = {}
         self.sent: dict[int, Sent] = {}
         self.states: dict[tuple[int, int], int] = {}  # by origin and view
         self.groups = [f"group {number}" for number in range(chance.choice((1, 2, 3, 3, 12)))]
         self.processes = chance.randint(1, 2)  # at each node
         self.state_bytes = chance.choice((0, 0, 0, 1000, 40_000, 300_000))
         self.flood_bytes = chance.choice((0, 0, 60_000, 500_000, 1_000_000))
-        self.is_tireless = chance.random() < 0.1  # whether a member configures its group again and again
+        self.reconfigures_forever = chance.random() < 0.1  # whether a member configures its group again and again
 
     async def main(self, node: Node) -> None:
         """The application of one node."""
@@ -102,36 +102,41 @@ class GroupCalls:
                 tasks.create_task(self._keep_running(node))
 
     async def finish(self) -> None:
-        """Make no more calls, and wait until all have ended and all is delivered.  Errors: ``Stuck``."""
+        """Make no more calls, and wait until all have ended and all is delivered. Raises Stuck if that fails."""
         self.is_stopped = True
         await self.progress.expect("CallTermination", self._unanswered)
-        self.is_tireless = False
+        self.reconfigures_forever = False
         await self.progress.expect("DeliveryTermination", self._undelivered)
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """None of its own: it reports to the checker of progress."""
+        """None of its own: it reports to the liveness checker."""
         return ()
 
-    def seats_in(self, group: Address) -> Iterator[Seat]:
+    def memberships_in(self, group: Address) -> Iterator[Membership]:
         """The memberships of this group whose join has returned."""
-        return (seat for actor in self.actors for seat in actor.seats.values() if seat.group.address == group)
+        return (
+            membership
+            for client in self.clients
+            for membership in client.memberships.values()
+            if membership.group.address == group
+        )
 
     async def _keep_running(self, node: Node) -> None:
         while True:
             with contextlib.suppress(InputError, Excluded):  # its daemon is away; its last multicasts may be lost
                 async with node.spawn() as own:
-                    await Actor(self, own, await own.process()).run()
+                    await Client(self, own, await own.process()).run()
             await asyncio.sleep(0.05)
 
     def _unanswered(self) -> str:
-        waiting = (f"{actor.address} asked {call}" for actor in self.actors for call in actor.calls.values())
+        waiting = (f"{client.address} asked {call}" for client in self.clients for call in client.calls.values())
         return next((f"{call}, and has no answer" for call in waiting), "")
 
     def _undelivered(self) -> str:
         for sent in self.sent.values():
-            for seat in sent.destinations if sent.sender.runs else ():
-                if seat.is_there and sent.number not in seat.read:
-                    return f"{seat.actor.address} lacks message {sent.number} of {sent.sender.address}"
+            for membership in sent.destinations if sent.sender.runs else ():
+                if membership.is_active and sent.number not in membership.read:
+                    return f"{membership.client.address} lacks message {sent.number} of {sent.sender.address}"
         return ""
 
 
@@ -139,13 +144,13 @@ class _Crashed(Exception):
     """A process ends without leaving its groups."""
 
 
-class Actor:
+class Client:
     """One process, from its start to its exclusion. ``calls`` describes those that have not ended."""
 
     def __init__(self, workload: GroupCalls, node: Node, process: Process) -> None:
         self.workload, self.node, self.address, self.number = workload, node, process.address, node.number
         self.progress, self.chance = workload.progress, workload.chance
-        self.seats: dict[str, Seat] = {}
+        self.memberships: dict[str, Membership] = {}
         self.calls: dict[object, str] = {}
         self._process = process
         self._unflushed: list[Sent] = []
@@ -155,9 +160,9 @@ class Actor:
     @property
     def runs(self) -> bool:
         """Whether the process has neither crashed nor been excluded."""
-        return self in self.workload.actors and not self._process.ended
+        return self in self.workload.clients and not self._process.ended
 
-    def can_be_told(self) -> bool:
+    def can_receive(self) -> bool:
         """Whether the process runs in a node that serves it. Without a lease, or behind a state, its events wait."""
         is_served = self._process.has_majority and not self._process.joining
         is_excluded = self.progress.is_excluded(self.number, self.address)
@@ -166,7 +171,7 @@ class Actor:
     async def run(self) -> None:
         """Join some groups, and make calls until the process ends."""
         workload, premises = self.workload, self.progress.premises
-        workload.actors[self] = None
+        workload.clients[self] = None
         try:
             async with self._tasks:
                 self._start(self._accept_additions())
@@ -178,16 +183,16 @@ class Actor:
             pass
         except* Excluded:
             self.progress.note_exclusions()
-            is_steady = premises.is_steady(self.number) and self.number not in premises.disturbed
-            if is_steady and not self._has_crashed and "killed" not in self._process.ended:
+            is_healthy = premises.is_healthy(self.number) and self.number not in premises.app_faults
+            if is_healthy and not self._has_crashed and "killed" not in self._process.ended:
                 self.progress.check("NoWrongExclusion", f"{self.address} always worked, but: {self._process.ended}")
         finally:
-            del workload.actors[self]
+            del workload.clients[self]
 
     async def _make_calls(self) -> None:
         calls: dict[Callable[[], Coroutine[Any, Any, None]], float] = {
             self.multicast: 10, self.multicast_as_client: 2, self.flush: 3, self.join: 2, self.leave: 1.5,
-            self.configure: 1, self.add: 0.5, self.kill: 0.1, self.crash: 0.2, self.mistake: 1,
+            self.configure: 1, self.add: 0.5, self.kill: 0.1, self.crash: 0.2, self.invalid_call: 1,
             self.flood: 0.3 if self.workload.flood_bytes else 0,
         }  # fmt: skip
         rate = CALLS_PER_SECOND / len(self.progress.cluster.numbers) / self.workload.processes
@@ -203,7 +208,7 @@ class Actor:
     async def join(self, name: str = "") -> None:
         """Join a group, mostly with its state, and read its events."""
         name, workload = name or self._any_name(), self.workload
-        state = Tally(next(workload.numbers), workload.state_bytes) if self.chance.random() < 0.8 else None
+        state = RunningSum(next(workload.numbers), workload.state_bytes) if self.chance.random() < 0.8 else None
         async with contextlib.AsyncExitStack() as stack:
             joining = stack.enter_async_context(self.node.join(name, state=state, credentials=CREDENTIALS))
             workload.counts["move join_group"] += 1
@@ -212,25 +217,25 @@ class Actor:
 
     async def leave(self) -> None:
         """Leave a group."""
-        if seat := self._any_seat():
-            seat.is_leaving = True
-            await self._call(f"to leave {seat.group.name!r}", seat.group.leave())
+        if membership := self._any_membership():
+            membership.is_leaving = True
+            await self._call(f"to leave {membership.group.name!r}", membership.group.leave())
 
     async def multicast(self, size: int = 0) -> None:
         """Multicast to a group of its own."""
-        if seat := self._any_seat():
-            view = seat.group.view
-            others = self.workload.seats_in(seat.group.address)
-            known = [each for each in others if each.actor.address in view.members and each.first_view <= view.number]
-            await self._send(seat.group, (), known, size)
+        if membership := self._any_membership():
+            view = membership.group.view
+            others = self.workload.memberships_in(membership.group.address)
+            known = [each for each in others if each.client.address in view.members and each.first_view <= view.number]
+            await self._send(membership.group, (), known, size)
 
     async def multicast_as_client(self) -> None:
         """Multicast to one or two groups by their names, whether it is a member or not."""
         names, known = [*{self._any_name(): None for _ in range(2)}], []
         for name in names:
-            seats = [actor.seats[name] for actor in self.workload.actors if name in actor.seats]
+            memberships = [client.memberships[name] for client in self.workload.clients if name in client.memberships]
             members = await self._call(f"who is in {name!r}", self.node.lookup(name))
-            known += [seat for seat in seats if members and seat.group.view.members == members]
+            known += [membership for membership in memberships if members and membership.group.view.members == members]
         await self._send(self.node, (names,), known, 0)
 
     async def flood(self) -> None:
@@ -250,24 +255,30 @@ class Actor:
         await asyncio.sleep(LOCAL_SECONDS)
         self.progress.check("FlushIndication", cases=bool(earlier))
         for sent in earlier:
-            for seat in sent.destinations:
-                if sent.number not in seat.read and seat.actor.can_be_told():
-                    sent.missed_flush.append(seat)
+            for membership in sent.destinations:
+                if sent.number not in membership.read and membership.client.can_receive():
+                    sent.missed_flush.append(membership)
 
     async def configure(self) -> None:
-        """Change the configuration of a group; a tireless member does that until all other calls have ended."""
-        if seat := self._any_seat():
-            await self._call(f"to configure {seat.group.name!r}", seat.group.configure("key", f"at {now()}"))
-            while self.workload.is_tireless and self is next(iter(self.workload.actors)) and seat.is_there:
+        """Configure a group. With ``reconfigures_forever``, one member does so until all other calls have ended."""
+        if membership := self._any_membership():
+            await self._call(
+                f"to configure {membership.group.name!r}", membership.group.configure("key", f"at {now()}")
+            )
+            while (
+                self.workload.reconfigures_forever
+                and self is next(iter(self.workload.clients))
+                and membership.is_active
+            ):
                 with contextlib.suppress(Refused):
-                    await seat.group.configure("again", f"at {now()}")
+                    await membership.group.configure("again", f"at {now()}")
                 await asyncio.sleep(0.02)
 
     async def add(self) -> None:
         """Add another process to a group."""
-        if seat := self._any_seat():
-            other = self.chance.choice([*self.workload.actors]).address
-            await self._call(f"to add {other} to {seat.group.name!r}", seat.group.add(other))
+        if membership := self._any_membership():
+            other = self.chance.choice([*self.workload.clients]).address
+            await self._call(f"to add {other} to {membership.group.name!r}", membership.group.add(other))
 
     async def kill(self) -> None:
         """Kill a group."""
@@ -281,26 +292,28 @@ class Actor:
         self.node.abort()
         raise _Crashed
 
-    async def mistake(self) -> None:
+    async def invalid_call(self) -> None:
         """Make a call that must be refused. The process has to continue, and nobody may notice."""
-        if not (seat := self._any_seat()):
+        if not (membership := self._any_membership()):
             return
-        group, node = seat.group, self.node
+        group, node = membership.group, self.node
         wrong: dict[str, Callable[[], Awaitable[object]]] = {
-            "too long a message": lambda: group.cbcast((MISTAKE, bytes(2_000_000))),
-            "a message that cannot be encoded": lambda: group.abcast((MISTAKE, object())),
-            "a number as the destination": lambda: node.cbcast([group.address, 7], (MISTAKE, b"")),  # type: ignore[list-item]
-            "a group that does not exist": lambda: node.gbcast([group.name, MISTAKE], (MISTAKE, b"")),
-            "a value that is no text": lambda: group.configure(MISTAKE, 7),  # type: ignore[arg-type]
-            "a key that is no UTF-8": lambda: group.configure("caf\udce9", MISTAKE),
+            "too long a message": lambda: group.cbcast((REFUSED_MARK, bytes(2_000_000))),
+            "a message that cannot be encoded": lambda: group.abcast((REFUSED_MARK, object())),
+            "a number as the destination": lambda: node.cbcast([group.address, 7], (REFUSED_MARK, b"")),  # type: ignore[list-item]
+            "a group that does not exist": lambda: node.gbcast([group.name, REFUSED_MARK], (REFUSED_MARK, b"")),
+            "a value that is no text": lambda: group.configure(REFUSED_MARK, 7),  # type: ignore[arg-type]
+            "a key that is no UTF-8": lambda: group.configure("caf\udce9", REFUSED_MARK),
             "a member that is no process": lambda: group.add(group.address),
-            "a join without create": lambda: node.join(MISTAKE, create=False).__aenter__(),
+            "a join without create": lambda: node.join(REFUSED_MARK, create=False).__aenter__(),
         }
         what = self.chance.choice([*wrong])
         try:
             await self._call(f"for {what}", wrong[what](), may_be_refused=False)
         except Refused:
-            self.progress.check("CleanRefusal", "a refused join has made a group" if await node.lookup(MISTAKE) else "")
+            self.progress.check(
+                "CleanRefusal", "a refused join has made a group" if await node.lookup(REFUSED_MARK) else ""
+            )
         else:
             self.progress.check("CleanRefusal", f"the call of {self.address} with {what} is not refused")
 
@@ -313,9 +326,9 @@ class Actor:
         local = [f"only at node {self.number}", f"only at pair {(self.number + 1) // 2}"]
         return self.chance.choice(local if self.chance.random() < 0.35 else self.workload.groups)
 
-    def _any_seat(self) -> Seat | None:
-        seats = [seat for seat in self.seats.values() if seat.is_there]
-        return self.chance.choice(seats) if seats else None
+    def _any_membership(self) -> Membership | None:
+        memberships = [membership for membership in self.memberships.values() if membership.is_active]
+        return self.chance.choice(memberships) if memberships else None
 
     async def _call(self, what: str, call: Awaitable[Any], *, may_be_refused: bool = True) -> Any:
         """Make a call that has to end; return its result, True for None, or None if it is refused."""
@@ -330,7 +343,7 @@ class Actor:
         finally:
             del self.calls[key]
 
-    async def _send(self, through: Group | Node, to: tuple[Any, ...], known: list[Seat], size: int) -> None:
+    async def _send(self, through: Group | Node, to: tuple[Any, ...], known: list[Membership], size: int) -> None:
         number = next(self.workload.numbers)
         sent = Sent(number, self, [], self.progress.is_excluded(self.number, self.address))
         self.workload.sent[number] = sent
@@ -346,8 +359,8 @@ class Actor:
         """Flush and multicast as soon as the others have excluded this node: neither may have any effect."""
         while not self.progress.is_excluded(self.number, self.address):
             await asyncio.sleep(0.1)
-        if seat := self.seats.get(f"only at node {self.number}"):
-            await self._send(seat.group, (), [], 0)
+        if membership := self.memberships.get(f"only at node {self.number}"):
+            await self._send(membership.group, (), [], 0)
         await self.flush()
 
     async def _accept_additions(self) -> None:
@@ -363,35 +376,37 @@ class Actor:
             await accepted.wait()
             accepted.clear()
 
-    async def _read(self, group: Group, state: Tally | None) -> None:
+    async def _read(self, group: Group, state: RunningSum | None) -> None:
         if group.me != self.address:
             raise Excluded("the node has started another process")
-        seat = self.seats[group.name] = Seat(self, group, group.view.number)
+        membership = self.memberships[group.name] = Membership(self, group, group.view.number)
         try:
             async for event in group:
                 if isinstance(event, Message):
-                    self._delivered(seat, event, state)
+                    self._delivered(membership, event, state)
                 elif isinstance(event, View) and state:
                     total = self.workload.states.setdefault((state.origin, event.number), state.total)
-                    differs = f"{self.address} has another state than others in view {event.number} of {group.name!r}"
+                    differs = (
+                        f"{self.address} has a different state than the others in view {event.number} of {group.name!r}"
+                    )
                     self.progress.check("StateAgreement", "" if total == state.total else differs)
-                elif isinstance(event, Configured) and MISTAKE in (event.key, event.value):
+                elif isinstance(event, Configured) and REFUSED_MARK in (event.key, event.value):
                     self.progress.check("CleanRefusal", f"a refused call has configured {group.name!r}")
         finally:
-            seat.is_leaving = True
-            if self.seats.get(group.name) is seat:
-                del self.seats[group.name]
+            membership.is_leaving = True
+            if self.memberships.get(group.name) is membership:
+                del self.memberships[group.name]
 
-    def _delivered(self, seat: Seat, message: Message, state: Tally | None) -> None:
+    def _delivered(self, membership: Membership, message: Message, state: RunningSum | None) -> None:
         number, _ = message.body
-        if number == MISTAKE:
+        if number == REFUSED_MARK:
             self.progress.check("CleanRefusal", f"{self.address} gets a message whose multicast was refused")
             return
         sent, about = self.workload.sent[number], f"{self.address} gets message {number} of {message.sender}"
-        seat.read.add(number)
+        membership.read.add(number)
         if state:
             state.total += number
-        if seat in sent.missed_flush:
+        if membership in sent.missed_flush:
             self.progress.check("FlushIndication", f"{about} only after the sender's flush has returned")
         if sent.was_excluded and message.sender == sent.sender.address:
             self.progress.check("NoSplitBrain", f"{about}, which was sent after the exclusion of its node")

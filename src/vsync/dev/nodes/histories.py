@@ -35,7 +35,7 @@ class RecordedClients:
         self._checked: list[histories.Verdict] | None = None
         self._is_complete = asyncio.Event()
         self._name, self._progress = name, faults.progress
-        self.workload.on_moment = faults.moment_has_come
+        self.workload.on_moment = faults.on_critical_moment
         faults.on_fault = lambda kind, numbers: self.workload.fault(kind, *numbers).ok
         faults.note(f"workload {name}: {self.workload.variant}")
 

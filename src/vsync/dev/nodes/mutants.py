@@ -1,4 +1,4 @@
-"""Planted bugs of nodes and tools. Each removes one mechanism of safety, and the campaign has to notice."""
+"""Planted bugs of nodes and tools. Each removes one safety mechanism, and the campaign has to notice."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ def acts_without_a_lease(plant: Planting) -> None:
 
     check_activity = Driver.check_activity
 
-    def active_for_good(self: Driver) -> bool:
+    def always_active(self: Driver) -> bool:
         if self.is_active and not self.ended:
             self.lease_ends_ms = math.inf
             return True
         return check_activity(self)
 
-    plant.setattr(Driver, "check_activity", active_for_good)
+    plant.setattr(Driver, "check_activity", always_active)
 
 
 @_mutant("A minority acts", "NoSplitBrain|mutual exclusion|freshness of plain reads|linearizability")
@@ -57,7 +57,7 @@ def trusts_a_firewall(plant: Planting) -> None:
     plant.setattr(Settings, "trusts_refusals", True)
 
 
-@_mutant("Work outlives its membership", "membership|serializability")
+@_mutant("Work continues after an exclusion", "membership|serializability")
 def calls_through_the_next_process(plant: Planting) -> None:
     """The tools of an excluded service make their calls as the node's next process."""
     plant.setattr(Service, "_caller", Client._caller)
@@ -107,13 +107,13 @@ def each_service_has_its_own_order(plant: Planting) -> None:
     plant.setattr(Order, "add", lambda self, stream: None)
 
 
-@_mutant("Replicas differ in silence", "agreement of replicas")
+@_mutant("Replicas diverge silently", "agreement of replicas")
 def stays_after_a_failed_update(plant: Planting) -> None:
     """A member at which an update raises does not ask the others."""
     plant.setattr(Doubts, "updated", lambda *_: None)
 
 
-@_mutant("Replicas differ in silence", "linearizability")
+@_mutant("Replicas diverge silently", "linearizability")
 def requests_are_not_uniform(plant: Planting) -> None:
     """A member answers an ABCAST whose place in the order the survivors may not share."""
     post = Process.post
@@ -125,7 +125,7 @@ def requests_are_not_uniform(plant: Planting) -> None:
     plant.setattr(Process, "post", plainly)
 
 
-@_mutant("Replicas differ in silence", "integrity of the board")
+@_mutant("Replicas diverge silently", "integrity of the board")
 def only_the_sender_checks_values(plant: Planting) -> None:
     """Members store whatever a client sends to a board."""
     plant.setattr(boards, "replicated_table", lambda service, name, decode: Replicated(service, name, boards.Table))
@@ -144,7 +144,7 @@ def watches_only_slow_readers(plant: Planting) -> None:
     plant.setattr(Guest, "_may_hang", lambda *_: False)
 
 
-@_mutant("A seed is not a run", "two different runs")
+@_mutant("Runs are not deterministic", "two different runs")
 def tasks_hash_by_address(plant: Planting) -> None:
     """A task group cancels its tasks in the order of their places in memory."""
     plant.setattr(virtual_loop._Task, "__hash__", object.__hash__)

@@ -1,8 +1,8 @@
-"""The premises of the guarantees of progress: which nodes the faults have hit, and whether a majority was left.
+"""The premises of the liveness guarantees: which nodes the faults have hit, and whether a majority was left.
 
-They speak of hosts, processes and the network only, not of what the protocols make of the faults.
+They speak of hosts, processes and the network only, not of how the protocols react to the faults.
 
-Spec: the premises of the properties over time.
+Spec: the premises of the temporal properties.
 Paper: Birman and Joseph 1987, section 2.1.
 """
 
@@ -24,9 +24,9 @@ class Premises:
     """What has happened to each node, by its number, since all ``members`` were last seen in one view.
 
     - ``failed``: the nodes that were down, partitioned from the majority, or too slow;
-    - ``estranged``: both ends of a link that was cut. One of them may be excluded, and counts as failed from then on;
+    - ``link_ends``: both ends of a link that was cut. One of them may be excluded, and counts as failed from then on;
     - ``partitioned``: all that lost the connection with any other node;
-    - ``disturbed``: those whose application was crashed, paused or blocked at its daemon;
+    - ``app_faults``: those whose application was crashed, paused or blocked at its daemon;
     - ``has_lost_votes``: whether a node has crashed that has no data directory, or has lost it;
     - ``was_ever_slow``: whether a node or link was late at any time of the run, which lengthens the timeouts.
     """
@@ -39,9 +39,9 @@ class Premises:
         """Note that these nodes work in one view, and that no fault affects them any more."""
         self.members = set(members)
         self.failed: set[int] = set()
-        self.estranged: set[int] = set()
+        self.link_ends: set[int] = set()
         self.partitioned: set[int] = set()
-        self.disturbed: set[int] = set()
+        self.app_faults: set[int] = set()
         self.has_lost_votes = False
 
     def slow(self, nodes: Iterable[int]) -> None:
@@ -50,8 +50,8 @@ class Premises:
         self.was_ever_slow = True
 
     def excluded(self, node: int) -> None:
-        """Note that a node was excluded. That is a failure if it had lost a link, and a bug if it was steady."""
-        if node in self.estranged:
+        """Note that a node was excluded. That is a failure if it had lost a link, and a bug if it was healthy."""
+        if node in self.link_ends:
             self.failed.add(node)
 
     @property
@@ -64,7 +64,7 @@ class Premises:
         """Whether the cluster has to recover without an operator once all nodes run and reach each other."""
         return self.has_majority or not self.has_lost_votes
 
-    def is_steady(self, node: int) -> bool:
+    def is_healthy(self, node: int) -> bool:
         """Whether a node was never down, partitioned from the majority, or too slow."""
-        is_hit = node in self.failed or node in self.estranged or (node in self.partitioned and not self.has_majority)
+        is_hit = node in self.failed or node in self.link_ends or (node in self.partitioned and not self.has_majority)
         return node in self.members and not is_hit

@@ -1,9 +1,9 @@
-"""The guarantees of progress: what must have happened when the faults have ended and the cluster had time to recover.
+"""The liveness guarantees: what must have happened when the faults have ended and the cluster had time to recover.
 
-The guarantees of safety (`vsync.check.guarantees`) are checked on traces. These concern a whole cluster and what its
-applications are told, so they are checked while it runs. Each holds under premises (`vsync.dev.nodes.premises`).
+The safety guarantees (`vsync.check.guarantees`) are checked on traces. These concern a whole cluster and what its
+applications observe, so they are checked while it runs. Each holds under premises (`vsync.dev.nodes.premises`).
 
-Spec: the properties over time of SiteViews, Groups and Flush.
+Spec: the temporal properties of SiteViews, Groups and Flush.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.4.
 """
 
@@ -16,8 +16,8 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.dev.nodes.memory import tables
 from vsync.dev.nodes.premises import RECOVERY_SECONDS, Premises
+from vsync.dev.nodes.site_memory import table_sizes
 from vsync.node.driver import Driver
 from vsync.node.embedded import Embedded
 from vsync.protocols.link import QUEUE_MAX
@@ -29,52 +29,56 @@ from vsync.wire.parts import PART_BYTES
 
 
 @frozen
-class Promise:
-    """What a guarantee of progress says, and when it holds; `traces/PROGRESS.md` explains the premises."""
+class Guarantee:
+    """What a liveness guarantee says, and its premise; `docs/concepts/liveness.md` explains the premises."""
 
     says: str
     holds_if: str
 
 
 PROGRESS: Final = {
-    "MembershipPrecision": Promise("All nodes that work are in one view, and no other is.", "the cluster can recover"),
-    "CallTermination": Promise(
+    "MembershipPrecision": Guarantee(
+        "All nodes that work are in one view, and no other is.", "the cluster can recover"
+    ),
+    "CallTermination": Guarantee(
         "Each call has ended: it is done, or refused with a reason.", "the cluster has recovered, and the caller runs"
     ),
-    "DeliveryTermination": Promise(
+    "DeliveryTermination": Guarantee(
         "What was multicast has been delivered to each destination that is still there.",
         "the cluster has recovered, and the sender runs",
     ),
-    "TimelyExclusion": Promise(
+    "TimelyExclusion": Guarantee(
         "A node that is down or hears nobody is excluded in time; so is one end of a link that stays cut, "
         "and a process that hangs at a daemon.",
         "a majority continues",
     ),
-    "FaultIsolation": Promise("A process that hangs holds up no group of which it is no member.", "always"),
-    "StateSurvival": Promise(
+    "FaultIsolation": Guarantee("A process that hangs holds up no group of which it is no member.", "always"),
+    "StateSurvival": Guarantee(
         "A joiner gets the state of its group, however slowly that is saved.", "a member that has it stays reachable"
     ),
-    "NoWrongExclusion": Promise(
+    "NoWrongExclusion": Guarantee(
         "A node or process that was never down, partitioned or too slow is never excluded.", "always"
     ),
-    "BoundedMemory": Promise(
+    "BoundedMemory": Guarantee(
         "What a site keeps is bounded by what is there: sites, groups and processes.", "nothing is in flight"
     ),
-    "CleanRefusal": Promise("A call that is refused has changed nothing.", "always"),
-    "NoWrongRefusal": Promise("No node refuses what another node has sent.", "always"),
-    "FlushIndication": Promise(
+    "CleanRefusal": Guarantee("A call that is refused has changed nothing.", "always"),
+    "NoWrongRefusal": Guarantee("No node refuses what another node has sent.", "always"),
+    "FlushIndication": Guarantee(
         "When `flush` returns, each destination that is still there has the caller's earlier multicasts.", "always"
     ),
-    "StateAgreement": Promise("Members whose states have the same origin have the same state at each view.", "always"),
-    "NoSplitBrain": Promise(
+    "StateAgreement": Guarantee(
+        "Members whose states have the same origin have the same state at each view.", "always"
+    ),
+    "NoSplitBrain": Guarantee(
         "A node that the others have excluded delivers no new multicast, and completes no new `flush`.", "always"
     ),
 }
-"""The guarantees of progress, and those of safety that no trace shows."""
+"""The liveness guarantees, and those of safety that no trace shows."""
 
 POLL_SECONDS: Final = 0.1
-CALM_POLLS: Final = 4
-"""How often in a row a cluster has to look whole before earlier faults no longer excuse an exclusion."""
+STABLE_POLLS: Final = 4
+"""How often in a row a cluster has to look complete before earlier faults no longer excuse an exclusion."""
 WITHOUT_PREMISE_SECONDS: Final = 4
 """How long the operator waits for a cluster that need not recover by itself."""
 
@@ -86,7 +90,7 @@ LEFT_IN_LINKS: Final = {"links.linked[].queue": QUEUE_MAX + _FRAGMENTS, "links.l
 
 
 class Stuck(Exception):
-    """A guarantee of progress is violated, and the rest of the run would only wait."""
+    """A liveness guarantee is violated, and the rest of the run would only wait."""
 
 
 def now() -> float:
@@ -103,7 +107,7 @@ async def within(seconds: float, problem: Callable[[], str]) -> str:
 
 
 class Progress:
-    """Checks the guarantees of progress in one run. ``broken`` has the first violation of each."""
+    """Checks the liveness guarantees in one run. ``broken`` has the first violation of each."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -120,7 +124,7 @@ class Progress:
             self.broken.setdefault(guarantee, f"at {now():.3f} s, {problem}")
 
     async def expect(self, guarantee: str, problem: Callable[[], str], seconds: float = RECOVERY_SECONDS) -> None:
-        """Wait until there is no problem.  Errors: ``Stuck`` if there still is one after so many seconds."""
+        """Wait until there is no problem.  Raises Stuck if there still is one after so many seconds."""
         left = await within(seconds, problem)
         self.check(guarantee, left and f"after {seconds:g} s of waiting, {left}")
         if left:
@@ -140,7 +144,7 @@ class Progress:
             before, driver = self._in_views.get(number, (None, None))
             if before is site and driver and (driver.ended or self.is_excluded(number, driver.site.who)):
                 del self._in_views[number]
-                if self.premises.is_steady(number):
+                if self.premises.is_healthy(number):
                     self.check(
                         "NoWrongExclusion", f"node {number} always worked, but is excluded. {driver.ended}".strip()
                     )
@@ -174,17 +178,17 @@ class Progress:
         return any(view.id > own.id and process.at not in view.members for view in views)
 
     async def recover(self, numbers: Collection[int] = ()) -> bool:
-        """Wait until these nodes, or all, are calmly in one view. Return whether they are.
+        """Wait until these nodes, or all, are stably in one view. Return whether they are.
 
-        Errors: ``Stuck`` if they are not, although the premises demand it.
+        Raises Stuck if they are not, although the premises demand it.
         """
         numbers, calm = numbers or self.cluster.numbers, 0
 
         def problem() -> str:
             nonlocal calm
-            found = self.not_in_one_view(numbers) or self._unrest(numbers)
+            found = self.not_in_one_view(numbers) or self._pending_changes(numbers)
             calm = 0 if found else calm + 1
-            return found or ("the view keeps changing" if calm < CALM_POLLS else "")
+            return found or ("the view keeps changing" if calm < STABLE_POLLS else "")
 
         if await within(WITHOUT_PREMISE_SECONDS, problem):
             if not self.premises.must_recover and self.not_in_one_view(numbers):
@@ -192,12 +196,12 @@ class Progress:
             await self.expect("MembershipPrecision", problem)
         else:
             self.check("MembershipPrecision")
-        if self.premises.failed or self.premises.estranged:
-            self.check("NoWrongExclusion", cases=sum(map(self.premises.is_steady, numbers)))
+        if self.premises.failed or self.premises.link_ends:
+            self.check("NoWrongExclusion", cases=sum(map(self.premises.is_healthy, numbers)))
         self.premises.reset(numbers)
         return True
 
-    def _unrest(self, numbers: Collection[int]) -> str:
+    def _pending_changes(self, numbers: Collection[int]) -> str:
         """What may still lead to an exclusion among nodes that are in one view."""
         for number in numbers:
             lives = self.cluster.sites[number].lives
@@ -224,7 +228,7 @@ class Progress:
         there += sum(1 + len(group.view.members) + len(group.configuration) for group in groups)
         for driver in drivers:
             self.check("BoundedMemory")
-            for place, size in tables(driver.linked).items():
+            for place, size in table_sizes(driver.linked).items():
                 if not place.endswith("(bytes)") and size > there + SPARE_ENTRIES + LEFT_IN_LINKS.get(place, 0):
                     self.check(
                         "BoundedMemory",

@@ -1,4 +1,4 @@
-"""One run on whole nodes: a workload under faults, then recovery, a roll call, perhaps a scenario, and all checks.
+"""One run on whole nodes: a workload under faults, then recovery, perhaps a scenario, and all checks.
 
 Each run ends with a working cluster, so that the workload can read what has survived. If the faults have left a
 cluster that need not recover by itself, the operator restarts all nodes; such a run counts as blocked.
@@ -55,10 +55,10 @@ class Workload(Protocol):
         """Run at one node, from each start or exclusion on."""
 
     async def finish(self) -> None:
-        """Stop the load in a cluster that has recovered, and wait for what is in flight.  Errors: ``Stuck``."""
+        """Stop the load in a cluster that has recovered, and wait for what is in flight. Raises Stuck if that fails."""
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Check what the clients were told."""
+        """Check the results that the clients got."""
 
 
 @attrs.frozen(kw_only=True)
@@ -78,10 +78,10 @@ def run_nodes(configuration: NodeConfiguration, seed: int) -> Recorded:
     """Make one run, and check it. An exception in a node or in the workload is part of the result."""
     parent = MEMORY_FOLDER if MEMORY_FOLDER.is_dir() else None
     with tempfile.TemporaryDirectory(prefix="vsync-nodes-", dir=parent) as scratch:
-        return _Director(configuration, seed, Path(scratch)).record()
+        return _NodeRun(configuration, seed, Path(scratch)).record()
 
 
-class _Director:
+class _NodeRun:
     def __init__(self, configuration: NodeConfiguration, seed: int, folder: Path) -> None:
         self.configuration, self.seed, self.folder = configuration, seed, folder
         self.timeline: list[str] = []
@@ -94,7 +94,7 @@ class _Director:
         )
         self.cluster.has_directories = configuration.directories
         self.progress = Progress(self.cluster)
-        self.faults = Faults(self.progress, steadfast=configuration.steadfast, note=self._note)
+        self.faults = Faults(self.progress, same_victims=configuration.steadfast, note=self._note)
         self.faults.may_skew_clocks = not configuration.all_steps  # the wall clock orders the recorded steps
         name = configuration.workload
         self.workload: Workload = GroupCalls(self.progress) if name == GROUPS else RecordedClients(name, self.faults)
@@ -113,8 +113,8 @@ class _Director:
             gc.collect(0)  # a task reports an error that nobody has seen when it is collected
             self.is_over = True
         paths = joined_by_run(sorted(self.folder.glob("*.jsonl")))
-        traces, judgements = [*map(self._with_header, paths)], [*map(check_file, paths)]
-        best = max(range(len(paths)), key=lambda n: (not judgements[n].accepted, len(traces[n])), default=None)
+        traces, check_results = [*map(self._with_header, paths)], [*map(check_file, paths)]
+        best = max(range(len(paths)), key=lambda n: (not check_results[n].accepted, len(traces[n])), default=None)
         counts = self._counts(traces)
         self.faults.counts["process crashes"] += counts.get("move crash_process", 0)
         error = error or next(iter(self.errors), "")
@@ -130,8 +130,8 @@ class _Director:
         run = Run(
             seed=self.seed,
             configuration=self.configuration,
-            check_result=CheckResult(findings=(), counts=Counts()) if best is None else judgements[best],
-            further=tuple(each for n, each in enumerate(judgements) if n != best),
+            check_result=CheckResult(findings=(), counts=Counts()) if best is None else check_results[best],
+            further=tuple(each for n, each in enumerate(check_results) if n != best),
             outcome=None if error else outcome,
             counts=counts,
             faults=dict(self.faults.counts),
@@ -150,11 +150,11 @@ class _Director:
         for names in configuration.faults:
             await faults.inject(names)
         await self.workload.finish()
-        await asyncio.gather(scenarios.roll_call(), scenarios.cancel_a_task_group())
+        await asyncio.gather(scenarios.check_all_nodes_work(), scenarios.cancel_a_task_group())
         if configuration.scenario:
             await faults.recover()
-            await scenarios.play(configuration.scenario)
-            await scenarios.roll_call()
+            await scenarios.run(configuration.scenario)
+            await scenarios.check_all_nodes_work()
         await self.progress.check_memory()
         datagrams = sum(site.lives.counts["datagrams"] for site in cluster.sites.values())
         self.progress.check("NoWrongRefusal", cases=datagrams)

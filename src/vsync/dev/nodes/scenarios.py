@@ -1,4 +1,4 @@
-"""Fault scenarios: faults of several steps, which chance alone seldom puts together.
+"""Fault scenarios: faults of several steps, which random faults rarely produce.
 
 Each begins in a cluster that has recovered, with whatever the fault phase has left in it. Victims and times are drawn.
 
@@ -33,7 +33,7 @@ SCENARIOS: Final = (
     "hung_process",
 )
 """The methods of ``Scenarios``."""
-OF_FIVE_NODES: Final = ("upgrade", "upgrade_during_a_join")
+NEED_FIVE_NODES: Final = ("upgrade", "upgrade_during_a_join")
 PROMPT_SECONDS: Final = 3
 """In this time a silent node is out of the view, if no node or link was ever slow."""
 BYSTANDER_SECONDS: Final = 1.5
@@ -94,8 +94,8 @@ class Scenarios:
         self.progress, self.premises = faults.progress, faults.premises
         self._members: list[Member] = []
 
-    async def play(self, name: str) -> None:
-        """Play one of ``SCENARIOS``, and let the cluster recover.  Errors: ``Stuck``."""
+    async def run(self, name: str) -> None:
+        """Run one of ``SCENARIOS``, and let the cluster recover. Raises Stuck if that fails."""
         numbers = self.chance.sample(self.faults.numbers, len(self.faults.numbers))
         self.faults.note(f"scenario {name}: nodes {numbers}")
         await getattr(self, name)(numbers)
@@ -103,8 +103,8 @@ class Scenarios:
         for member in self._members:
             member.task.cancel()
 
-    async def roll_call(self) -> None:
-        """Let a new process at each node join a group, multicast and flush.  Errors: ``Stuck``."""
+    async def check_all_nodes_work(self) -> None:
+        """Let a new process at each node join a group, multicast and flush. Raises Stuck if that fails."""
         name = f"roll call {now():.3f}"
         members = await self._joined(name, self.faults.numbers)
         calls = {each.number: self._call(each, _multicast_and_flush) for each in members}
@@ -117,7 +117,7 @@ class Scenarios:
             member.task.cancel()
 
     async def cancel_a_task_group(self) -> None:
-        """Let a process join groups in a ``TaskGroup``, and cancel that: it has to leave all.  Errors: ``Stuck``."""
+        """Let a process join groups in a ``TaskGroup``, and cancel that: it must leave all. May raise Stuck."""
         number, names, joined = self.chance.choice(self.faults.numbers), ("first", "second", "third"), []
 
         async def member(node: Node, name: str) -> None:
@@ -160,7 +160,7 @@ class Scenarios:
         p, q, witness = numbers[:3]
         links = [(p, q), (q, p)][: self.chance.randint(1, 2)]
         self.faults.count(f"cuts of a link, {'both ways' if links[1:] else 'one way'}", f"from node {p} to node {q}")
-        self.premises.estranged.update((p, q))
+        self.premises.link_ends.update((p, q))
         with self.faults.cut(links):
             await self._one_is_excluded([p, q], witness, RECOVERY_SECONDS + len(numbers))
 
@@ -235,7 +235,7 @@ class Scenarios:
         _, source = await self._joined("hot", [hung, sender])
         bystander, _ = await self._joined("cold", [sender, other])
         self.faults.count("pauses of a process at a daemon", f"node {hung}")
-        self.premises.disturbed.add(hung)
+        self.premises.app_faults.add(hung)
         self.cluster.pause(hung, only="application")
         flood = self._call(source, _flood if self.chance.random() < 0.7 else _multicast_and_flush)
         seconds = self.cluster.sites[hung].settings.unread_seconds_max + PROMPT_SECONDS
@@ -300,7 +300,7 @@ class Scenarios:
     ) -> list[Member]:
         """Let a process at each of these nodes join a group, and wait until all see each other."""
         joined = [self._join(number, name, state() if state else None) for number in numbers]
-        await self.progress.expect("CallTermination", lambda: _lacking(joined, members or len(joined)))
+        await self.progress.expect("CallTermination", lambda: _first_problem(joined, members or len(joined)))
         return joined
 
     def _call(self, member: Member, call: Callable[[Group], Awaitable[None]]) -> asyncio.Task[None]:
@@ -313,7 +313,7 @@ class Scenarios:
 
     async def _have(self, joined: list[Member], data: bytes, *, members: int) -> None:
         """Wait until these members have joined, and check that they have this state."""
-        await self.progress.expect("CallTermination", lambda: _lacking(joined, members))
+        await self.progress.expect("CallTermination", lambda: _first_problem(joined, members))
         for member in joined:
             assert member.state is not None
             has = len(member.state.data)
@@ -321,7 +321,7 @@ class Scenarios:
             self.progress.check("StateSurvival", "" if member.state.data == data else lost)
 
 
-def _lacking(joined: Iterable[Member], members: int) -> str:
+def _first_problem(joined: Iterable[Member], members: int) -> str:
     return next((problem for member in joined if (problem := member.lacks(members))), "")
 
 

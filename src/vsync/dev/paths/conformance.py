@@ -56,7 +56,7 @@ class Schedules:
 
 
 @frozen(kw_only=True)
-class Found:
+class Divergence:
     """The first schedule, counted from 1, on which specification and state machines differ, and where."""
 
     model: str
@@ -80,27 +80,27 @@ def evenly(walks: tuple[Walk, ...], limit: int) -> tuple[Walk, ...]:
     return tuple(walks[n * len(walks) // limit] for n in range(limit))
 
 
-def first_difference(schedules: Schedules, on_schedule: Callable[[int], None] = lambda _: None) -> Found | None:
+def first_difference(schedules: Schedules, on_schedule: Callable[[int], None] = lambda _: None) -> Divergence | None:
     """Runs the schedules until one differs, and returns the difference.
 
     State machines are deterministic. So steps that a schedule shares with the beginning of an earlier one are not
     compared again.
     """
-    beginnings: _Beginnings = {}
+    prefixes: _Prefixes = {}
     for number, walk in enumerate(schedules.walks, start=1):
-        shared = _shared(walk, beginnings)
+        shared = _shared(walk, prefixes)
         if (difference := follow(schedules.graph, walk, schedules.model.stage, shared)) is not None:
-            return Found(model=schedules.model.name, schedule=number, difference=difference)
+            return Divergence(model=schedules.model.name, schedule=number, difference=difference)
         on_schedule(number)
     return None
 
 
-_Beginnings = dict[Any, "_Beginnings"]  # a tree: for each next step, the steps that may follow it
+_Prefixes = dict[Any, "_Prefixes"]  # a tree: for each next step, the steps that may follow it
 
 
-def _shared(walk: Walk, beginnings: _Beginnings) -> int:
+def _shared(walk: Walk, prefixes: _Prefixes) -> int:
     """Returns how many first steps this walk shares with an earlier one, and adds the walk to the tree."""
-    shared, at = 0, beginnings.setdefault(walk.start, {})
+    shared, at = 0, prefixes.setdefault(walk.start, {})
     for number, (step, _) in enumerate(walk.steps, start=1):
         if step in at:
             shared = number
@@ -108,7 +108,7 @@ def _shared(walk: Walk, beginnings: _Beginnings) -> int:
     return shared
 
 
-def killed_by(mutant: Mutant, all_schedules: Iterable[Schedules]) -> Found | None:
+def killed_by(mutant: Mutant, all_schedules: Iterable[Schedules]) -> Divergence | None:
     """Returns the first difference that the mutant causes in these schedules; None if there is none."""
     for schedules in all_schedules:
         with mutant.applied():

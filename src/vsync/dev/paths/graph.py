@@ -65,21 +65,21 @@ def read_graph(dump: Path, as_held: Callable[[Value], Value] = lambda value: val
 def cover(graph: Graph) -> Iterator[Walk]:
     """Yields walks from the initial states that together take every step of the graph.
 
-    Each walk takes a shortest path to a state with an untaken step, the farthest such state first. From there it goes
-    on through untaken steps as long as there are any.
+    Each walk takes a shortest path to a state with an untaken step, the farthest such state first. From there it
+    continues through untaken steps as long as there are any.
     """
-    came = _shortest_ways(graph)
+    predecessors = _shortest_paths(graph)
     open_steps: list[dict[Step, int]] = [dict(steps) for steps in graph.steps]
-    for state in reversed(list(came)):
+    for state in reversed(list(predecessors)):
         while open_steps[state]:
-            steps = _way_to(state, came)
+            steps = _path_to(state, predecessors)
             at = state
             while open_steps[at]:
                 step, after = next(iter(open_steps[at].items()))
                 del open_steps[at][step]
                 steps.append((step, after))
                 at = after
-            walk = Walk(start=_start_of(state, came), steps=tuple(steps))
+            walk = Walk(start=_start_of(state, predecessors), steps=tuple(steps))
             _close(open_steps, walk)
             yield walk
 
@@ -92,32 +92,32 @@ def _close(open_steps: list[dict[Step, int]], walk: Walk) -> None:
         at = after
 
 
-_Ways = dict[int, tuple[int, Step] | None]
+_Predecessors = dict[int, tuple[int, Step] | None]
 
 
-def _shortest_ways(graph: Graph) -> _Ways:
+def _shortest_paths(graph: Graph) -> _Predecessors:
     """For each state, its predecessor on a shortest path and the step from there, in order of depth."""
-    came: _Ways = dict.fromkeys(graph.initial)
+    predecessors: _Predecessors = dict.fromkeys(graph.initial)
     queue = deque(graph.initial)
     while queue:
         state = queue.popleft()
         for step, after in graph.steps[state].items():
-            if after not in came:
-                came[after] = (state, step)
+            if after not in predecessors:
+                predecessors[after] = (state, step)
                 queue.append(after)
-    return came
+    return predecessors
 
 
-def _way_to(state: int, came: _Ways) -> list[tuple[Step, int]]:
-    way: list[tuple[Step, int]] = []
-    while (before := came[state]) is not None:
-        way.append((before[1], state))
+def _path_to(state: int, predecessors: _Predecessors) -> list[tuple[Step, int]]:
+    path: list[tuple[Step, int]] = []
+    while (before := predecessors[state]) is not None:
+        path.append((before[1], state))
         state = before[0]
-    return way[::-1]
+    return path[::-1]
 
 
-def _start_of(state: int, came: _Ways) -> int:
-    while (before := came[state]) is not None:
+def _start_of(state: int, predecessors: _Predecessors) -> int:
+    while (before := predecessors[state]) is not None:
         state = before[0]
     return state
 
@@ -146,20 +146,20 @@ class _Reader:
     def graph(self) -> Graph:
         steps: list[dict[Step, int]] = [{} for _ in self._states]
         if not self._initial:
-            raise EngineError("expected a state graph with an initial state, came none: report this, with the dump")
+            raise EngineError("the state graph has no initial state: report this, with the dump")
         if missing := {node for edge in self._edges for node in edge} - self._nodes.keys():
-            raise EngineError(f"expected a whole state graph, came one without {len(missing)} of its states: try again")
+            raise EngineError(f"the state graph lacks {len(missing)} of its states: try again")
         for source, target in self._edges:
             (before, _), (after, step) = self._nodes[source], self._nodes[target]
             if steps[before].setdefault(step, after) != after:
-                raise EngineError(f"expected that {step} leads to one state only, came two: give it more arguments")
+                raise EngineError(f"the step {step} leads to two states: give it more arguments")
         return Graph(states=tuple(self._states), initial=tuple(self._initial), steps=tuple(steps))
 
     def _state(self, text: str) -> tuple[int, Step]:
         parts = _VARIABLE.split(text)
         texts = dict(zip(parts[1::2], parts[2::2], strict=True))
         if "step" not in texts:
-            raise EngineError("expected a model with the variable step, came one without: see StepsOfFlush.tla")
+            raise EngineError("the model has no variable `step`: see StepsOfFlush.tla")
         step = self._value(texts.pop("step"))
         key = "\n".join(texts.values())
         if key not in self._numbers:

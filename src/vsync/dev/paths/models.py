@@ -28,7 +28,7 @@ from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.site_views import SiteViewsMachine
 
 
-def _as_it_is(value: Value) -> Value:
+def _unchanged(value: Value) -> Value:
     return value
 
 
@@ -46,7 +46,7 @@ class PathModel:
     note: str
     machine: type
     stage: Callable[[], Stage]
-    as_held: Callable[[Value], Value] = _as_it_is
+    as_held: Callable[[Value], Value] = _unchanged
 
     def graph(self, timeout_seconds: float | None = None) -> Graph:
         """Returns the state graph that TLC finds. Raises EngineError if TLC fails or finds a violation."""
@@ -61,11 +61,11 @@ class PathModel:
                 brief=True,
             )
             if result.verdict is not Verdict.HOLDS:
-                raise EngineError(f"expected that {self.name} holds, came: {result.message}; correct the module")
+                raise EngineError(f"the model {self.name} does not hold ({result.message}): correct the module")
             return read_graph(dump, self.as_held)
 
 
-def _played(stage: type[FlushStage], bounds: Bounds) -> Callable[[], Stage]:
+def _factory(stage: type[FlushStage], bounds: Bounds) -> Callable[[], Stage]:
     return lambda: stage(bounds)
 
 
@@ -80,7 +80,7 @@ def _multicasts(
     lists: tuple[str, ...] = ("p1 p2",),
     kinds: str,
     acknowledging: bool = False,
-    as_held: Callable[[Value], Value] = _as_it_is,
+    as_held: Callable[[Value], Value] = _unchanged,
 ) -> PathModel:
     """A model in which each sender makes some multicasts, of the given kinds and to the given lists."""
     bounds = Bounds(
@@ -99,7 +99,7 @@ def _multicasts(
         checks=checks,
         note=note,
         machine=machine,
-        stage=_played(stage, bounds),
+        stage=_factory(stage, bounds),
         as_held=as_held,
     )
 
@@ -118,25 +118,25 @@ MODELS = {
             name="PathsFlush",
             module="PathsFlush",
             checks="Flush",
-            note="3 founders, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
+            note="3 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
             machine=FlushMachine,
-            stage=_played(FlushStage, Bounds(processes=3, founders=3, talkers=("p1",), multicasts=1)),
+            stage=_factory(FlushStage, Bounds(processes=3, founders=3, talkers=("p1",), multicasts=1)),
         ),
         PathModel(
             name="PathsFlushSmall",
             module="PathsFlush",
             checks="Flush",
-            note="2 founders, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
+            note="2 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
             machine=FlushMachine,
-            stage=_played(FlushStage, Bounds(processes=2, founders=2, talkers=("p1",), multicasts=1)),
+            stage=_factory(FlushStage, Bounds(processes=2, founders=2, talkers=("p1",), multicasts=1)),
         ),
         PathModel(
             name="PathsFlushViews",
             module="PathsFlush",
             checks="Flush",
-            note="1 founder and 2 joiners, 3 views",
+            note="1 initial member and 2 joiners, 3 views",
             machine=FlushMachine,
-            stage=_played(FlushStage, Bounds(processes=3, founders=1, talkers=("p1",), multicasts=0)),
+            stage=_factory(FlushStage, Bounds(processes=3, founders=1, talkers=("p1",), multicasts=0)),
         ),
         _multicasts(
             ListsStage, "", "3 members, 2 lists, 2 multicasts", 3, 2, lists=("p1 p2 p3", "p2 p3"), kinds="cbcast"

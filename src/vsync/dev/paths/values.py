@@ -2,8 +2,6 @@
 
 Sequences are tuples, sets are frozensets, records and other functions are a ``Function``. Strings and model values are
 both text, as no model here uses the same name for both. An empty function is the empty sequence, as in TLA+.
-
-Spec: any.
 """
 
 from __future__ import annotations
@@ -51,7 +49,7 @@ def parse(text: str) -> Value:
     tokens = _Tokens(_TOKEN.findall(text))
     value = _value(tokens)
     if tokens.next() is not None:
-        raise EngineError(f"expected one value of TLA+, came {text[:200]!r}: report this, with the version of TLC")
+        raise EngineError(f"{text[:200]!r} is more than one TLA+ value: report this, with the version of TLC")
     return value
 
 
@@ -99,7 +97,7 @@ def _value(tokens: _Tokens) -> Value:
         case "TRUE" | "FALSE":
             return token == "TRUE"
         case None | ">>" | "}" | "]" | ")" | "," | ":>" | "@@" | "|->":
-            raise EngineError(f"expected a value of TLA+, came {token!r}: report this, with the version of TLC")
+            raise EngineError(f"a TLA+ value cannot begin with {token!r}: report this, with the version of TLC")
         case _ if token[0] == '"':
             return token[1:-1]
         case _ if token.lstrip("-").isdigit():
@@ -121,9 +119,9 @@ def _pairs(tokens: _Tokens, arrow: str, comma: str, close: str) -> Iterator[tupl
     token = comma
     while token == comma:
         key = _value(tokens)
-        if (came := tokens.next()) != arrow:
-            raise EngineError(f"expected {arrow!r} in a value of TLA+, came {came!r}: report this")
+        if (found := tokens.next()) != arrow:
+            raise EngineError(f"a TLA+ value has {found!r} where {arrow!r} belongs: report this")
         yield key, _value(tokens)
         token = tokens.next() or ""
     if token != close:
-        raise EngineError(f"expected {close!r} in a value of TLA+, came {token!r}: report this")
+        raise EngineError(f"a TLA+ value has {token!r} where {close!r} belongs: report this")

@@ -9,10 +9,10 @@ import vsync.dev.recorded.groups
 import vsync.dev.recorded.link
 import vsync.dev.recorded.site_views
 import vsync.dev.recorded.state_transfer  # noqa: F401 (each module registers its recipes)
-from vsync.dev.recorded.recipes import MISTAKES, RUNS, Recipe
+from vsync.dev.recorded.recipes import FORBIDDEN, RUNS, Recipe
 
 
 def recipes() -> dict[str, Recipe]:
     """Return the recipes by the paths of their traces in `traces/`."""
-    every: list[Recipe] = [*RUNS.values(), *MISTAKES.values()]
+    every: list[Recipe] = [*RUNS.values(), *FORBIDDEN.values()]
     return {recipe.file: recipe for recipe in every}

@@ -33,8 +33,13 @@ class Draft:
     ) -> list[Line]:
         """Return the steps with this action.
 
-        Arguments: ``after`` and ``before``, lines between which they stand; ``by``, the site or process that takes
-        them; ``where``, what else is true of them; and the arguments of the action that they have.
+        Args:
+            action: The name of the action.
+            after: A line that they follow.
+            before: A line that they precede.
+            by: The site or process that takes them.
+            where: A further condition.
+            **arguments: Values that the arguments of the action must have.
         """
         begin = 0 if after is None else self.place(after) + 1
         end = None if before is None else self.place(before)
@@ -51,7 +56,7 @@ class Draft:
         """Return the first step of those that ``all`` returns.  Raises ``InputError`` if there is none."""
         found = self.all(action, **wanted)
         if not found:
-            raise InputError(f"expected a step {action} as the recipe describes it, but the run has none: find another")
+            raise InputError(f"the run has no step {action} as the recipe describes it: change the run or the recipe")
         return found[0]
 
     def next_of(self, line: Line, *modules: str) -> Line:
@@ -59,9 +64,7 @@ class Draft:
         later = self.lines[self.place(line) + 1 :]
         found = (each for each in later if actor(each) == actor(line) and module(each) in modules)
         if (step := next(found, None)) is None:
-            raise InputError(
-                f"expected a step of {actor(line)} after {line['action']}, but the run has none: find another"
-            )
+            raise InputError(f"{actor(line)} takes no step after {line['action']}: change the run or the recipe")
         return step
 
     def place(self, line: Line) -> int:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from vsync.dev.recorded.draft import Draft, Line, module
 from vsync.dev.recorded.recipes import Part, recorded, tampered
-from vsync.dev.recorded.regular import RegularRun
+from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.protocols.failure_detector import Pace
 from vsync.sim import moves
 from vsync.types import Address
@@ -32,60 +32,60 @@ DETECTORS: Final = Part(words="; of its lines those of FailureDetector, and the 
     **ALL_STEPS,
 )
 def slow_site() -> list[Line]:
-    """What the second site sends is held up twice, and both times as long."""
-    run = RegularRun(2, ALL_STEPS)
+    """What the second site sends is delayed twice, for equally long."""
+    run = ScriptedRun(2, ALL_STEPS)
     for cut_ms in (250, 1550):
-        run.go_on(cut_ms)
+        run.run_until(cut_ms)
         run.cut(TWO, ONE)
-        run.go_on(cut_ms + 1120)
+        run.run_until(cut_ms + 1120)
         run.heal(TWO, ONE)
-    run.go_on(2800)
+    run.run_until(2800)
     return run.lines
 
 
 @recorded(
     "failure_detector/held_up_and_excluded",
-    "vsync.sim.world: a site is held up itself and suspects nobody for that; another is not heard by one site only, is "
+    "vsync.sim.world: a site is paused and suspects nobody for that; another is not heard by one site only, is "
     "excluded, and comes back",
     **ALL_STEPS,
 )
 def held_up_and_excluded() -> list[Line]:
-    """The second site is held up, and is told that the third has failed. The first one does not hear the third."""
-    run = RegularRun(3, ALL_STEPS)
-    run.go_on(250)
+    """The second site is paused, and is told that the third has failed. The first one does not hear the third."""
+    run = ScriptedRun(3, ALL_STEPS)
+    run.run_until(250)
     run.pause(TWO)
-    run.go_on(550)
+    run.run_until(550)
     run.cut(THREE, ONE)
-    run.go_on(690)
+    run.run_until(690)
     run.resume(TWO)
-    run.go_on(750)
+    run.run_until(750)
     run.make(moves.Suspect(site=TWO, suspected=THREE))
-    run.go_on(1650)
+    run.run_until(1650)
     run.make(moves.StartSite(site=Address.of_site(3, 2), contacts=(TWO,)))
-    run.go_on(1950)
+    run.run_until(1950)
     return run.lines
 
 
 @recorded(
     "failure_detector/two_do_not_hear_each_other",
     "vsync.sim.world: two sites do not hear each other, and the third hears both: it suspects the younger of them, "
-    "and the other two go on",
+    "and the other two continue",
     **ALL_STEPS,
 )
 def two_do_not_hear_each_other() -> list[Line]:
     """Nothing passes between the second and the third site for some seconds."""
-    run = RegularRun(3, ALL_STEPS)
-    run.go_on(250)
+    run = ScriptedRun(3, ALL_STEPS)
+    run.run_until(250)
     run.cut(TWO, THREE)
     run.cut(THREE, TWO)
-    run.go_on(2800)
+    run.run_until(2800)
     return run.lines
 
 
 @tampered(
     "failure_detector/suspects_too_early",
     slow_site,
-    "a site is suspected a heartbeat before its time-out is over",
+    "a site is suspected a heartbeat before its timeout is over",
     DETECTORS,
 )
 def suspects_too_early(trace: Draft) -> Line:
@@ -110,11 +110,11 @@ def does_not_withdraw(trace: Draft) -> Line:
 @tampered(
     "failure_detector/does_not_adapt",
     slow_site,
-    "the time-out stays as it was, although a longer silence has been broken",
+    "the timeout stays as it was, although a longer silence has been broken",
     DETECTORS,
 )
 def does_not_adapt(trace: Draft) -> Line:
-    """The time-out is the shortest, as before the silence."""
+    """The timeout is the shortest, as before the silence."""
     step = trace.first("FailureDetector!Trust")
     step["variables"]["timeout"][step["arguments"]["t"]] = Pace().floor_ms
     return step
@@ -141,11 +141,11 @@ def misses_a_heartbeat(trace: Draft) -> Line:
 @tampered(
     "failure_detector/counts_its_sleep",
     held_up_and_excluded,
-    "a site that was held up counts that as silence of the others",
+    "a site that was paused counts that as silence of the others",
     DETECTORS,
 )
 def counts_its_sleep(trace: Draft) -> Line:
-    """The silences are longer by the time that the site was held up."""
+    """The silences are longer by the time that the site was paused."""
     resumed = next(line for line in trace.lines if line.get("move") == "resume")
     step = trace.first("FailureDetector!Beat", after=resumed, by=resumed["site"])
     paused = next(line for line in trace.lines if line.get("move") == "pause")
@@ -178,7 +178,7 @@ def doubts_itself(trace: Draft) -> Line:
 @tampered(
     "failure_detector/remembers_the_excluded",
     held_up_and_excluded,
-    "a site goes on watching one that the new view has not",
+    "a site keeps watching one that is not in the new view",
     DETECTORS,
 )
 def remembers_the_excluded(trace: Draft) -> Line:
@@ -192,7 +192,7 @@ def remembers_the_excluded(trace: Draft) -> Line:
 @tampered(
     "failure_detector/blames_and_trusts",
     two_do_not_hear_each_other,
-    "a site knows that another has to go, and does not suspect it",
+    "a site knows that another must be excluded, and does not suspect it",
     DETECTORS,
 )
 def blames_and_trusts(trace: Draft) -> Line:

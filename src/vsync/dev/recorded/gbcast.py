@@ -58,7 +58,7 @@ def crash_join_exclusion() -> list[Line]:
     sites=3,
 )
 def crash_after_the_first_view() -> list[Line]:
-    """The first site crashes at once; the second one has a GBCAST under way when it crashes."""
+    """The first site crashes at once; the second one has a GBCAST in flight when it crashes."""
     run = Multicasts(3)
     run.crash(ONE)
     run.multicast(THREE, "cbcast", ONE, THREE)
@@ -112,7 +112,7 @@ def three_joins() -> list[Line]:
 
 @recorded(
     "gbcast/large_view",
-    "vsync.dev.recorded.multicasts: among nine sites, the news that a message is stable follows its copies",
+    "vsync.dev.recorded.multicasts: among nine sites, the notice that a message is stable follows its copies",
     sites=9,
 )
 def large_view() -> list[Line]:
@@ -251,7 +251,7 @@ def ends_with_something_left(trace: Draft) -> Line:
     BEGINNING,
 )
 def delivers_out_of_order(trace: Draft) -> Line:
-    """The first ABCAST of the rest is passed over."""
+    """The first ABCAST of the rest is skipped."""
     later = _follows(trace, "Gbcast!DeliverRest", "Gbcast!DeliverRest")
     step = _before(trace, later)
     step["arguments"]["m"] = later["arguments"]["m"]
@@ -287,7 +287,7 @@ def installs_with_a_gbcast_left(trace: Draft) -> Line:
 @tampered(
     "gbcast/leaves_out_a_member",
     crash_join_exclusion,
-    "the first member is not taken for one that goes on to the next view",
+    "the first member is not taken for one that continues in the next view",
     BEGINNING,
 )
 def leaves_out_a_member(trace: Draft) -> Line:
@@ -312,7 +312,10 @@ def listens_to_the_excluded(trace: Draft) -> Line:
 
 
 @tampered(
-    "gbcast/forgets_what_to_wait_for", crash_join_exclusion, "what is delivered is nothing to wait for", BEGINNING
+    "gbcast/forgets_what_to_wait_for",
+    crash_join_exclusion,
+    "a delivered message is missing from the causal context",
+    BEGINNING,
 )
 def forgets_what_to_wait_for(trace: Draft) -> Line:
     """The delivered message is missing in what later multicasts depend on."""
@@ -440,9 +443,11 @@ def delivers_by_hearsay(trace: Draft) -> Line:
     return trace.insert(step, before=trace.lines[trace.place(answer) + 1])
 
 
-@tampered("gbcast/takes_more_for_stable", large_view, "a site takes a message for stable of which nobody has said so")
+@tampered(
+    "gbcast/takes_more_for_stable", large_view, "a site treats a message as stable that nobody has reported stable"
+)
 def takes_more_for_stable(trace: Draft) -> Line:
-    """The first news says only what was delivered."""
+    """The first notice says only what was delivered."""
     told = trace.first("CbcastLists!ReceiveStability")
     told["arguments"]["stable"] = [f"{TWO}:1"]
     return told

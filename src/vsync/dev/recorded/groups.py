@@ -9,7 +9,7 @@ from typing import Final
 
 from vsync.dev.recorded.draft import Draft, Line
 from vsync.dev.recorded.recipes import recorded, tampered
-from vsync.dev.recorded.regular import RegularRun
+from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.sim import moves
 from vsync.types import Address, Kind
 
@@ -19,13 +19,13 @@ GROUP: Final = Address(1, 1, 1, Kind.GROUP)
 NAME, WORD = "group 1", "member"
 
 
-def _join(run: RegularRun, process: Address, word: str = WORD) -> None:
+def _join(run: ScriptedRun, process: Address, word: str = WORD) -> None:
     run.make(moves.JoinGroup(process=process, name=NAME, credentials=word))
 
 
-def _founded() -> RegularRun:
-    """A run in which three processes ask for a group at once: the first founds it, and the others join."""
-    run = RegularRun(3, {})
+def _with_a_group() -> ScriptedRun:
+    """A run in which three processes ask for a group at once: the first creates it, and the others join."""
+    run = ScriptedRun(3, {})
     run.start(FIRST, SECOND, THIRD)
     for process in (FIRST, SECOND, THIRD):
         _join(run, process)
@@ -37,7 +37,7 @@ def _founded() -> RegularRun:
 @recorded("groups/killed", "vsync.sim.world: a site crashes with a member, and another member kills the group", sites=3)
 def killed() -> list[Line]:
     """The third site crashes, and the first member kills the group."""
-    run = _founded()
+    run = _with_a_group()
     run.crash(THREE)
     run.settle()
     run.make(moves.KillGroup(process=FIRST, group=GROUP))
@@ -53,7 +53,7 @@ def killed() -> list[Line]:
 )
 def leaves_and_fails() -> list[Line]:
     """The third process multicasts as a member, and then as a client."""
-    run = _founded()
+    run = _with_a_group()
     run.make(moves.LeaveGroup(process=THIRD, group=GROUP))
     run.settle()
     run.multicast(THIRD, GROUP, payload="m2")
@@ -74,7 +74,7 @@ def leaves_and_fails() -> list[Line]:
 )
 def site_crashes_and_returns() -> list[Line]:
     """The new incarnation is told of the groups when a view admits it."""
-    run = _founded()
+    run = _with_a_group()
     run.crash(ONE)
     run.settle()
     again = Address.of_site(1, 2)
@@ -88,13 +88,13 @@ def site_crashes_and_returns() -> list[Line]:
 
 
 @recorded(
-    "groups/travels_together",
-    "vsync.sim.world: members multicast while an ABCAST is on its way, and what they multicast travels together",
+    "groups/batched",
+    "vsync.sim.world: members multicast while an ABCAST is in flight, and their multicasts are batched",
     sites=3,
 )
-def travels_together() -> list[Line]:
-    """Two processes of the second site multicast to the group; the third site crashes before all has come."""
-    run = _founded()
+def batched() -> list[Line]:
+    """Two processes of the second site multicast to the group; the third site crashes before all has arrived."""
+    run = _with_a_group()
     client = TWO.process(2)
     run.start(client)
     for number, process in enumerate((SECOND, SECOND, client, SECOND, FIRST), 2):
@@ -112,7 +112,7 @@ def _has(line: Line, kind: str) -> bool:
 @tampered(
     "groups/asks_with_other_credentials",
     killed,
-    "a site asks for a process to be taken in with credentials that the process did not show",
+    "a site asks for a process to be admitted with credentials that the process did not show",
 )
 def asks_with_other_credentials(trace: Draft) -> Line:
     """The first request has other credentials."""
@@ -147,11 +147,11 @@ def delivers_twice(trace: Draft) -> Line:
 
 @tampered(
     "groups/delivers_some_of_it",
-    travels_together,
-    "of the multicasts that travel together, a site delivers only the first",
+    batched,
+    "a site delivers only the first multicast of a batch",
 )
 def delivers_some_of_it(trace: Draft) -> Line:
-    """The site delivers as if the first had travelled alone."""
+    """The site delivers as if the batch had one message."""
     step = trace.first("Groups!Deliver", by="1.1", where=lambda line: isinstance(line["arguments"]["m"], list))
     step["arguments"]["m"] = step["arguments"]["m"][0]
     return step
@@ -190,7 +190,7 @@ def multicasts_out_of_turn(trace: Draft) -> Line:
 @tampered(
     "groups/forgets_a_request",
     site_crashes_and_returns,
-    "a site that is asked to take a process in does not keep the request",
+    "a site that is asked to admit a process does not keep the request",
 )
 def forgets_a_request(trace: Draft) -> Line:
     """The first request is gone as soon as it has come."""

@@ -10,7 +10,7 @@ from typing import Any, Final
 from vsync.actions import ActionTaken
 from vsync.dev.recorded.draft import Draft, Line, module
 from vsync.dev.recorded.recipes import Part, made_wrongly, recorded, tampered
-from vsync.dev.recorded.regular import RegularRun
+from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
 from vsync.sim import moves
 from vsync.sim.world import action_line
@@ -40,18 +40,18 @@ LINKS: Final = Part(words="; of its lines those of Link, and those by which site
 )
 def fragment_is_lost() -> list[Line]:
     """Another message follows before the first fragment is sent again."""
-    run = RegularRun(2, ALL_STEPS)
+    run = ScriptedRun(2, ALL_STEPS)
     run.start(FIRST, SECOND)
     run.make(moves.CreateGroup(process=FIRST, name="g"))
-    run.go_on(100)
+    run.run_until(100)
     before = run.world.datagrams.sent
     run.multicast(FIRST, SECOND, payload="m" * FRAGMENT_BYTES_MAX)
     between = {"source": ONE, "destination": TWO}
     run.make(moves.LoseDatagram(datagram=before + 1, **between))
     run.make(moves.DuplicateDatagram(datagram=before + 2, **between))
-    run.go_on(110)
+    run.run_until(110)
     run.multicast(FIRST, SECOND, payload="m2")
-    run.go_on(1500)
+    run.run_until(1500)
     return run.lines
 
 
@@ -62,10 +62,10 @@ def fragment_is_lost() -> list[Line]:
 )
 def lossy_network() -> list[Line]:
     """For 300 ms, the number of a datagram decides its fate."""
-    run = RegularRun(2, ALL_STEPS)
+    run = ScriptedRun(2, ALL_STEPS)
     run.start(FIRST, SECOND)
     run.make(moves.CreateGroup(process=FIRST, name="g"))
-    run.go_on(100)
+    run.run_until(100)
     in_flight, handled = run.world.datagrams.in_flight, run.world.datagrams.sent
     for now_ms in range(100, 400):
         if now_ms % 40 == 20:
@@ -81,8 +81,8 @@ def lossy_network() -> list[Line]:
                 )
                 handled = max(handled, number)
                 run.make(fates[number % 6] if number % 6 < 3 else moves.ArriveDatagram(datagram=number, **this))
-        run.go_on(now_ms + 1)
-    run.go_on(2000)
+        run.run_until(now_ms + 1)
+    run.run_until(2000)
     return run.lines
 
 
@@ -94,16 +94,16 @@ def lossy_network() -> list[Line]:
 )
 def site_returns() -> list[Line]:
     """The last datagram to the first site takes 300 ms."""
-    run = RegularRun(3, ALL_STEPS)
+    run = ScriptedRun(3, ALL_STEPS)
     run.start(FIRST, SECOND, THIRD)
     run.make(moves.CreateGroup(process=FIRST, name="g"))
-    run.go_on(100)
+    run.run_until(100)
     run.agenda.clogged[THREE, ONE] = 300
     run.multicast(THIRD, FIRST, payload="m1")
     run.crash(THREE)
     for again in (Address.of_site(3, 2), Address.of_site(4)):
         run.make(moves.StartSite(site=again, contacts=(ONE,)))
-    run.go_on(450)
+    run.run_until(450)
     return run.lines
 
 
@@ -114,11 +114,11 @@ def site_returns() -> list[Line]:
 )
 def heartbeats() -> list[Line]:
     """A heartbeat is an acknowledgement that nobody answers."""
-    run = RegularRun(2, ALL_STEPS | {"detector": True})
+    run = ScriptedRun(2, ALL_STEPS | {"detector": True})
     run.start(FIRST, SECOND)
-    run.go_on(250)
+    run.run_until(250)
     run.multicast(FIRST, SECOND, payload="m1")
-    run.go_on(650)
+    run.run_until(650)
     return run.lines
 
 
@@ -245,7 +245,7 @@ def _ends(trace: Draft, site: Address, before: Line) -> dict[str, Any]:
 @tampered(
     "link/drops_what_is_for_it",
     site_returns,
-    "a datagram is dropped as if it were of an incarnation that is over",
+    "a datagram is dropped as if it were of an incarnation that has ended",
     LINKS,
 )
 def drops_what_is_for_it(trace: Draft) -> Line:
@@ -257,7 +257,7 @@ def drops_what_is_for_it(trace: Draft) -> Line:
     return step
 
 
-@tampered("link/meets_the_old_again", site_returns, "a link begins anew with an incarnation that is over", LINKS)
+@tampered("link/meets_the_old_again", site_returns, "a link is reopened with an incarnation that has ended", LINKS)
 def meets_the_old_again(trace: Draft) -> Line:
     """The first site has met the new incarnation, and meets the old one."""
     again = str(Address.of_site(3, 2))
@@ -284,7 +284,7 @@ def listens_to_the_old(trace: Draft) -> Line:
 @tampered(
     "link/forgets_that_it_forgot",
     site_returns,
-    "nothing is kept of an end that is forgotten, so that its datagrams would begin the link anew",
+    "nothing is kept of an end that is forgotten, so that its datagrams would reopen the link",
     LINKS,
 )
 def forgets_that_it_forgot(trace: Draft) -> Line:

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from vsync.dev.recorded.alone import Alone, Effect
+from vsync.dev.recorded.machine_network import Effect, MachineNetwork
 from vsync.effects import Deliver, InstallView, RecordMulticast
 from vsync.messages import Message, Primitive, ProcessMessage
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.types import Address, View
 
 
-class Multicasts(Alone):
+class Multicasts(MachineNetwork):
     """A run that begins with some sites in their first view. In events, the first process of a site stands for it."""
 
     def __init__(self, sites: int) -> None:
@@ -54,13 +54,13 @@ class Multicasts(Alone):
     def crash(self, site: Address) -> None:
         """Crash a site."""
         del self.machines[site]
-        self.deafen(site)
+        self.disconnect(site)
         self.step("Flush!Crash", site)
         self.event("crash", site.process(1))
 
-    def go_on(self) -> bool:
+    def next_round(self) -> bool:
         told = [self.tell(site) for site in sorted(self.machines)]
-        return super().go_on() or any(told)
+        return super().next_round() or any(told)
 
     # -- Machines -------------------------------------------------------------------------------
 
@@ -73,10 +73,10 @@ class Multicasts(Alone):
     def fired(self, who: Address, timer: str) -> Iterable[Effect]:
         return self.machines[who].timer_fired(timer)
 
-    def seen(self, who: Address, effect: Effect) -> None:
+    def observe(self, who: Address, effect: Effect) -> None:
         process = who.process(1)
         match effect:
-            case RecordMulticast(message=Message() as m) if m.to:  # one to nobody, all having gone, is no event
+            case RecordMulticast(message=Message() as m) if m.to:  # one to nobody, as all have left, is no event
                 to = [str(site.process(1)) for site in sorted(m.to)]
                 self.event("multicast", process, message=_name(m), primitive=m.stamp.kind, to=to)
             case Deliver(message=m):

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from vsync.dev.recorded.alone import Alone, Effect
+from vsync.dev.recorded.machine_network import Effect, MachineNetwork
 from vsync.effects import Cease, CompleteFlush, Deliver, InstallSiteView, InstallView, RecordMulticast
 from vsync.messages import Message
 from vsync.protocols.cbcast import CbcastMachine
@@ -21,16 +21,16 @@ from vsync.sim.moves import Found, move_as_json
 from vsync.types import Address, Kind, SiteView
 
 
-class OneGroup(Alone):
+class OneGroup(MachineNetwork):
     """A run that begins with some sites, and without processes."""
 
     def __init__(self, sites: int) -> None:
         super().__init__()
-        founders = tuple(Address.of_site(number) for number in range(1, sites + 1))
-        view = SiteView(id=1, sites=founders)
-        self.sites = {site: SiteViewsMachine(site, view) for site in founders}
+        initial = tuple(Address.of_site(number) for number in range(1, sites + 1))
+        view = SiteView(id=1, sites=initial)
+        self.sites = {site: SiteViewsMachine(site, view) for site in initial}
         self.processes: dict[Address, CbcastMachine] = {}
-        self.lines.append(move_as_json(Found(sites=founders)))
+        self.lines.append(move_as_json(Found(sites=initial)))
 
     # -- Moves ----------------------------------------------------------------------------------
 
@@ -85,7 +85,7 @@ class OneGroup(Alone):
     def fired(self, who: Address, timer: str) -> Iterable[Effect]:
         return self.sites[who].timer_fired(timer) if who in self.sites else self.processes[who].timer_fired(timer)
 
-    def seen(self, who: Address, effect: Effect) -> None:
+    def observe(self, who: Address, effect: Effect) -> None:
         match effect:
             case InstallSiteView(view=view, previous=previous):
                 self._tell(who, view, previous)
@@ -116,7 +116,7 @@ class OneGroup(Alone):
         del self.sites[site]
         for process in sorted(process for process in self.processes if process.at == site):
             self._gone(process)
-        self.deafen(site)
+        self.disconnect(site)
 
     def _gone(self, process: Address) -> None:
         self._forget(process)
@@ -125,4 +125,4 @@ class OneGroup(Alone):
 
     def _forget(self, process: Address) -> None:
         del self.processes[process]
-        self.deafen(process)
+        self.disconnect(process)

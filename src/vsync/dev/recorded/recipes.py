@@ -61,7 +61,7 @@ class Run:
 
 
 @attrs.frozen(kw_only=True)
-class Mistake:
+class ForbiddenTrace:
     """A forbidden trace: its header, and the function that makes its lines and says which one TLC must reject."""
 
     name: str
@@ -74,9 +74,9 @@ class Mistake:
         return f"forbidden/{self.name}.jsonl"
 
 
-Recipe = Run | Mistake
+Recipe = Run | ForbiddenTrace
 RUNS: Final[dict[str, Run]] = {}
-MISTAKES: Final[dict[str, Mistake]] = {}
+FORBIDDEN: Final[dict[str, ForbiddenTrace]] = {}
 
 
 def recorded(name: str, source: str, **configuration: Any) -> Callable[[Callable[[], list[Line]]], Run]:
@@ -105,7 +105,7 @@ def tampered(
             return draft.lines, line
 
         source = f"{run.header.source}{part.words}, then tampered with: {words}"
-        MISTAKES[name] = Mistake(name=name, header=attrs.evolve(run.header, source=source), make=make)
+        FORBIDDEN[name] = ForbiddenTrace(name=name, header=attrs.evolve(run.header, source=source), make=make)
         return change
 
     return register
@@ -117,7 +117,9 @@ def made_wrongly(
     """Register a run of a machine that makes a mistake by itself; the other arguments are those of ``recorded``."""
 
     def register(make: Callable[[], tuple[list[Line], Line]]) -> Callable[[], tuple[list[Line], Line]]:
-        MISTAKES[name] = Mistake(name=name, header=Header(source=source, configuration=configuration), make=make)
+        FORBIDDEN[name] = ForbiddenTrace(
+            name=name, header=Header(source=source, configuration=configuration), make=make
+        )
         return make
 
     return register

@@ -8,7 +8,7 @@ from __future__ import annotations
 from vsync.dev.recorded.draft import Draft, Line
 from vsync.dev.recorded.one_group import OneGroup
 from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
-from vsync.dev.recorded.regular import RegularRun
+from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.sim import moves
 from vsync.types import Address
 
@@ -68,19 +68,19 @@ def wrongly_suspected_site_returns() -> list[Line]:
 
 @recorded(
     "site_views/joiners_ask_the_past",
-    "vsync.sim.world: two joiners ask an incarnation that has been replaced; the one with no other contact ceases",
+    "vsync.sim.world: two joiners ask an incarnation that has been replaced; the one with no other contact shuts down",
     links=True,
 )
 def joiners_ask_the_past() -> list[Line]:
     """The other one is dismissed, too, before its request comes to its second contact."""
-    run = RegularRun(3, {"links": True})
+    run = ScriptedRun(3, {"links": True})
     run.crash(THREE)
     run.make(moves.StartSite(site=Address.of_site(3, 2), contacts=(ONE,)))
-    run.go_on(100)
+    run.run_until(100)
     run.agenda.clogged[FIVE, ONE] = 20
     run.make(moves.StartSite(site=FOUR, contacts=(THREE,)))
     run.make(moves.StartSite(site=FIVE, contacts=(THREE, ONE)))
-    run.go_on(200)
+    run.run_until(200)
     return run.lines
 
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from vsync.dev.recorded.draft import Draft, Line, module
 from vsync.dev.recorded.recipes import Part, recorded, tampered
-from vsync.dev.recorded.regular import RegularRun
+from vsync.dev.recorded.scripted import ScriptedRun
 from vsync.sim import moves
 from vsync.types import Address, Kind
 
@@ -32,23 +32,23 @@ TRANSFERS: Final = Part(
 # -- Runs -----------------------------------------------------------------------------------------
 
 
-def _founded(configuration: dict[str, Any]) -> RegularRun:
-    """A run in which the first process has founded a group."""
-    run = RegularRun(3, configuration)
+def _with_a_group(configuration: dict[str, Any]) -> ScriptedRun:
+    """A run in which the first process has created a group."""
+    run = ScriptedRun(3, configuration)
     run.start(FIRST, SECOND, THIRD)
     run.make(moves.CreateGroup(process=FIRST, name="g"))
     run.settle()
     return run
 
 
-def _updated(run: RegularRun, times: int = 6) -> None:
+def _updated(run: ScriptedRun, times: int = 6) -> None:
     """Let the first process multicast: its state has three blocks after six times, and five after twelve."""
     for number in range(1, times + 1):
         run.multicast(FIRST, GROUP, payload=f"m{number}")
     run.settle()
 
 
-def _join(run: RegularRun, process: Address) -> None:
+def _join(run: ScriptedRun, process: Address) -> None:
     run.make(moves.JoinGroup(process=process, name="g", create=False, with_state=True))
 
 
@@ -59,7 +59,7 @@ def _join(run: RegularRun, process: Address) -> None:
 )
 def join_by_messages() -> list[Line]:
     """The second process joins while the first one waits for its state."""
-    run = _founded(BY_MESSAGES)
+    run = _with_a_group(BY_MESSAGES)
     _updated(run)
     _join(run, SECOND)
     run.until("StateTransfer!Ask", SECOND)
@@ -78,7 +78,7 @@ def join_by_messages() -> list[Line]:
 )
 def bulk_channel_breaks() -> list[Line]:
     """What has come is kept the first time, and lost the second time."""
-    run = _founded(BY_CHANNEL)
+    run = _with_a_group(BY_CHANNEL)
     _updated(run, 12)
     _join(run, SECOND)
     run.until("StateTransfer!ReceiveBlock", SECOND)
@@ -95,7 +95,7 @@ def bulk_channel_breaks() -> list[Line]:
 @recorded("state_transfer/donor_crashes", "vsync.sim.world: the donor crashes in mid-transfer", **BY_MESSAGES)
 def donor_crashes() -> list[Line]:
     """The second block is lost with the donor."""
-    run = _founded(BY_MESSAGES)
+    run = _with_a_group(BY_MESSAGES)
     _join(run, SECOND)
     run.settle()
     _updated(run)
@@ -134,19 +134,19 @@ def takes_a_block_out_of_order(trace: Draft) -> Line:
 
 @tampered("state_transfer/completes_with_a_block_missing", join_by_messages, "the last block never comes", TRANSFERS)
 def completes_with_a_block_missing(trace: Draft) -> Line:
-    """The first joiner goes on without it."""
+    """The first joiner continues without it."""
     step = trace.first("StateTransfer!Complete")
     trace.remove(trace.all("StateTransfer!ReceiveBlock", by=step["process"], before=step)[-1])
     return step
 
 
 @tampered(
-    "state_transfer/founds_though_others_have_the_state",
+    "state_transfer/creates_a_state_that_others_have",
     join_by_messages,
-    "a joiner founds a new state, though older members have one",
+    "a joiner creates a new state, though older members have one",
     TRANSFERS,
 )
-def founds_though_others_have_the_state(trace: Draft) -> Line:
+def creates_a_state_that_others_have(trace: Draft) -> Line:
     """The first joiner does so in place of taking the state that has come."""
     step = trace.first("StateTransfer!Complete")
     step["action"] = "StateTransfer!Found"
@@ -155,12 +155,12 @@ def founds_though_others_have_the_state(trace: Draft) -> Line:
 
 
 @tampered(
-    "state_transfer/asks_nobody_anew",
+    "state_transfer/never_asks_the_second_donor",
     donor_crashes,
     "the joiner believes that it has asked the second donor, but has not",
     TRANSFERS,
 )
-def asks_nobody_anew(trace: Draft) -> Line:
+def never_asks_the_second_donor(trace: Draft) -> Line:
     """The second donor takes a question that was never sent."""
     ask = trace.all("StateTransfer!Ask", by=str(THIRD))[-1]
     trace.remove(ask)
@@ -184,7 +184,7 @@ def keeps_the_blocks_of_another_donor(trace: Draft) -> Line:
 @tampered(
     "state_transfer/keeps_what_broke",
     bulk_channel_breaks,
-    "nothing that came by the channel is kept, but the joiner goes on from there",
+    "nothing that came by the channel is kept, but the joiner resumes from there",
     TRANSFERS,
 )
 def keeps_what_broke(trace: Draft) -> Line:
@@ -195,12 +195,12 @@ def keeps_what_broke(trace: Draft) -> Line:
 
 
 @tampered(
-    "state_transfer/breaks_when_nothing_is_under_way",
+    "state_transfer/breaks_when_nothing_is_in_flight",
     bulk_channel_breaks,
     "the channel breaks though all its blocks have come",
     TRANSFERS,
 )
-def breaks_when_nothing_is_under_way(trace: Draft) -> Line:
+def breaks_when_nothing_is_in_flight(trace: Draft) -> Line:
     """It breaks when the joiner has its state."""
     step = trace.first("StateTransfer!Complete")
     last = trace.all("StateTransfer!ReceiveBlock", by=step["process"], before=step)[-1]
@@ -229,7 +229,7 @@ def takes_no_snapshot(trace: Draft) -> Line:
 @tampered(
     "state_transfer/sends_more_than_the_window",
     join_by_messages,
-    "the second block is under way though the window is one",
+    "the second block is in flight though the window is one",
     TRANSFERS,
 )
 def sends_more_than_the_window(trace: Draft) -> Line:

@@ -1,4 +1,4 @@
-"""Workloads: applications on the real tools that record what their clients are told, and the checks of those histories.
+"""Workloads: applications on the real tools that record client histories, and the checks of these histories.
 
 The same code runs in virtual time and in real processes. A driver uses a workload like this::
 

@@ -6,7 +6,7 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.generations import Replica, settle
+from vsync.dev.workloads.generations import Replica, complete
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.testing.histories import KEY_VALUE, Verdict, check_linearizable
 
@@ -14,7 +14,7 @@ TICKS_PER_SEAT: Final = 1.5
 
 
 class FirstCome(Workload):
-    """All callers are told the same owner of a seat, also if the one who was told first fails at once."""
+    """All callers get the same owner of a seat, even if the one who got it first fails at once."""
 
     PROGRESS = ("setdefault",)
 
@@ -27,16 +27,16 @@ class FirstCome(Workload):
 
         @service.entry(requires=self.variant["requires"])
         def claim(request: tools.Request[tuple[str, str, str]]) -> tuple[str, str]:
-            _, seat, name = request.body
-            return owners.generation, owners.value.setdefault(seat, name) if request.body[
-                0
-            ] == owners.generation else ""
+            generation, seat, name = request.body
+            owner = owners.value.setdefault(seat, name) if generation == owners.generation else ""
+            return owners.generation, owner
 
         async with service:
             while True:
                 seat, name = str(int(await session.tick() / TICKS_PER_SEAT)), session.unique()
                 with session.call("setdefault", name, key=f"seat {seat} of {owners.generation}") as operation:
-                    settle(operation, owners.generation, await service.call("claim", (owners.generation, seat, name)))
+                    generation = owners.generation
+                    complete(operation, generation, await service.call("claim", (generation, seat, name)))
                     if operation.result == name:
                         session.moment("won")
 

@@ -34,10 +34,10 @@ class Replica:
         self.load(b"".join(chunks))
 
 
-def settle(operation: Operation, meant: str, reply: tuple[str, Any]) -> str:
+def complete(operation: Operation, intended: str, reply: tuple[str, Any]) -> str:
     """End an operation with a reply (generation, result); another generation ignored it. Return the present one."""
     generation, result = reply
-    if generation == meant:
+    if generation == intended:
         operation.ok(result)
     else:
         operation.fail()

@@ -1,7 +1,7 @@
 """A member of the group "logs" hangs under traffic, while the unrelated group "sales" has to make progress.
 
 The last node has the member that hangs, the first node sends to it, and all but the last are members of "sales". Each
-role is a process of its own. All nodes also share a service, whose calls must not wait for ever for an application
+role is a process of its own. All nodes also share a service, whose calls must not wait forever for an application
 that the driver stops at its daemon.
 """
 

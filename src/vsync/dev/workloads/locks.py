@@ -16,7 +16,7 @@ LATE_SECONDS: Final = 0.01
 
 
 class Locks(Workload):
-    """A holder is interrupted before another one is admitted; tokens only grow; no request id comes twice."""
+    """A holder is interrupted before another one is admitted; fencing tokens increase; request ids are unique."""
 
     PROGRESS = ("acquire", "ticket")
 
@@ -55,7 +55,7 @@ class Locks(Workload):
                 due = session.now() + USE_SECONDS
                 await asyncio.sleep(USE_SECONDS)
                 with session.invoke("use", key="door") as use:
-                    if session.now() > due + LATE_SECONDS:  # a process that was paused cannot have been told yet
+                    if session.now() > due + LATE_SECONDS:  # a process that was paused cannot know it yet
                         use.fail()
 
 

@@ -8,7 +8,7 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.generations import Replica, settle
+from vsync.dev.workloads.generations import Replica, complete
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.testing.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import by_key, violated
@@ -93,7 +93,7 @@ class _Client:
                 reply = await item.read(linearizable=action == "read")
             else:
                 reply = await item.update((generation, action, argument))
-            self._generations[name] = settle(operation, generation, reply)
+            self._generations[name] = complete(operation, generation, reply)
             self._session.moment("acknowledged")
         if name == "register" and operation.outcome == "ok":
             self._seen = operation.result if action == "read" else value

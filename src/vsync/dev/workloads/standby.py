@@ -39,8 +39,8 @@ class Standby(Workload):
         return [check_mutual_exclusion(self.history)]
 
     def stalled(self) -> list[int]:
-        calm = max((fault.completed for fault in self.faults()), default=-1)
-        return [] if any(use.invoked > calm for use in self.succeeded("use")) else [1]
+        last_fault = max((fault.completed for fault in self.faults()), default=-1)
+        return [] if any(use.invoked > last_fault for use in self.succeeded("use")) else [1]
 
     async def _serve(self, session: Session, *, is_standby: bool) -> None:
         """Be a member. A standby leaves again as soon as another member has multicast."""

@@ -1,4 +1,4 @@
-"""Transactions on a logged store. Some run in tasks of their own, think for seconds, and may outlive their service."""
+"""Transactions on a logged store. Some run in their own tasks for seconds, even after their service has ended."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Transactions(Logged):
             while True:
                 await session.tick()
                 if session.now() > thinks_until and chance.random() < 0.4:
-                    # Each node has a key of its own for these, so that they seldom hold up the others.
+                    # Each node has a key of its own for these, so that they rarely block the others.
                     seconds = chance.uniform(1, 6)
                     thinks_until = session.now() + seconds
                     session.detach(_transact(session, store, [f"slow {session.number}"], seconds))

@@ -97,7 +97,7 @@ class Workload(ABC):
 
     @abstractmethod
     async def run(self, session: Session) -> None:
-        """Act as one node, for ever."""
+        """Act as one node, forever."""
 
     @abstractmethod
     def check_safety(self) -> list[Verdict]:
@@ -105,8 +105,8 @@ class Workload(ABC):
 
     def stalled(self) -> list[int]:
         """The nodes that have not completed an operation which started after the last fault."""
-        calm = max((fault.completed for fault in self.faults()), default=-1)
-        working = {node_of(each) for each in self.succeeded(*self.PROGRESS) if each.invoked > calm}
+        last_fault = max((fault.completed for fault in self.faults()), default=-1)
+        working = {node_of(each) for each in self.succeeded(*self.PROGRESS) if each.invoked > last_fault}
         size = next((start.argument for start in self.operations("start")), 1)
         return [number for number in range(1, size + 1) if number not in working]
 
@@ -131,7 +131,7 @@ class Workload(ABC):
         name = "membership"
         ends = {each.process: each for each in self.operations("excluded")}
         for error in self.operations("error"):
-            return violated(name, "a task that outlives its service raises an error other than Excluded", [error])
+            return violated(name, "a task of an ended service raises an error other than Excluded", [error])
         for each in self.history:
             if each.outcome == "ok" and each.process in ends and ends[each.process].precedes(each):
                 return violated(name, "a call succeeds after its process was excluded", [ends[each.process], each])
@@ -179,7 +179,7 @@ class Session:
         return count is None or self.number > len(self.node.cluster) - count
 
     def detach(self, work: Coroutine[Any, Any, object]) -> None:
-        """Run work in a task that outlives the session, as a web server runs its handlers."""
+        """Run work in a task that may continue after the session, as a web server runs its handlers."""
 
         async def run() -> None:
             try:

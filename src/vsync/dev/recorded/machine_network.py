@@ -1,4 +1,4 @@
-"""Runs of machines alone: without a clock, without random numbers, and over channels that are first in, first out.
+"""FIFO channels and timers for bare state machines, outside any site: without a clock, and without random numbers.
 
 The caller makes the moves, and says what arrives before the next one. So a run is the same each time, and contains what
 its recipe is about.
@@ -23,15 +23,15 @@ ROUNDS_MAX: Final = 300
 Effect = ProcessEffect | SiteViewsEffect
 
 
-class Alone:
-    """The channels and timers of a run; ``lines`` is the trace so far. A derived class has the machines."""
+class MachineNetwork:
+    """The channels and timers of a run; ``lines`` is the trace so far. A subclass has the state machines."""
 
     def __init__(self) -> None:
         self.lines: list[Line] = []
         self.network = Network()
         self.timers: set[tuple[Address, str]] = set()
 
-    # -- What a derived class knows -------------------------------------------------------------
+    # -- Methods of a subclass ------------------------------------------------------------------
 
     def runs(self, who: Address) -> bool:
         """Whether a site or process runs."""
@@ -45,7 +45,7 @@ class Alone:
         """Tell a machine of its timer, and return the effects."""
         raise NotImplementedError
 
-    def seen(self, who: Address, effect: Effect) -> None:
+    def observe(self, who: Address, effect: Effect) -> None:
         """Carry out an effect that is not about channels and timers."""
         raise NotImplementedError
 
@@ -56,23 +56,29 @@ class Alone:
         packet = self.network.take(source, destination)
         self.carry_out(destination, self.received(destination, source, packet))
 
+    def fire(self, who: Address, timer: str) -> None:
+        """Let a timer fire, unless it is gone."""
+        if (who, timer) in self.timers:
+            self.timers.remove((who, timer))
+            self.carry_out(who, self.fired(who, timer))
+
     def arrive_except(self, source: Address, destination: Address) -> None:
         """Let all packets arrive, and those that follow from them, except in this channel."""
         while channels := [channel for channel in self.network.arriving() if channel != (source, destination)]:
             self.arrive(*channels[0])
 
     def lose(self, source: Address, destination: Address) -> None:
-        """Lose what is under way from one that has crashed."""
+        """Lose the packets in flight from a crashed sender."""
         self.network.shorten(source, destination, self.network.waiting(source, destination))
 
     def settle(self) -> None:
-        """Let packets arrive, one of each channel in turn, and timers go off when there are none, until all is done."""
+        """Let packets arrive, one per channel in turn, and timers fire when there are none, until nothing is left."""
         for _ in range(ROUNDS_MAX):
-            if not self.go_on():
+            if not self.next_round():
                 return
         raise AssertionError(f"the run has not settled after {ROUNDS_MAX} rounds")
 
-    def go_on(self) -> bool:
+    def next_round(self) -> bool:
         """Do the next round of ``settle``; return whether there was anything to do."""
         if channels := self.network.arriving():
             for source, destination in channels:
@@ -81,8 +87,7 @@ class Alone:
             return True
         timers = sorted(self.timers)
         for who, timer in timers:
-            self.timers.discard((who, timer))
-            self.carry_out(who, self.fired(who, timer))
+            self.fire(who, timer)
         return bool(timers)
 
     # -- Effects --------------------------------------------------------------------------------
@@ -102,10 +107,10 @@ class Alone:
                 case SetTimer(timer=timer):
                     self.timers.add((who, timer))
                 case _:
-                    self.seen(who, effect)
+                    self.observe(who, effect)
 
-    def deafen(self, who: Address) -> None:
-        """Lose what is under way to one that is gone, and its timers."""
+    def disconnect(self, who: Address) -> None:
+        """Drop the timers of a site or process that is gone, and the packets in flight to it."""
         self.network.deafen(who)
         self.timers = {timer for timer in self.timers if timer[0] != who}
 

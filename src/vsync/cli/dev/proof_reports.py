@@ -1,4 +1,4 @@
-"""How `vsync dev prove` asks z3, and how it tells people and other programs what z3 found.
+"""The part of `vsync dev prove` that needs z3: it checks the proofs, and reports the results as text and JSON.
 
 Spec: `spec/proofs/PR*.tla`.
 """
@@ -27,12 +27,13 @@ MORE_EFFORT = 4
 """The `--effort` that the command suggests if z3 has reached its bound."""
 
 _EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
+_WORDS = {Exit.HOLDS: "holds", Exit.VIOLATED: "violated", Exit.NOT_CHECKED: "undecided"}
 _STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_CHECKED: "yellow"}
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
-    proofs = _chosen(arguments.name)
+    proofs = _selected(arguments.name)
     if arguments.write:
         for proof in proofs:
             path = spec_directory() / "proofs" / f"{module_name(proof)}.tla"
@@ -44,23 +45,23 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             terminal.show(Text(text))
     else:
         bounds = {"effort": arguments.effort or 1, "timeout_seconds": arguments.timeout}
-        outcome = (_planted if arguments.planted else _proved)(proofs, bounds, terminal, whole=arguments.all)
+        outcome = (_planted if arguments.planted else _prove)(proofs, bounds, terminal, show_all=arguments.all)
         if outcome.error:
             terminal.say(f"vsync: {outcome.error}")
         return outcome
     return Outcome(exit=Exit.HOLDS, fields={"proofs": [_about(proof) for proof in proofs]})
 
 
-def _chosen(names: list[str]) -> list[Proof]:
-    """Returns the proofs that are meant. Raises InputError for an unknown name."""
+def _selected(names: list[str]) -> list[Proof]:
+    """Returns the proofs that these names select. Raises InputError for an unknown name."""
     for name in names:
         if name not in PROOFS:
-            raise InputError(f"expected the name of a proof, came {name!r}: choose from {', '.join(PROOFS)}")
+            raise InputError(f"unknown proof {name!r}: choose from {', '.join(PROOFS)}")
     return [proof for name, proof in PROOFS.items() if not names or name in names]
 
 
 def _stopped(done: int, total: int, what: str) -> str | None:
-    """Returns what is to be said if somebody stopped the command before all was done."""
+    """Returns a message if the command was stopped before all was done."""
     if done == total:
         return None
     return f"stopped by Ctrl-C: {done} of {total} {what}; nothing is known of the others"
@@ -69,11 +70,11 @@ def _stopped(done: int, total: int, what: str) -> str | None:
 # ---------------------------------------------------------------------------------------------------- to prove
 
 
-def _proved(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *, whole: bool) -> Outcome:
+def _prove(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *, show_all: bool) -> Outcome:
     reports = _reports(proofs, bounds, terminal)
-    if whole:
+    if show_all:
         terminal.show(_table(reports))
-    terminal.show(*_told(reports, terminal.columns, whole=whole))
+    terminal.show(*_summary_lines(reports, terminal.columns, show_all=show_all))
     asked = sum(len(report.answers) for report in reports)
     return Outcome(
         exit=Exit.worst(_EXITS[report.verdict] for report in reports),
@@ -83,11 +84,11 @@ def _proved(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *, 
 
 
 def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) -> list[Report]:
-    """Returns what z3 says of each proof; after Ctrl-C, as far as it has come."""
+    """Returns z3's answers for each proof; after Ctrl-C, those so far."""
     reports = [Report(proof=proof, answers=[], missing=number_of_questions(proof)) for proof in proofs]
     with terminal.progress("questions", sum(report.missing for report in reports)) as meter:
 
-        def noting(place: int) -> Callable[[Answer], None]:
+        def recorder(place: int) -> Callable[[Answer], None]:
             def note(answer: Answer) -> None:
                 before = reports[place]
                 reports[place] = attrs.evolve(before, answers=[*before.answers, answer], missing=before.missing - 1)
@@ -98,27 +99,27 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
         try:
             for place, proof in enumerate(proofs):
                 meter.note(proof.name)
-                judge(proof, on_answer=noting(place), **bounds)
+                judge(proof, on_answer=recorder(place), **bounds)
         except KeyboardInterrupt:
-            pass  # what is missing says so
+            pass  # the reports count the missing answers
     return reports
 
 
-def _told(reports: list[Report], columns: int, *, whole: bool) -> Iterator[Text]:
-    """Yields the answer: the verdict on each proof, what is wrong in words, what to type next."""
+def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> Iterator[Text]:
+    """Yields the summary: the verdict on each proof, what is wrong in words, what to type next."""
     lines = [*_summary(reports), *map(_verdict, reports)]
     wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not Verdict.HOLDS]
-    after = _next(reports, columns, whole=whole)
-    room = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
+    after = _next(reports, columns, show_all=show_all)
+    free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
     yield from lines
     for place, (proof, answer) in enumerate(wrong):
-        text = Text(f"\n{proof.name}: {_wrong(answer)}")
+        text = Text(f"\n{proof.name}: {_problem(answer)}")
         if answer.picture is not None:
             *state, _ = answer.picture.lines()  # the last line says what is broken, as the text does
             pictured = Text("\n").join([text, *map(Text, state)])
-            text = pictured if whole or rows(pictured, columns) <= room else text
-        room -= rows(text, columns)
-        if room < 0 and not whole:
+            text = pictured if show_all or rows(pictured, columns) <= free_rows else text
+        free_rows -= rows(text, columns)
+        if free_rows < 0 and not show_all:
             yield Text(f"\nand {len(wrong) - place} more, which --all lists")
             break
         yield text
@@ -126,7 +127,7 @@ def _told(reports: list[Report], columns: int, *, whole: bool) -> Iterator[Text]
 
 
 def _summary(reports: list[Report]) -> list[Text]:
-    """Returns how many proofs hold; nothing if there is but one, whose verdict says more."""
+    """Returns how many proofs hold; nothing if there is only one, whose verdict says more."""
     holding = sum(report.verdict is Verdict.HOLDS for report in reports)
     if holding == len(reports):
         which = "The proof holds" if holding == 1 else f"All {holding} proofs hold"
@@ -140,10 +141,10 @@ def _verdict(report: Report) -> Text:
     asked = len(report.answers)
     far = f"{asked} of {asked + report.missing} questions are answered" if report.missing else report.proof.title
     width = max(map(len, PROOFS))
-    return Text.assemble(f"  {report.proof.name:{width}}  ", (f"{exit.verdict:10}", _STYLES[exit]), f"  {far}")
+    return Text.assemble(f"  {report.proof.name:{width}}  ", (f"{_WORDS[exit]:10}", _STYLES[exit]), f"  {far}")
 
 
-def _wrong(answer: Answer) -> str:
+def _problem(answer: Answer) -> str:
     """Returns in a sentence what z3 has refuted, or not decided."""
     whether, refuted = _in_words(answer.question)
     if answer.verdict is Verdict.REFUTED:
@@ -153,7 +154,7 @@ def _wrong(answer: Answer) -> str:
 
 
 def _in_words(question: Question) -> tuple[str, str]:
-    """Returns what is asked, and what is so if it is refuted."""
+    """Returns the question in words, and its negation."""
     about = question.about
     action = question.action.name if question.action else ""
     match question.kind:
@@ -171,12 +172,12 @@ def _in_words(question: Question) -> tuple[str, str]:
             )
 
 
-def _next(reports: list[Report], columns: int, *, whole: bool) -> list[Text]:
+def _next(reports: list[Report], columns: int, *, show_all: bool) -> list[Text]:
     """Returns what to type next."""
     refuted = [report.proof.name for report in reports if report.verdict is Verdict.REFUTED]
     undecided = [r.proof.name for r in reports if any(a.verdict is Verdict.UNKNOWN for a in r.answers)]
     commands = {}
-    if refuted and not whole:
+    if refuted and not show_all:
         commands[command("vsync", "dev", "prove", "--all", *refuted)] = "prints every counterexample"
     if undecided and any(answer.timed_out for report in reports for answer in report.answers):
         commands[command("vsync", "dev", "prove", *undecided)] = "bounds z3's work, not its time"
@@ -213,7 +214,7 @@ class _Tried:
     answer: Answer | None
 
 
-def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *, whole: bool) -> Outcome:
+def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *, show_all: bool) -> Outcome:
     bugs = [(proof, bug) for proof in proofs for bug in proof.planted]
     tried: list[_Tried] = []
     with terminal.progress("planted mistakes", len(bugs)) as meter:
@@ -223,9 +224,9 @@ def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *,
                 tried.append(_Tried(proof, bug, refute(proof, bug, **bounds)))
                 meter.advance()
         except KeyboardInterrupt:
-            pass  # those that were not tried say so
+            pass  # reported below
     stopped = _stopped(len(tried), len(bugs), "planted mistakes were tried")
-    terminal.show(*_told_of_planted(tried, whole=whole))
+    terminal.show(*_planted_lines(tried, show_all=show_all))
     untried = [_Tried(proof, bug, None) for proof, bug in bugs[len(tried) :]]
     fields = [
         {**_about(proof), "planted": [_bug_json(each) for each in (*tried, *untried) if each.proof is proof]}
@@ -235,8 +236,8 @@ def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *,
     return Outcome(exit=Exit.HOLDS if refuted else Exit.NOT_CHECKED, fields={"proofs": fields}, error=stopped)
 
 
-def _told_of_planted(tried: Sequence[_Tried], *, whole: bool) -> Iterator[RenderableType]:
-    """Yields the answer: what refutes each mistake."""
+def _planted_lines(tried: Sequence[_Tried], *, show_all: bool) -> Iterator[RenderableType]:
+    """Yields the summary: what refutes each mistake."""
     missed = sum(each.answer is None for each in tried)
     if missed:
         yield Text(f"{missed} of {counted(len(tried), 'planted mistake')} not refuted.", style="bold red")
@@ -246,9 +247,9 @@ def _told_of_planted(tried: Sequence[_Tried], *, whole: bool) -> Iterator[Render
     for place, each in enumerate(tried):
         if place == 0 or tried[place - 1].proof is not each.proof:
             yield Text(each.proof.name)
-        told = _in_words(each.answer.question)[1] if each.answer else "not refuted"
-        yield Text(f"  {each.bug:{width}}  {told}")
-        if whole and each.answer and each.answer.picture:
+        sentence = _in_words(each.answer.question)[1] if each.answer else "not refuted"
+        yield Text(f"  {each.bug:{width}}  {sentence}")
+        if show_all and each.answer and each.answer.picture:
             yield from (Text(f"    {line}") for line in each.answer.picture.lines())
 
 

@@ -1,4 +1,4 @@
-"""Runs of whole sites over a regular network: each packet takes a millisecond, and each timer goes off at its earliest.
+"""Runs of whole sites without randomness: each packet takes a millisecond, and each timer fires as early as it may.
 
 So a run has only those faults that its recipe makes.
 
@@ -20,11 +20,11 @@ from vsync.sim.initial_world import world_of
 from vsync.types import Address
 
 MS_MAX: Final = 10_000
-"""How long `RegularRun.until` waits."""
+"""How long `ScriptedRun.until` waits."""
 
 
-class _Regular(Random):
-    """Chooses the least of a range, and lets nothing happen that need not."""
+class _NoChance(Random):
+    """Always draws the lower end of a range, and never draws a fault."""
 
     def getrandbits(self, k: int, /) -> int:
         return 0
@@ -33,42 +33,39 @@ class _Regular(Random):
         return 1 - 2**-53
 
 
-class RegularRun:
+class ScriptedRun:
     """A run in virtual time; ``lines`` is the trace so far.
 
-    Arguments: the number of founding sites, and the configuration as in the header of the trace.
+    It begins with so many sites, and with a configuration as in the header of a trace.
     """
 
     def __init__(self, sites: int, configuration: dict[str, Any]) -> None:
         self.lines: list[Line] = []
         self.world = world_of(configuration, on_line=self.lines.append)
-        self.agenda = Agenda(self.world, Configuration(), _Regular(), Counter())
+        self.agenda = Agenda(self.world, Configuration(), _NoChance(), Counter())
         self.make(moves.Found(sites=tuple(Address.of_site(number) for number in range(1, sites + 1))))
 
     def make(self, move: moves.Move) -> None:
         """Make a move now."""
         self.agenda.make(move)
 
-    def go_on(self, until_ms: int) -> None:
-        """Let happen what is due up to this time."""
+    def run_until(self, until_ms: int) -> None:
+        """Run up to this virtual time."""
         self.agenda.go_on(until_ms)
 
     def settle(self) -> None:
-        """Go on until nothing is left to happen; for runs without links and failure detectors."""
+        """Run until nothing is left to happen; for runs without links and failure detectors."""
         while not self.agenda.is_done:
-            self.go_on(self.agenda.now_ms + 1)
+            self.run_until(self.agenda.now_ms + 1)
 
     def until(self, action: str, by: Address) -> None:
-        """Go on until a site or process takes a step with this action.
-
-        Errors: ``InputError`` if it takes none.
-        """
+        """Run until a site or process takes a step with this action. Raises InputError if it takes none."""
         begin = len(self.lines)
         for _ in range(MS_MAX):
-            self.go_on(self.agenda.now_ms + 1)
+            self.run_until(self.agenda.now_ms + 1)
             if any(line.get("action") == action and actor(line) == str(by) for line in self.lines[begin:]):
                 return
-        raise InputError(f"expected a step {action} of {by}, but it takes none: change the moves before it")
+        raise InputError(f"{by} never takes the step {action}: change the moves before it")
 
     def start(self, *processes: Address) -> None:
         """Start processes, in no group."""
@@ -86,11 +83,11 @@ class RegularRun:
             self.make(moves.Suspect(site=other, suspected=site))
 
     def cut(self, source: Address, destination: Address) -> None:
-        """Hold up everything from one site to another."""
+        """Partition one site from another, in one direction."""
         self.make(moves.Cut(source=source, destination=destination))
 
     def heal(self, source: Address, destination: Address) -> None:
-        """Let everything from one site to another arrive again, also what was held up."""
+        """End a one-way partition; the delayed packets arrive."""
         self.make(moves.Heal(source=source, destination=destination))
         for _ in range(self.world.network.waiting(source, destination)):
             self.agenda.schedule_arrival(source, destination)
@@ -101,6 +98,6 @@ class RegularRun:
         self.agenda.hold_up(site, None)
 
     def resume(self, site: Address) -> None:
-        """Let a paused site go on, with all that has come for it."""
+        """Resume a paused site; it handles all that has arrived meanwhile."""
         self.make(moves.Resume(site=site))
         self.agenda.let_go(site)

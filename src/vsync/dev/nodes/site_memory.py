@@ -1,4 +1,4 @@
-"""What a site keeps: its tables with their sizes, and an imprint of its whole state.
+"""What a site keeps: the sizes of its tables, and a snapshot of its whole state.
 
 Both look at the objects themselves. So they cover whatever a protocol adds.
 """
@@ -13,13 +13,13 @@ from typing import Any
 from vsync.site.linked_site import LinkedSite
 
 
-def imprint(site: LinkedSite) -> dict[str, bytes]:
-    """The state of a site, by its parts. If nothing has changed, the next imprint is equal."""
+def snapshot(site: LinkedSite) -> dict[str, bytes]:
+    """The state of a site, by its parts. If nothing has changed, the next snapshot is equal."""
     parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
     return {name: pickle.dumps(part) for name, part in parts.items()}
 
 
-def tables(site: LinkedSite) -> dict[str, int]:
+def table_sizes(site: LinkedSite) -> dict[str, int]:
     """The size of the largest table at each place of a site's state; the places of texts count their bytes."""
     sizes: dict[str, int] = {}
     parts = {**vars(site.site), "links": site.links, "waiting": site.waiting, "said": site.said}
