@@ -1,4 +1,4 @@
-"""Ten bad traces, each breaking a different guarantee: examples for `vsync explain`.
+"""Ten bad traces, each violating a different guarantee: examples for `vsync explain`.
 
 Five are small traces of `traces/bad`. The others are runs of mutants with over a thousand events each, with crashes,
 joins, leaves and a wrong suspicion. These runs are not stored, but made from a mutant and a seed.
@@ -19,6 +19,7 @@ from vsync.check.checker import check_events
 from vsync.check.properties import Violation
 from vsync.dev.mutants.catalogue import CODE
 from vsync.errors import InputError
+from vsync.jobs.runner import first_failure
 from vsync.locate import traces_directory
 from vsync.sim.campaign import written_run
 from vsync.sim.configuration import Configuration
@@ -40,7 +41,7 @@ LONG: Final[dict[str, tuple[str, int]]] = {
     "SafeIndication": ("waits_for_no_predecessor", 3),
     "ReliableTotalOrder": ("waits_for_no_predecessor", 5),
 }
-"""For each guarantee, a mutant that breaks it and the first seed to try."""
+"""For each guarantee, a mutant that breaks it and the seed with which the search begins."""
 
 CONFIGURATION: Final = Configuration(
     sites=5,
@@ -56,8 +57,8 @@ CONFIGURATION: Final = Configuration(
     with_state=60,
 )
 EVENTS_MIN: Final = 1000
-SEEDS: Final = 40
-"""How many seeds to try: after a change to a protocol, another seed may be needed."""
+SEEDS: Final = 300
+"""How many seeds are tried at most."""
 
 
 @frozen(kw_only=True)
@@ -81,18 +82,20 @@ def examples() -> Iterator[Example]:
 def long_example(guarantee: str) -> Example:
     """Returns a long run of a mutant that breaks this guarantee. Raises InputError if no seed gives one."""
     mutant, first = LONG[guarantee]
-    with TemporaryDirectory() as directory:
-        for seed in range(first, first + SEEDS):
-            with CODE[mutant].applied():
-                written_run(CONFIGURATION, seed, Path(directory) / "run.jsonl", recording=False)
+
+    def violating_run(seed: int) -> Example | None:
+        with TemporaryDirectory() as directory, CODE[mutant].applied():
+            written_run(CONFIGURATION, seed, Path(directory) / "run.jsonl", recording=False)
             _, record = record_of(Path(directory) / "run.jsonl")
-            found = _violations(record, guarantee)
-            if found and len(record.events) > EVENTS_MIN:
-                name = f"{len(record.events)} events of a run with the mutant {mutant}, seed {seed}"
-                return Example(name=name, record=record, violation=found[-1])
-    raise InputError(
-        f"expected a run of {mutant} that breaks {guarantee}, but none of {SEEDS} does: choose another in {__name__}"
-    )
+        if len(record.events) <= EVENTS_MIN or not (violations := _violations(record, guarantee)):
+            return None
+        name = f"{len(record.events)} events of a run with the mutant {mutant}, seed {seed}"
+        return Example(name=name, record=record, violation=violations[-1])
+
+    _, example = first_failure(violating_run, range(first, first + SEEDS)) or (None, None)
+    if example is None:
+        raise InputError(f"none of {SEEDS} runs of {mutant} violates {guarantee}: choose another mutant in {__name__}")
+    return example
 
 
 def _violations(record: Record, guarantee: str) -> list[Violation]:
