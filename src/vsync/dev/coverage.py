@@ -22,8 +22,6 @@ import attrs
 import msgspec
 from attrs import frozen
 
-import vsync.protocols.cbcast
-import vsync.protocols.witness  # noqa: F401 (importing a state machine registers its actions)
 from vsync.actions import ACTIONS
 from vsync.dev.mutants.whole_view import WholeViewRun
 from vsync.dev.nodes.configuration import LARGE, NodeConfiguration

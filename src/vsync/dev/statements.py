@@ -55,6 +55,7 @@ class StatementCoverage:
             data_file=None, config_file=False, include=[str(path) for path in self._files.values()]
         )
         self._tracer.set_option("run:disable_warnings", ["no-data-collected"])
+        self._tracer.exclude(r"assert_never\(")
         self._statements = {module: self._find_statements(module) for module in self._files}
         self._unreached = dict(self._statements)
         self._traced_lines = dict.fromkeys(self._files, 0)

@@ -30,8 +30,7 @@ from vsync.dev.mutants.planting import Mutant, Planting
 from vsync.dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
 from vsync.dev.mutants.unseen import UNSEEN
 from vsync.locate import traces_directory
-from vsync.protocols.state_member import MemberMachine
-from vsync.protocols.state_transfer import Limits
+from vsync.protocols.state_transfer import Limits, MemberMachine
 from vsync.sim.scenario import read_scenario
 from vsync.sim.stage import perform
 from vsync.types import Address, Kind, View

@@ -16,10 +16,11 @@ from attrs import evolve
 
 import vsync
 from vsync.cli import main
-from vsync.dev.live import compared, paired, speed, transfer, transfer_member
+from vsync.dev.live import compared, paired, peers, speed, transfer, transfer_member
+from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.paired import Ratio
 from vsync.dev.tools.live import rates
-from vsync.errors import EngineError
+from vsync.errors import EngineError, InputError
 
 
 @pytest.fixture(autouse=True)
@@ -155,3 +156,28 @@ def test_the_other_release_runs_its_own_members_and_daemons(tmp_path: Path, monk
     median, high = evolve(speed.VSYNC, sockets=str(tmp_path)).of_release(python).latency("abcast", 64)
     assert 0 < median <= high
     assert len(set(started.read_text().split())) == 6
+
+
+def test_a_benchmark_names_the_program_that_it_lacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It needs tools for network namespaces, the other systems, and their runtimes."""
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(EngineError, match="util-linux"), Hosts(3):
+        pass
+    with pytest.raises(InputError, match=r"install\.sh"):
+        peers.installed(tmp_path)
+    (tmp_path / "Member.class").touch()
+    (found,) = peers.installed(tmp_path)
+    with pytest.raises(EngineError, match=r"JGroups.*java"):
+        speed.System(found.name, found.command).gap()
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+@pytest.mark.parametrize("system", [speed.VSYNC, peers.BASELINE], ids=lambda system: system.name)
+def test_speed_is_measured(system: speed.System, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Latency, throughput and the time of a view change are positive."""
+    monkeypatch.setattr(speed, "STEADY_MESSAGES", 60)
+    median, high = system.latency("abcast", 64)
+    assert 0 < median <= high
+    assert system.throughput("abcast", 1, 64, 1) > 0
+    assert not system.survives_a_crash or system.gap().view_seconds > 0

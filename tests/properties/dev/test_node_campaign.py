@@ -145,9 +145,11 @@ def test_the_operator_restarts_a_cluster_that_has_lost_its_votes() -> None:
 
 
 def _loses_deliveries(patch: pytest.MonkeyPatch) -> None:
-    told = Process.told
+    notify = Process.notify
     patch.setattr(
-        Process, "told", lambda self, n: None if type(n) is calls.Messages and self.address.site == 3 else told(self, n)
+        Process,
+        "notify",
+        lambda self, n: None if type(n) is calls.Messages and self.address.site == 3 else notify(self, n),
     )
 
 

@@ -340,7 +340,7 @@ class Faults:
                 self.count(
                     "daemon crashes" if only else "site crashes" if power else "losses of power", f"node {number}"
                 )
-                if driver := site.lives.driver:
+                if driver := site.supervisor.driver:
                     self.counts.update(_CRASH_POINTS[what] for what in midst_of(driver.site))
                 self.premises.failed.add(number)
                 self.premises.has_lost_votes |= not self.cluster.has_directories

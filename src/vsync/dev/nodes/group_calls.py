@@ -125,7 +125,7 @@ class GroupCalls:
         while True:
             with contextlib.suppress(InputError, Excluded):  # its daemon is away; its last multicasts may be lost
                 async with node.spawn() as own:
-                    await Client(self, own, await own.process()).run()
+                    await Client(self, own, await own._sending_process()).run()
             await asyncio.sleep(0.05)
 
     def _unanswered(self) -> str:

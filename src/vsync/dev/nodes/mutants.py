@@ -10,7 +10,7 @@ from vsync.dev.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
-from vsync.node.daemon import Guest
+from vsync.node.daemon import ClientConnection
 from vsync.node.driver import Driver
 from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders
@@ -141,7 +141,7 @@ def one_window_for_all_groups(plant: Planting) -> None:
 @_mutant("One hung process stops others", "TimelyExclusion|eviction of hung processes")
 def watches_only_slow_readers(plant: Planting) -> None:
     """A daemon does not notice that an idle process hangs."""
-    plant.setattr(Guest, "_may_hang", lambda *_: False)
+    plant.setattr(ClientConnection, "_may_hang", lambda *_: False)
 
 
 @_mutant("Runs are not deterministic", "two different runs")

@@ -149,7 +149,7 @@ class Progress:
                         "NoWrongExclusion", f"node {number} always worked, but is excluded. {driver.ended}".strip()
                     )
                 self.premises.excluded(number)
-            if (driver := site.lives.driver) and not driver.ended and driver.site.views.known:
+            if (driver := site.supervisor.driver) and not driver.ended and driver.site.views.known:
                 self._in_views[number] = site, driver
 
     def not_in_one_view(self, numbers: Collection[int]) -> str:
@@ -169,11 +169,13 @@ class Progress:
     def is_excluded(self, number: int, process: Address) -> bool:
         """Whether another node has installed a later view without the site of this process at this node."""
         site = self.cluster.sites.get(number)
-        driver = site.lives.driver if site else None
+        driver = site.supervisor.driver if site else None
         if not site or not driver or driver.site.who != process.at or not (own := driver.site.views.view):
             return False
-        system = site.lives.discovery.system
-        others = (each.lives.driver for each in self.cluster.sites.values() if each.lives.discovery.system == system)
+        system = site.supervisor.discovery.system
+        others = (
+            each.supervisor.driver for each in self.cluster.sites.values() if each.supervisor.discovery.system == system
+        )
         views = (other.site.groups.site_view for other in others if other and other.site.groups.informed)
         return any(view.id > own.id and process.at not in view.members for view in views)
 
@@ -204,7 +206,7 @@ class Progress:
     def _pending_changes(self, numbers: Collection[int]) -> str:
         """What may still lead to an exclusion among nodes that are in one view."""
         for number in numbers:
-            lives = self.cluster.sites[number].lives
+            lives = self.cluster.sites[number].supervisor
             views = lives.driver.site.views if lives.driver else None
             if self.cluster.is_suspended(number) or not views or views.suspects or views.wanted or views.accepted:
                 return f"node {number} is busy with a view change"
@@ -216,7 +218,7 @@ class Progress:
 
     async def check_memory(self) -> None:
         """Check what the sites keep, as soon as nothing is in flight."""
-        drivers = [site.lives.driver for site in self.cluster.sites.values() if site.lives.driver]
+        drivers = [site.supervisor.driver for site in self.cluster.sites.values() if site.supervisor.driver]
 
         def busy() -> str:
             return "busy" if any(each.has_to_send() or each.site.multicasts.received for each in drivers) else ""

@@ -156,7 +156,7 @@ class _NodeRun:
             await scenarios.run(configuration.scenario)
             await scenarios.check_all_nodes_work()
         await self.progress.check_memory()
-        datagrams = sum(site.lives.counts["datagrams"] for site in cluster.sites.values())
+        datagrams = sum(site.supervisor.counts["datagrams"] for site in cluster.sites.values())
         self.progress.check("NoWrongRefusal", cases=datagrams)
         self.progress.note_exclusions()
         cluster.crash(*cluster.numbers)

@@ -149,7 +149,7 @@ class Scenarios:
         self.faults.kill(left)
         await self.progress.recover(others)
         self.faults.start(left)
-        lives, ends = self.cluster.sites[left].lives, now() + RECOVERY_SECONDS
+        lives, ends = self.cluster.sites[left].supervisor, now() + RECOVERY_SECONDS
         while not lives.driver and now() < ends:
             await asyncio.sleep(0.001)
         with self._isolated(left):
@@ -288,7 +288,7 @@ class Scenarios:
 
     def _is_probed(self, numbers: Collection[int]) -> bool:
         """Whether one of these nodes is spared for a state transfer, until it shows whether its host answers."""
-        drivers = (site.lives.driver for site in self.cluster.sites.values())
+        drivers = (site.supervisor.driver for site in self.cluster.sites.values())
         return any(site.site in numbers for driver in drivers if driver for site in driver.site.views.spared)
 
     def _join(self, number: int, name: str, state: State | None = None) -> Member:

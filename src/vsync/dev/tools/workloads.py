@@ -72,7 +72,7 @@ def cohorts(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
                 counts["errors"] += 1
 
         await wait_for_members(node, "s", 3)
-        caller = Caller.of(await node.process())
+        caller = Caller.of(await node._sending_process())
         takes = caller.takes
 
         def overhear(sender: Address, body: bytes) -> bool:

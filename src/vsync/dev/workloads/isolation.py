@@ -83,7 +83,7 @@ class Isolation(Workload):
 async def _in_own_process(session: Session, role: Callable[[Session, Node], Awaitable[None]]) -> None:
     async with session.node.spawn() as node:
         while True:
-            await node.begin_anew()
+            await node.acknowledge_exclusion()
             with contextlib.suppress(Excluded):
                 await role(session, node)
             await session.tick()
