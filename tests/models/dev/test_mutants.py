@@ -71,6 +71,12 @@ def test_a_mutant_is_killed_by_a_seeded_run(name: str) -> None:
     assert kill_again(name, MATRIX[name]), f"if another check kills it now, run: vsync dev mutants --write {name}"
 
 
+@pytest.mark.slow
+def test_runs_of_the_textbook_cbcast_pass_without_a_mutant() -> None:
+    """Their environment keeps its side of the specification."""
+    assert [seed for seed in range(100) if search.run_mutant(CODE["forgets_early"], seed, planted=False).failures] == []
+
+
 def test_a_hint_only_saves_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """A hint that misses is replaced by a seed that kills; a row that is false has no such seed."""
     name, run_mutant = "counts_joiners_as_oldest", search.run_mutant

@@ -40,10 +40,11 @@ class WholeViewRun(MachineNetwork):
         self.requested: dict[Address, int] = defaultdict(int)
         self.begun: dict[Address, list[Message]] = defaultdict(list)
         self.flushes: dict[tuple[Address, int], int] = {}  # for each call of flush, the number of earlier multicasts
+        self._agree((), joiners=self.chance.randint(3, 5))
+        self.immortal = self.chance.choice(self.views[0].members)  # it connects all views, as a majority would
 
     def run(self) -> str:
         """Make the run; return why it has not settled, or ""."""
-        self._agree((), joiners=self.chance.randint(3, 5))
         for p in self.views[0].members:
             self._tell(p)
         weights = {
@@ -51,8 +52,7 @@ class WholeViewRun(MachineNetwork):
             self._change_view: 2, self._crash: 1, self._crash_during_a_step: 1,
         }  # fmt: skip
         for move in self.chance.choices([*weights], [*weights.values()], k=MOVES):
-            if self.machines:
-                move()
+            move()
         return self._unsettled() if any(not self.next_round() for _ in range(ROUNDS_MAX)) else "it never settles"
 
     # -- Random moves ---------------------------------------------------------------------------
@@ -87,29 +87,30 @@ class WholeViewRun(MachineNetwork):
         """Agree on the next view: without crashed members, without a working one, or with a new one."""
         staying = self._survivors()
         if self.chance.random() < 0.3 and len(staying) > 2:
-            staying.remove(self.chance.choice(staying))
+            staying.remove(self._victim(staying))
         joins = self.chance.random() < 0.5 and self.started < PROCESSES_MAX
-        if staying and (joins or tuple(staying) != self.views[-1].members):
+        if joins or tuple(staying) != self.views[-1].members:
             self._agree(staying, joiners=joins)
 
     def _crash(self) -> None:
         """A process crashes, and some of what it sent last is lost."""
         if len(self._survivors()) > 2:
-            self._stop(p := self.chance.choice([*self.machines]))
+            self._stop(p := self._victim(self.machines))
             for q in self.machines:
                 self.network.shorten(p, q, self.chance.randint(0, self.network.waiting(p, q)))
 
     def _crash_during_a_step(self) -> None:
         if len(self._survivors()) > 2:
-            self.crash_after[self.chance.choice([*self.machines])] = self.chance.randint(0, 5)
+            self.crash_after[self._victim(self.machines)] = self.chance.randint(0, 5)
+
+    def _victim(self, processes: Iterable[Address]) -> Address:
+        return self.chance.choice([p for p in processes if p != self.immortal])
 
     # -- Settling -------------------------------------------------------------------------------
 
     def next_round(self) -> bool:
         """Also exclude crashed members, and announce all views."""
-        if not (survivors := self._survivors()):
-            return False
-        if tuple(survivors) != self.views[-1].members:
+        if tuple(survivors := self._survivors()) != self.views[-1].members:
             self._agree(survivors, joiners=0)
         late = [p for p in self.machines if self._next_view(p)]
         for p in late:
