@@ -70,7 +70,7 @@ async def bursts(kind: str, node: Node) -> None:
         """Return how many messages were read, and from when to when. An empty message is a sender's last."""
 
         async def send() -> None:
-            body, is_over = bytes(size), []
+            body, is_over = bytes(size), list[bool]()
             loop.call_later(seconds, is_over.append, True)
             while not is_over:
                 await multicast(body)
