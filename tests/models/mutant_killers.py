@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from models.protocols.test_cbcast import CbcastSearch
 from models.protocols.test_failure_detector import FailureDetectorSearch
-from models.protocols.test_gbcast import FewKinds, OrderingSearch
+from support.multicast_models import CbcastSearch, FewKinds, OrderingSearch
 from models.protocols.test_link import LinkSearch
 from models.protocols.test_site_views import SiteViewsSearch
 from models.protocols.test_state_transfer import StateTransferSearch

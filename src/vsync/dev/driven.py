@@ -1,4 +1,4 @@
-"""Linked sites that are driven in virtual time, each datagram taking as long as any other.
+"""Linked sites in virtual time, over a network with a constant latency.
 
 A small driver for measurements and tests: what runs on each site is what would run on a node. Without a ``pace``, no
 site suspects another by itself; whoever drives the sites says when one has failed.
@@ -21,16 +21,15 @@ LATENCY_MS = 5
 
 
 class DrivenSites:
-    """Some sites, numbered from 1, that found a system together.
+    """Some sites, numbered from 1, that bootstrap a system together; ``options`` are passed to ``Site``.
 
-    Arguments: how many; what else ``Site`` takes. ``told`` lists what the processes were told, until somebody clears
-    it; ``bytes`` counts those sent from one site to another, and ``datagrams`` all datagrams. Nothing passes from the
-    first to the second site of a pair in ``cut``. A datagram comes to the machine of its destination, whichever
-    incarnation runs there.
+    ``told`` lists the effects for processes, until the caller clears it. ``bytes`` counts the bytes sent from one site
+    to another, and ``datagrams`` all datagrams. Nothing passes from the first to the second site of a pair in ``cut``.
+    A datagram reaches the host of its destination, whichever incarnation runs there.
     """
 
-    def __init__(self, number: int = 3, **given: Any) -> None:
-        self.given = given
+    def __init__(self, number: int = 3, **options: Any) -> None:
+        self.options = options
         self.now_ms = 0
         self.order = count()
         self.due: list[tuple[int, int, Address, str | bytes]] = []
@@ -40,15 +39,17 @@ class DrivenSites:
         self.told: list[tuple[Address, ToProcess]] = []
         self.linked: dict[Address, LinkedSite] = {}
         self.latency_ms = LATENCY_MS
-        self.found(tuple(map(Address.of_site, range(1, number + 1))))
+        self.bootstrap(tuple(map(Address.of_site, range(1, number + 1))))
 
-    def found(self, founders: tuple[Address, ...]) -> None:
-        """Start sites that found a system together."""
-        founding = SiteView(id=1, sites=founders)
-        for who in founding.sites:
-            self._new(who, founding)
-        for who in founding.sites:
-            self.ask(who, lambda site: site.found(self.now_ms))
+    def bootstrap(self, sites: tuple[Address, ...]) -> None:
+        """Start sites that bootstrap a system together."""
+        initial = SiteView(id=1, sites=sites)
+        for who in initial.sites:
+            self._new(who, initial)
+        for who in initial.sites:
+            self.ask(who, lambda site: site.bootstrap(self.now_ms))
+
+    found = bootstrap  # TEMPORARY
 
     def site(self, who: Address) -> Site:
         """The site where this process lives."""
@@ -72,7 +73,7 @@ class DrivenSites:
         self.ask(who, lambda site: site.join(contacts))
 
     def run(self, for_ms: int = 10_000) -> None:
-        """Let datagrams arrive and timers go off for some time."""
+        """Let datagrams arrive and timers fire for some time."""
         end_ms = self.now_ms + for_ms
         while self.due and self.due[0][0] <= end_ms:
             self.now_ms, _, who, what = heapq.heappop(self.due)
@@ -86,8 +87,8 @@ class DrivenSites:
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _new(self, who: Address, founding: SiteView | None = None) -> None:
-        self.linked[who] = LinkedSite(Site(who, founding, recording=False, **self.given), recording=False)
+    def _new(self, who: Address, initial: SiteView | None = None) -> None:
+        self.linked[who] = LinkedSite(Site(who, initial, recording=False, **self.options), recording=False)
 
     def _carry_out(self, who: Address, effects: Iterable[LinkedEffect]) -> None:
         for effect in effects:

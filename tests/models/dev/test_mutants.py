@@ -26,9 +26,9 @@ from vsync.cli.dev import mutants as cli_mutants
 from vsync.dev.mutants import matrix, only_killers, search
 from vsync.dev.mutants.catalogue import CODE, MODULES
 from vsync.dev.mutants.matrix import Row, kill_again, markdown_table, read_matrix, with_new_hints, write_matrix
-from vsync.dev.mutants.planting import Mutant, Planting
 from vsync.dev.mutants.search import STATE_MACHINE, Kill, MutantResult, kill_by_state_machine
 from vsync.dev.mutants.unseen import UNSEEN
+from vsync.learn.mutants.planting import Mutant, Planting
 from vsync.locate import traces_directory
 from vsync.protocols.state_transfer import Limits, MemberMachine
 from vsync.sim.scenario import read_scenario

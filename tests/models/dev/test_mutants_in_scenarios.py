@@ -14,7 +14,7 @@ import pytest
 
 from support.scenarios import played
 from vsync.dev.mutants.catalogue import CODE
-from vsync.dev.mutants.planting import Planting
+from vsync.learn.mutants.planting import Planting
 from vsync.messages import FailProcess, GroupChange, LeaveGroup, Message
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.groups import GroupsMachine

@@ -240,9 +240,9 @@ def _machines(arguments: argparse.Namespace, meter: Meter) -> Part:
     found: list[dict[str, Any]] = []
     for load in machines.loads():
         meter.note(str(load))
-        here = machines.carried_here(load, arguments.seconds)
-        fields = attrs.asdict(load) | here.as_json()
-        beside = machines.carried_beside(arguments.beside, load, arguments.seconds) if arguments.beside else None
+        here = machines.measure_here(load, arguments.seconds)
+        fields = load.as_json() | here.as_json()
+        beside = machines.measure_beside(arguments.beside, load, arguments.seconds) if arguments.beside else None
         if beside:
             fields |= {"beside": beside.as_json(), "ratio": here.per_second / beside.per_second}
         times = f"{_speed(beside.per_second)} beside: {fields['ratio']:.1f} times" if beside else ONE_PROCESSOR

@@ -42,13 +42,13 @@ from vsync.cli.terminal import Terminal
 from vsync.dev.mutants import only_killers
 from vsync.dev.mutants.catalogue import CODE, chosen
 from vsync.dev.mutants.matrix import MATRIX, Row, read_matrix, with_new_hints, write_matrix
-from vsync.dev.mutants.planting import Mutant
 from vsync.dev.mutants.search import CHECKS, RUNS, STATE_MACHINE, MutantResult, search
 from vsync.dev.mutants.state_machines import missing
 from vsync.dev.mutants.unseen import UNSEEN
 from vsync.engines.models import Model, ModelResult, results_json
 from vsync.errors import EngineError, InputError
 from vsync.jobs.runner import run_seeds
+from vsync.learn.mutants.planting import Mutant
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (

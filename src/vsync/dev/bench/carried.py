@@ -5,7 +5,7 @@ release of vsync can run it: it makes one plain call of `Site.multicast` for eac
 
 One process at each site is in a group, and `SENDERS` of them multicast. `IN_FLIGHT` multicasts are in flight, in equal
 shares: when one has been delivered to all three, its sender makes the next. What one site sends is handed to the other
-as it is. Time is the processor time of the program; when nothing is left to do before the next timer, the clock jumps
+as it is. Time is the CPU time of the program; when nothing is left to do before the next timer, the clock jumps
 there.
 """
 
@@ -37,8 +37,8 @@ class Sites:
 
     def __init__(self) -> None:
         self.addresses = [Address.of_site(number) for number in range(1, SITES + 1)]
-        founding = SiteView(id=1, sites=tuple(self.addresses))
-        self.sites = [Site(who, founding, recording=False) for who in self.addresses]
+        initial = SiteView(id=1, sites=tuple(self.addresses))
+        self.sites = [Site(who, initial, recording=False) for who in self.addresses]
         self.numbers = {who: number for number, who in enumerate(self.addresses)}
         self.members = [who.process(1) for who in self.addresses]
         self.packets: deque[tuple[int, Address, Any]] = deque()
@@ -49,7 +49,7 @@ class Sites:
         self.steps = 0
         self.sent = 0
         self.latest = {member: [0] * SITES for member in self.members}  # how many of its multicasts each has delivered
-        self.news = set(self.members)  # the senders of which something was delivered
+        self.advanced = set(self.members)  # the senders of which something was delivered
         for number, site in enumerate(self.sites):
             self.carry_out(number, getattr(site, "found")(0))  # noqa: B009 (the name that all releases have)
         for number, site in enumerate(self.sites):
@@ -84,7 +84,7 @@ class Sites:
                 if type(effect.effect) is Deliver:
                     id = effect.effect.message.id
                     self.latest[id.sender][number] = id.number
-                    self.news.add(id.sender)
+                    self.advanced.add(id.sender)
             elif kind is SendToSite:
                 self.sent += 1
                 self.packets.append((self.numbers[effect.to], self.addresses[number], effect.payload))
@@ -93,9 +93,9 @@ class Sites:
                 heapq.heappush(self.timers, (due_ms, next(self.order), number, effect.timer.timer))
 
     def step(self) -> bool:
-        """Lets the next packet arrive, or the next timer go off; false if there is neither."""
+        """Lets the next packet arrive, or the next timer fire; false if there is neither."""
         self.steps += 1
-        if self.steps % STEPS == 0 or not self.packets:  # to ask the system takes time itself
+        if self.steps % STEPS == 0 or not self.packets:  # reading the clock takes time itself
             self.clock_ms = int(time.process_time() * 1000) + self.skipped_ms
         now_ms = self.clock_ms
         if self.timers and (self.timers[0][0] <= now_ms or not self.packets):
@@ -115,8 +115,8 @@ class Sites:
             pass
 
 
-def carried(kind: str, senders: int, size: int, in_flight: int, seconds: float) -> dict[str, Any]:
-    """Measures for so many seconds of processor time."""
+def measure(kind: str, senders: int, size: int, in_flight: int, seconds: float) -> dict[str, Any]:
+    """Measures for so many seconds of CPU time."""
     run = Sites()
     text = "x" * size
     shares = [in_flight // senders + (number < in_flight % senders) for number in range(senders)]
@@ -127,8 +127,8 @@ def carried(kind: str, senders: int, size: int, in_flight: int, seconds: float) 
         if not measured_from and now >= begun + WARM_UP * seconds:
             measured_from, before = now, (run.delivered_everywhere(), run.sent)
         for _ in range(STEPS):
-            while run.news:
-                number = run.members.index(run.news.pop())
+            while run.advanced:
+                number = run.members.index(run.advanced.pop())
                 if number < senders and (free := shares[number] - made[number] + run.delivered_of(number)):
                     made[number] += free
                     run.multicast(number, free, text, kind)
@@ -140,7 +140,7 @@ def carried(kind: str, senders: int, size: int, in_flight: int, seconds: float) 
 
 def main(kind: str, senders: str, size: str, in_flight: str, seconds: str) -> None:
     """Measures, and prints the result."""
-    print(json.dumps(carried(kind, int(senders), int(size), int(in_flight), float(seconds))))
+    print(json.dumps(measure(kind, int(senders), int(size), int(in_flight), float(seconds))))
 
 
 if __name__ == "__main__":

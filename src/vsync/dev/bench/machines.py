@@ -1,7 +1,7 @@
-"""How many multicasts the state machines of three sites carry, in this environment and in another one.
+"""The throughput of the state machines of three sites, in this release and in another one.
 
-Each measurement is a program of its own, `carried.py`, so that two releases can take turns: only their ratio says much,
-for the speed of a machine changes from minute to minute.
+Each measurement runs `carried.py` as a program of its own, so that two releases can take turns. Only their ratio means
+much, because the speed of a host changes from minute to minute.
 """
 
 import json
@@ -9,6 +9,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,32 +21,38 @@ from vsync.errors import EngineError
 KINDS: Final = ("abcast", "cbcast", "uniform")
 SENDERS: Final = (1, carried.SITES)
 SIZES: Final = (64, 1000)
-UNDER_WAY: Final = (1, 50, 10_000)
+IN_FLIGHT: Final = (1, 50, 10_000)
 BESIDE_MAX: Final = 50
-"""How many multicasts may be under way in the other environment: older releases refuse more."""
+"""How many multicasts may be in flight in the other release: older releases refuse more."""
 
 
 @attrs.frozen(kw_only=True)
 class Load:
-    """What is multicast: the kind, how many members do it, the size of a message, and how many are under way.
-
-    ``singly`` means a call and an effect for each message, although one for many is possible.
-    """
+    """What is multicast: the kind, how many members send, the size of a message, and how many are in flight."""
 
     kind: str
     senders: int
     size: int
-    under_way: int
-    singly: bool = False
+    in_flight: int
 
     def __str__(self) -> str:
         senders = "all send" if self.senders == carried.SITES else "one sends"
-        return f"{self.kind}, {senders}, {self.size:,} bytes, {self.under_way:,} under way" + ", singly" * self.singly
+        return f"{self.kind}, {senders}, {self.size:,} bytes, {self.in_flight:,} in flight"
+
+    def as_json(self) -> dict[str, Any]:
+        """The fields under their released keys. `singly` says that each message takes a call of its own."""
+        return {
+            "kind": self.kind,
+            "senders": self.senders,
+            "size": self.size,
+            "under_way": self.in_flight,
+            "singly": True,
+        }
 
 
 @attrs.frozen(kw_only=True)
-class Carried:
-    """How many multicasts were delivered at each of the three sites, in how much processor time of all of them."""
+class Throughput:
+    """How many multicasts were delivered at each of the three sites, and the CPU time of all three."""
 
     delivered: int
     cpu_seconds: float
@@ -53,7 +60,7 @@ class Carried:
 
     @property
     def per_second(self) -> float:
-        """Multicasts a second, at each site."""
+        """Multicasts per second, at each site."""
         return self.delivered / self.cpu_seconds
 
     def as_json(self) -> dict[str, Any]:
@@ -63,42 +70,36 @@ class Carried:
 
 def loads() -> Iterator[Load]:
     """Yields what is measured."""
-    for kind in KINDS:
-        for senders in SENDERS:
-            for size in SIZES:
-                for under_way in UNDER_WAY:
-                    yield Load(kind=kind, senders=senders, size=size, under_way=under_way)
-    for senders in SENDERS:
-        for under_way in UNDER_WAY[1:]:
-            yield Load(kind="abcast", senders=senders, size=SIZES[0], under_way=under_way, singly=True)
+    for kind, senders, size, in_flight in product(KINDS, SENDERS, SIZES, IN_FLIGHT):
+        yield Load(kind=kind, senders=senders, size=size, in_flight=in_flight)
 
 
-def carried_here(load: Load, seconds: float) -> Carried:
+def measure_here(load: Load, seconds: float) -> Throughput:
     """Measures the release that runs now. Raises EngineError if that fails."""
     return _measured(sys.executable, load, seconds, dict(os.environ))
 
 
-def carried_beside(python: Path, load: Load, seconds: float) -> Carried | None:
-    """Measures the release in the environment of another Python; None if it may refuse so much."""
-    if load.under_way > BESIDE_MAX:
+def measure_beside(python: Path, load: Load, seconds: float) -> Throughput | None:
+    """Measures the release in the environment of another Python; None if it may refuse this load."""
+    if load.in_flight > BESIDE_MAX:
         return None
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     return _measured(str(python), load, seconds, environment)
 
 
-def _measured(python: str, load: Load, seconds: float, environment: dict[str, str]) -> Carried:
+def _measured(python: str, load: Load, seconds: float, environment: dict[str, str]) -> Throughput:
     program = Path(carried.__file__)
-    arguments = [load.kind, load.senders, load.size, load.under_way, seconds, "singly" * load.singly]
+    arguments = [load.kind, load.senders, load.size, load.in_flight, seconds]
     command = [python, "-P", str(program), *map(str, arguments)]
     try:
         done = subprocess.run(
             command, capture_output=True, encoding="utf-8", errors="replace", env=environment, check=False
         )
     except OSError as error:
-        raise EngineError(f"expected a Python with vsync in {python}, but it does not start: {error}") from error
+        raise EngineError(f"{python} does not start ({error}): give the path of a Python that has vsync") from error
     if done.returncode:
-        raise EngineError(f"expected {python} to measure {load}, but it ended with: {_last_line(done.stderr)}")
-    return Carried(**json.loads(done.stdout))
+        raise EngineError(f"{python} could not measure {load}; it ended with: {_last_line(done.stderr)}")
+    return Throughput(**json.loads(done.stdout))
 
 
 def _last_line(text: str) -> str:

@@ -1,23 +1,13 @@
-"""All mutants of the code: one module for each machine, and the broken decoders of ``vsync.dev.fuzz.planted``."""
+"""All mutants of the code: those here, those of `vsync.learn.mutants`, and the broken decoders of the fuzzer."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from vsync.dev.fuzz.planted import BUGS, Bug
-from vsync.dev.mutants import (
-    abcast,
-    cbcast,
-    cbcast_lists,
-    failure_detector,
-    flush,
-    gbcast,
-    groups,
-    link,
-    site_views,
-    state_transfer,
-)
-from vsync.dev.mutants.planting import MUTANTS, Mutant, Patch, Planting
+from vsync.dev.mutants import cbcast, failure_detector, link, site_views, state_transfer
+from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups
+from vsync.learn.mutants.planting import MUTANTS, Mutant, Patch, Planting
 
 __all__ = ["CODE", "MODULES", "MUTANTS", "chosen"]
 

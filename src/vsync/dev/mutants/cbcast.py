@@ -9,8 +9,8 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 import vsync.protocols.cbcast
-from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import CompleteFlush, Deliver, ProcessEffect
+from vsync.learn.mutants.planting import Planting, mutant
 from vsync.messages import Flush, Message, Packet
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.types import Address, View
@@ -21,10 +21,10 @@ def awaits_no_flush_of_the_oldest(plant: Planting) -> None:
     """The set of continuing members lacks the oldest one."""
     told = CbcastMachine.told
 
-    def wrongly(self: CbcastMachine, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
+    def broken(self: CbcastMachine, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
         return told(self, view, continuing[1:])
 
-    plant.setattr(CbcastMachine, "told", wrongly)
+    plant.setattr(CbcastMachine, "told", broken)
 
 
 @mutant("Cbcast", "cbcast", "AgreementOnViews")
@@ -32,23 +32,23 @@ def counts_joiners_as_oldest(plant: Planting) -> None:
     """A process that joins sees itself as the oldest member."""
     told = CbcastMachine.told
 
-    def vainly(self: CbcastMachine, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
+    def broken(self: CbcastMachine, view: View, continuing: tuple[Address, ...]) -> list[ProcessEffect]:
         if self.who not in continuing:
             others = tuple(member for member in view.members if member != self.who)
             view = replace(view, members=(self.who, *others))
         return told(self, view, continuing)
 
-    plant.setattr(CbcastMachine, "told", vainly)
+    plant.setattr(CbcastMachine, "told", broken)
 
 
 @mutant("Cbcast", "cbcast", "Causal")
 def delivers_before_the_causes(plant: Planting) -> None:
     """A message waits only for earlier messages of its sender, not for its other causes."""
 
-    def hasty(time: tuple[int, ...], rank: int, delivered: tuple[int, ...]) -> bool:
+    def broken(time: tuple[int, ...], rank: int, delivered: tuple[int, ...]) -> bool:
         return time[rank] == delivered[rank] + 1
 
-    plant.setattr(vsync.protocols.cbcast, "deliverable", hasty)
+    plant.setattr(vsync.protocols.cbcast, "deliverable", broken)
 
 
 @mutant("Cbcast", "cbcast", "NoDuplication")
@@ -89,7 +89,7 @@ def delivers_the_rest_after_the_view(plant: Planting) -> None:
 def forgets_early(plant: Planting) -> None:
     """A message counts as stable once a majority has delivered it."""
 
-    def soon(self: CbcastMachine, message: Message) -> bool:
+    def broken(self: CbcastMachine, message: Message) -> bool:
         view = self.below.view
         if view is None or message.view != view.id:
             return False
@@ -97,12 +97,12 @@ def forgets_early(plant: Planting) -> None:
         have = [q for q in view.members if self._delivered_by(q)[rank] >= message.time[rank]]
         return 2 * len(have) > len(view.members)
 
-    plant.setattr(CbcastMachine, "stable", soon)
+    plant.setattr(CbcastMachine, "stable", broken)
 
 
 @mutant("Cbcast", "cbcast", "VirtualSynchrony")
 def forgets_what_it_has_delivered(plant: Planting) -> None:
-    """A process forgets a message as soon as it has delivered it itself."""
+    """A process forgets a message as broken as it has delivered it itself."""
 
     def at_once(self: CbcastMachine, message: Message) -> bool:
         view = self.below.view
@@ -128,7 +128,7 @@ def flush_returns_at_once(plant: Planting) -> None:
 
 @mutant("Cbcast", "cbcast", "Settling")
 def acknowledges_once(plant: Planting) -> None:
-    """A process acknowledges deliveries only once in each view, so flush waits for ever."""
+    """A process acknowledges deliveries only once in each view, so flush waits forever."""
     may_acknowledge = CbcastMachine._may_acknowledge
 
     def once(self: CbcastMachine) -> bool:

@@ -33,12 +33,12 @@ from msgspec import Struct, field
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult, Status
 from vsync.dev.mutants import state_machines
-from vsync.dev.mutants.planting import Mutant
 from vsync.dev.mutants.whole_view import WholeViewRun
 from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.jobs.runner import first_failure, run_seeds
 from vsync.jobs.time_limit import TimedOut, time_limit
+from vsync.learn.mutants.planting import Mutant
 from vsync.sim.campaign import base_configuration_for, checked_run, header_of
 from vsync.sim.configuration import Configuration
 from vsync.sim.replay import in_words

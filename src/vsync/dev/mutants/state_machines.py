@@ -12,8 +12,8 @@ import sys
 from pathlib import Path
 from typing import Any, Final, Protocol
 
-from vsync.dev.mutants.planting import Mutant
 from vsync.errors import EngineError
+from vsync.learn.mutants.planting import Mutant
 from vsync.locate import how_to_install, tests_directory
 
 PACKAGE: Final = "models"

@@ -6,7 +6,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from vsync.dev.mutants.planting import Mutant, Patch, Planting, mutant
+from vsync.learn.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order

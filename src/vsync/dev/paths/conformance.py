@@ -13,10 +13,10 @@ from typing import Any
 from attrs import frozen
 
 from vsync.dev.mutants.catalogue import MUTANTS
-from vsync.dev.mutants.planting import Mutant
 from vsync.dev.paths.graph import Graph, Walk, cover
 from vsync.dev.paths.models import PathModel
 from vsync.dev.paths.stage import Difference, follow
+from vsync.learn.mutants.planting import Mutant
 
 TOO_SMALL = "no schedule within these bounds takes the steps that would show it"
 

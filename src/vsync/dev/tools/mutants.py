@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from vsync.dev.mutants.planting import Mutant, Planting, mutant
+from vsync.learn.mutants.planting import Mutant, Planting, mutant
 from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, service
 from vsync.tools.log import Batch, LogFile
 

@@ -16,7 +16,7 @@ from collections.abc import Callable, Hashable, Iterator
 from itertools import count
 from typing import Any
 
-from vsync.dev.mutants.planting import Planting
+from vsync.learn.mutants.planting import Planting
 from vsync.tools import recovery
 from vsync.tools.cohorts import CohortMachine
 from vsync.tools.locks import Lock, LocksMachine

@@ -9,7 +9,8 @@ from support.command_line import Spoken
 from vsync.sim.world import World
 
 
-def test_a_campaign_tells_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_path: Path) -> None:
     """A campaign reports its speed, and how many runs were made twice."""
     assert vsync("campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
     (campaign,) = vsync.json["campaigns"]
@@ -18,6 +19,7 @@ def test_a_campaign_tells_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_path:
     assert not (tmp_path / "kept").exists()
 
 
+@pytest.mark.slow
 def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
     vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -30,4 +32,4 @@ def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
 
     monkeypatch.setattr(World, "_event", numbered)
     assert vsync("campaign", "--runs", "1", "--twice", "1", "--cores", "1", "--keep", tmp_path / "kept") == 1
-    assert "made twice, the run is another from line" in vsync.out
+    assert "the same seed gives two runs that differ from line" in vsync.out

@@ -1,0 +1,1 @@
+"""Planted bugs of the protocols, a module for each. Lessons show what they break."""
