@@ -22,7 +22,7 @@ from vsync.compat import keep_old_names
 from vsync.errors import LocalProtocolError
 from vsync.messages import Configure, EnrolProcess, LeaveGroup, Primitive
 from vsync.symbol_table import SymbolTable
-from vsync.types import Address, Travels
+from vsync.types import Address, WireStruct
 
 
 @frozen(kw_only=True)
@@ -108,7 +108,7 @@ def checked(request: R) -> R:
             value = getattr(request, name)
             if isinstance(value, str):
                 value.encode()
-            elif isinstance(value, Travels):
+            elif isinstance(value, WireStruct):
                 checked(value)
     except (msgspec.ValidationError, UnicodeEncodeError) as error:
         raise LocalProtocolError(f"the arguments of {kind.__name__} do not fit: {error}") from None
@@ -143,7 +143,7 @@ def _fields_of(request: type) -> type[msgspec.Struct]:
 
 
 def _itself(kind: type, value: object) -> object:
-    """A value of a type that msgspec does not know, if it has that type and can travel."""
+    """A value of a type that msgspec does not know, if it has that type and can be encoded."""
     if type(value) is kind and getattr(value, "names_something", True):
         return value
     raise TypeError(f"Expected `{kind.__name__}`, got `{type(value).__name__}`")

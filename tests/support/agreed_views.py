@@ -13,7 +13,7 @@ from typing import Any
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from support.oracle import Witness
+from support.oracle import Oracle
 from support.state_machine import Channels, Search
 from support.strategies import BUSY, FOUNDERS, one_of, some, some_of
 from vsync.messages import Packet
@@ -23,13 +23,13 @@ PROCESSES_MAX = 7
 
 
 class AgreedViews(Search):
-    """The views so far, the processes that know them, the running processes, and the packets under way."""
+    """The views so far, the processes that know them, the running processes, and the packets in flight."""
 
     causal = True
 
     def __init__(self) -> None:
         super().__init__()
-        self.witness = Witness(self.only, causal=self.causal)
+        self.oracle = Oracle(self.only, causal=self.causal)
         self.views: list[View] = []
         self.told: dict[Address, int] = {}
         self.running: set[Address] = set()
@@ -74,15 +74,15 @@ class AgreedViews(Search):
 
     # -- Rules ----------------------------------------------------------------------------------
 
-    @initialize(founders=FOUNDERS, busy=BUSY)
-    def found(self, founders: int, busy: list[int]) -> None:
-        """All founders install view 1, and some of them multicast."""
-        self.views.append(View(id=1, members=tuple(process(number) for number in range(1, founders + 1))))
+    @initialize(initial=FOUNDERS, busy=BUSY)
+    def found(self, initial: int, busy: list[int]) -> None:
+        """All initial members install view 1, and some of them multicast."""
+        self.views.append(View(id=1, members=tuple(process(number) for number in range(1, initial + 1))))
         for p in self.members:
             self.start(p)
             self.tell(p)
         for number in busy:
-            self.multicast_from(self.members[number % founders])
+            self.multicast_from(self.members[number % initial])
 
     @rule(data=st.data(), joins=st.booleans(), excluded=st.booleans())
     @precondition(some(stayers))
@@ -130,7 +130,7 @@ class AgreedViews(Search):
         self.running.discard(p)
         self.crashed.add(p)
         self.channels.deafen(p)
-        self.witness.crashes(str(p))
+        self.oracle.crashes(str(p))
 
     @rule(data=st.data())
     @precondition(some(lossy))
@@ -162,15 +162,15 @@ class AgreedViews(Search):
         """Check that all members of the last view run, have installed it, and lack nothing."""
         if self.stayers():
             for p in sorted(self.running - set(self.members)):
-                self.stop(p)  # it was excluded; its site would cease
-            self.witness.has_settled({str(p) for p in self.members})
+                self.stop(p)  # it was excluded; its site would shut down
+            self.oracle.has_settled({str(p) for p in self.members})
 
     # -- What the protocol does -----------------------------------------------------------------
 
     def start(self, p: Address) -> None:
         """A process starts."""
         self.running.add(p)
-        self.witness.joins(str(p))
+        self.oracle.joins(str(p))
 
     def tells(self, p: Address, view: View, continuing: tuple[Address, ...]) -> None:
         """Tell p of a view."""

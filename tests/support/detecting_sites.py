@@ -17,16 +17,16 @@ from vsync.types import Address
 
 
 class Nodes(Timed):
-    """Some machines, each with one site, and the time.
+    """Some hosts, each with one site, and the time.
 
     While a channel is down, what was sent waits, as a link sends it again until it arrives.
     """
 
-    def __init__(self, machines: int) -> None:
+    def __init__(self, hosts: int) -> None:
         super().__init__(World(recording=False, pace=Pace()))
         self.down: set[Channel] = set()
         self.held: list[Move] = []  # what has not arrived, because a channel is down
-        self.incarnations = dict.fromkeys(range(1, machines + 1), 1)
+        self.incarnations = dict.fromkeys(range(1, hosts + 1), 1)
         self.make(moves.Found(sites=tuple(self.site(machine) for machine in self.incarnations)))
 
     def site(self, machine: int) -> Address:
@@ -47,9 +47,9 @@ class Nodes(Timed):
         """Let nothing pass these channels until ``heal``."""
         self.down.update(channels)
 
-    def cut_off(self, machines: Iterable[int]) -> None:
-        """Let nothing pass to or from these machines."""
-        sites, all_sites = {self.site(machine) for machine in machines}, list(self.world.sites)
+    def isolate(self, hosts: Iterable[int]) -> None:
+        """Let nothing pass to or from these hosts."""
+        sites, all_sites = {self.site(machine) for machine in hosts}, list(self.world.sites)
         self.cut((p, q) for p in all_sites for q in all_sites if p != q and {p, q} & sites)
 
     def heal(self) -> None:
@@ -70,7 +70,7 @@ class Nodes(Timed):
         self.make(moves.StartSite(site=self.site(machine), contacts=contacts))
 
     def views(self) -> dict[int, tuple[int, ...]]:
-        """The machines in the view of each machine that works."""
+        """The hosts in the view of each machine that works."""
         return {
             site.site: tuple(other.site for other in state.views.view.sites) if state.views.view else ()
             for site, state in sorted(self.world.sites.items())

@@ -1,4 +1,4 @@
-"""Drivers of a world: in rounds, in which all that is under way arrives; or in time, with a delay for each packet."""
+"""Drivers of a world: in rounds, in which all that is in flight arrives; or in time, with a delay for each packet."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ DELAY_MS = 5
 def settle(world: World, rounds: int | None = None, *, without: Address | None = None) -> bool:
     """Let everything arrive, or else all timers go off, until nothing is left (False) or for so many rounds (True).
 
-    What is for the site ``without`` stays under way.
+    What is for the site ``without`` stays in flight.
     """
     while rounds is None or rounds:
         arriving = [channel for channel in world.network.arriving() if channel[1] != without]
@@ -39,7 +39,7 @@ class Timed:
         self.coming: list[tuple[int, int, Move]] = []
 
     def delay_ms(self, source: Address, destination: Address) -> int:
-        """How long a packet is under way."""
+        """How long a packet is in flight."""
         return DELAY_MS
 
     def make(self, move: Move) -> None:

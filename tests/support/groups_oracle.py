@@ -1,7 +1,7 @@
-"""The witness of the whole system: the rules for processes in several groups, or in none.
+"""The oracle of the whole system: the rules for processes in several groups, or in none.
 
-As ``witness``, it is told what happens as the processes see it and what applications ask for, and knows
-nothing of the implementation or of the judge.  Processes, groups, messages and payloads are text.
+As ``oracle``, it is told what happens as the processes see it and what applications ask for, and knows
+nothing of the implementation or of the checker.  Processes, groups, messages and payloads are text.
 
 Spec: VSProperties, VSGroups, Groups.
 Paper: Birman and Joseph 1987, sections 2.4, 3.1, 3.2 and 3.4.
@@ -15,15 +15,15 @@ from itertools import pairwise
 
 from support.oracle import Demands
 
-#: The rules of processes and groups that are no formula of VSProperties and no rule of ``witness``.
+#: The rules of processes and groups that are no formula of VSProperties and no rule of ``oracle``.
 GROUP_RULES = {
-    "Admission": "who becomes a member has shown the credentials of the group, has founded it, or was added",
+    "Admission": "who becomes a member has shown the credentials of the group, has created it, or was added",
     "SameMembership": "all who deliver a message to a group have the same view of the group then, members or not",
 }
 ORDERED = ("abcast", "uniform")
 
 
-class GroupsWitness(Demands):
+class GroupsOracle(Demands):
     """Records what all processes have seen, and checks that the rules allow it."""
 
     def __init__(self, only: str | None = None) -> None:
@@ -52,7 +52,7 @@ class GroupsWitness(Demands):
         self.leaving: dict[tuple[str, str], int] = {}
         self.joining: set[tuple[str, str]] = set()  # by name
         self.credentials: dict[tuple[str, str], set[str]] = defaultdict(set)  # what was shown, by process and name
-        self.secret: dict[str, set[str]] = {}  # the credentials with which a group may have been founded
+        self.secret: dict[str, set[str]] = {}  # the credentials with which a group may have been created
         self.added: set[tuple[str, str]] = set()  # whom members were to take into which group
         #: The symbolic name of a group, as a member of it knows it.
         self.named: Callable[[str, str], str] = lambda p, group: group
@@ -68,7 +68,7 @@ class GroupsWitness(Demands):
         self.flushing[p, ticket] = len(self.asked[p])
 
     def would_join(self, p: str, name: str, credentials: str) -> None:
-        """The application asks p to join, or to found, the group with this name."""
+        """The application asks p to join, or to create, the group with this name."""
         self.joining.add((p, name))
         self.credentials[p, name].add(credentials)
 

@@ -1,4 +1,4 @@
-"""The witness for multicasts of all kinds to lists of members.
+"""The oracle for multicasts of all kinds to lists of members.
 
 Spec: ListProperties, ListLiveness.
 Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 
-from support.oracle import Witness
+from support.oracle import Oracle
 
 #: The kinds of multicasts that have a total order among them.
 ORDERED = ("abcast", "uniform")
@@ -21,11 +21,11 @@ LIST_RULES = {
     "ReliableTotalOrder": "who delivers a uniform message leaves out none that comes before it",
     "StrongTotalOrder": "all who deliver uniform messages deliver them in one order",
     "TerminationOfDelivery": "in the end all destinations have delivered what was multicast in the last view",
-    "WeakTotalOrder": "those who go on together have delivered what is ordered in one order",
+    "WeakTotalOrder": "those who continue together have delivered what is ordered in one order",
 }
 
 
-class ListWitness(Witness):
+class ListOracle(Oracle):
     """Records what members have seen of multicasts to lists, and checks the rules."""
 
     def __init__(self, only: str | None = None) -> None:
@@ -35,7 +35,7 @@ class ListWitness(Witness):
         #: Whether a member holds a message, so that it will deliver it in time.
         self.holds: Callable[[str, str], bool] = lambda q, m: False
         #: Who has gone from one view to another, each with what it had delivered, in order.
-        self.gone_on: dict[tuple[int, int], list[tuple[str, list[str]]]] = defaultdict(list)
+        self.continued: dict[tuple[int, int], list[tuple[str, list[str]]]] = defaultdict(list)
         #: Who has delivered a GBCAST, each with what it had delivered before.
         self.before: dict[str, list[tuple[str, list[str]]]] = defaultdict(list)
 
@@ -89,14 +89,14 @@ class ListWitness(Witness):
 
     def _parts(self, p: str, old: int, new: int) -> None:
         mine = self.deliveries[p, old]
-        for q, theirs in self.gone_on[old, new]:
+        for q, theirs in self.continued[old, new]:
             mine_for_both = [x for x in mine if q in self.to[x]]
             theirs_for_both = [x for x in theirs if p in self.to[x]]
             differing = sorted(set(mine_for_both) ^ set(theirs_for_both))
             sentence = f"from view {old} to {new} only one of {p} and {q} has delivered {differing}"
             self.demand("VirtualSynchrony", not differing, sentence)
             self._same_order(p, mine_for_both, q, theirs_for_both)
-        self.gone_on[old, new].append((p, list(mine)))
+        self.continued[old, new].append((p, list(mine)))
 
     def _same_order(self, p: str, mine: list[str], q: str, theirs: list[str]) -> None:
         one = [x for x in mine if self.kind[x] in ORDERED]

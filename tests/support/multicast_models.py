@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from support.agreed_views import AgreedViews
-from support.list_oracle import ListWitness
+from support.list_oracle import ListOracle
 from support.strategies import held_up, one_of, some_of
 from vsync.actions import ActionTaken
 from vsync.effects import CompleteFlush, Deliver, InstallView, ProcessEffect, RecordMulticast, Send, SetTimer
@@ -43,7 +43,7 @@ class CbcastSearch(AgreedViews):
                 self.carry_out(p, effect)
             if strike is not None:
                 self.stop(p)
-            self.witness.between_moves()
+            self.oracle.between_moves()
             for q in sorted(self.running):
                 self.check(q)
 
@@ -56,13 +56,13 @@ class CbcastSearch(AgreedViews):
                     if q in self.running:
                         self.channels.send(p, q, packet)
             case RecordMulticast(message=m):
-                self.witness.multicasts(str(p), str(m.id), str(m.payload))
+                self.oracle.multicasts(str(p), str(m.id), str(m.payload))
             case Deliver(message=m):
-                self.witness.delivers(str(p), str(m.id))
+                self.oracle.delivers(str(p), str(m.id))
             case InstallView(view=view):
-                self.witness.installs(str(p), view.id, tuple(str(q) for q in view.members))
+                self.oracle.installs(str(p), view.id, tuple(str(q) for q in view.members))
             case CompleteFlush(ticket=ticket):
-                self.witness.flush_returns(str(p), ticket)
+                self.oracle.flush_returns(str(p), ticket)
             case SetTimer(timer=timer):
                 self.timers.add((p, timer))
             case ActionTaken():
@@ -74,8 +74,8 @@ class CbcastSearch(AgreedViews):
         view = machine.below.view
         if view is None:
             return
-        deliveries = {q: self.witness.deliveries[str(q), view.id] for q in view.members}
-        senders = [self.witness.origin[m][0] for m in deliveries[p]]
+        deliveries = {q: self.oracle.deliveries[str(q), view.id] for q in view.members}
+        senders = [self.oracle.origin[m][0] for m in deliveries[p]]
         counts = tuple(senders.count(str(q)) for q in view.members)
         self.demand("Counts", machine.time == counts, f"{p} counts {machine.time} and has delivered {counts}")
         held = {str(m) for m in machine.below.received}
@@ -112,7 +112,7 @@ class CbcastSearch(AgreedViews):
     def multicast_from(self, p: Address) -> None:
         self.payloads += 1
         payload = f"m{self.payloads}"
-        self.witness.asks(str(p), payload)
+        self.oracle.asks(str(p), payload)
         self.step(p, lambda: self.machines[p].multicast(payload))
 
     @rule(data=st.data())
@@ -122,7 +122,7 @@ class CbcastSearch(AgreedViews):
         p = one_of(data, self.running, "process")
         self.tickets += 1
         ticket = self.tickets
-        self.witness.calls_flush(str(p), ticket)
+        self.oracle.calls_flush(str(p), ticket)
         self.step(p, lambda: self.machines[p].flush(ticket))
 
     @rule(data=st.data(), packets=st.integers(1, 4))
@@ -181,9 +181,9 @@ class OrderingSearch(CbcastSearch):
 
     def __init__(self) -> None:
         super().__init__()
-        self.witness: ListWitness = ListWitness(self.only)
+        self.oracle: ListOracle = ListOracle(self.only)
         self.members_of: dict[Address, GbcastMachine] = {}
-        self.witness.holds = lambda q, m: any(
+        self.oracle.holds = lambda q, m: any(
             str(who) == q and m in {str(held) for held in each.received} for who, each in self.members_of.items()
         )
 
@@ -191,7 +191,7 @@ class OrderingSearch(CbcastSearch):
         match effect:
             case RecordMulticast(message=Message() as m):
                 to = frozenset(str(q) for q in m.to)
-                self.witness.begins(str(p), str(m.id), str(m.payload), to, m.stamp.kind)
+                self.oracle.begins(str(p), str(m.id), str(m.payload), to, m.stamp.kind)
             case _:
                 super().carry_out(p, effect)
 
@@ -203,11 +203,11 @@ class OrderingSearch(CbcastSearch):
         forgotten = sorted(x.id for x in machine.context if x.id not in machine.received)
         self.demand("NamedInv", not forgotten, f"{p} has others wait for {forgotten}, which it does not hold")
         here = machine.current
-        for m in self.witness.deliveries[str(p), here]:
-            if m in {str(held) for held in machine.received} or self.witness.kind[m] == "gbcast":
+        for m in self.oracle.deliveries[str(p), here]:
+            if m in {str(held) for held in machine.received} or self.oracle.kind[m] == "gbcast":
                 continue
-            lacking = [q for q in sorted(self.witness.to[m]) if m not in self.witness.deliveries[q, here]]
-            lost = [q for q in lacking if machine.epoch == 0 or not self.witness.holds(q, m)]
+            lacking = [q for q in sorted(self.oracle.to[m]) if m not in self.oracle.deliveries[q, here]]
+            lost = [q for q in lacking if machine.epoch == 0 or not self.oracle.holds(q, m)]
             self.demand("StabilityInv", not lost, f"{p} has forgotten {m}, which {lost} lack")
 
     def new_machine(self, p: Address) -> GbcastMachine:
@@ -225,7 +225,7 @@ class OrderingSearch(CbcastSearch):
     def multicast_to(self, p: Address, to: tuple[Address, ...] | None, kind: str) -> None:
         self.payloads += 1
         payload = f"m{self.payloads}"
-        self.witness.asks(str(p), payload)
+        self.oracle.asks(str(p), payload)
         self.step(p, lambda: self.members_of[p].multicast(payload, to, kind))
 
     @rule(data=st.data(), times=st.integers(1, 3))

@@ -1,8 +1,8 @@
-"""The witness: the rules for what processes may see, written with sets and causal pasts only.
+"""The oracle: the rules for what processes may see, written with sets and causal pasts only.
 
 It is told what happens, one event after the other, as the processes see it, and what the application asks
 for.  It says ``Broken`` at the first event that breaks a rule.  It uses nothing of the implementation and
-nothing of the judge: processes, messages and payloads are text, views are tuples.  Where a rule is one of
+nothing of the checker: processes, messages and payloads are text, views are tuples.  Where a rule is one of
 VSProperties it bears that name; the others are named in ``OWN_RULES``.
 
 Spec: VSProperties.
@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-#: The rules of the witness that are no formula of VSProperties.
+#: The rules of the oracle that are no formula of VSProperties.
 OWN_RULES = {
     "AgeOrder": "who stays keeps the rank among those who stay; who comes is younger, and comes but once",
     "AgreementOnViews": "a number stands for one view, members and order, whoever installs it",
@@ -47,7 +47,7 @@ class Demands:
             raise Broken(guarantee, sentence)
 
 
-class Witness(Demands):
+class Oracle(Demands):
     """Records what all processes have seen, and checks that the rules allow it.
 
     ``causal``: whether messages have to be delivered after their causes.

@@ -10,7 +10,7 @@ import io
 from pathlib import Path
 from typing import Any
 
-from support.groups_oracle import GroupsWitness
+from support.groups_oracle import GroupsOracle
 from support.oracle import Broken
 from support.paths import ROOT
 from vsync.check.checker import TraceChecker
@@ -29,16 +29,16 @@ TRACES = ROOT / ".hypothesis" / "traces"
 
 
 class Observer:
-    """Passes each service event to the judge and to the witness.
+    """Passes each service event to the checker and to the oracle.
 
-    ``only``, if given, is the one guarantee that counts: one of VSProperties is then asked of the judge
-    alone, another of the witness.
+    ``only``, if given, is the one guarantee that counts: one of VSProperties is then asked of the checker
+    alone, another of the oracle.
     """
 
     def __init__(self, only: str | None = None) -> None:
         self.only = only
-        self.witness = GroupsWitness(only)
-        self.judge = TraceChecker(guarantees=None if only is None else {only} & GUARANTEES.keys())
+        self.oracle = GroupsOracle(only)
+        self.checker = TraceChecker(guarantees=None if only is None else {only} & GUARANTEES.keys())
         self._by_judge = only in GUARANTEES
         self._tape = io.BytesIO(encoded(header_fields(HEADER)))
         self._reader = TraceReader(self._tape, "live")
@@ -51,7 +51,7 @@ class Observer:
         self._tape.write(encoded(line))
         self._tape.seek(place)
         for event in self._reader:
-            if violations := self.judge.observe(event):
+            if violations := self.checker.observe(event):
                 raise Broken(violations[0].guarantee, violations[0].sentence)
         if not self._by_judge and line["process"].count(".") == 2:
             self._tell(line)
@@ -60,33 +60,33 @@ class Observer:
         p = line["process"]
         match line["event"]:
             case "install":
-                self.witness.installs(p, line["group"], line["view"]["id"], tuple(line["view"]["members"]))
+                self.oracle.installs(p, line["group"], line["view"]["id"], tuple(line["view"]["members"]))
             case "multicast":
                 to = tuple(line.get("to", [line.get("group")]))
-                self.witness.multicasts(p, line["message"], line["payload"], to, line.get("primitive", "cbcast"))
+                self.oracle.multicasts(p, line["message"], line["payload"], to, line.get("primitive", "cbcast"))
             case "deliver":
-                self.witness.delivers(p, line["message"])
+                self.oracle.delivers(p, line["message"])
             case "leave":
-                self.witness.leaves(p, line["group"])
+                self.oracle.leaves(p, line["group"])
             case "crash":
-                self.witness.crashes(p)
+                self.oracle.crashes(p)
             case "mark":
                 self._mark(p, line)
             case "safe" | "state":
                 pass
             case unknown:
-                raise AssertionError(f"the witness does not know the event {unknown}")
+                raise AssertionError(f"the oracle does not know the event {unknown}")
 
     def _mark(self, p: str, line: Line) -> None:
         match line["label"]:
             case "starts":
-                self.witness.starts(p)
+                self.oracle.starts(p)
             case "flush returns":
-                self.witness.flush_returns(p, line["ticket"])
+                self.oracle.flush_returns(p, line["ticket"])
             case "is refused":
-                self.witness.refused(p, line["name"])
+                self.oracle.refused(p, line["name"])
             case "lacks destinations":
-                self.witness.lacks_destinations(p, line["payload"])
+                self.oracle.lacks_destinations(p, line["payload"])
             case _:
                 pass
 
@@ -96,9 +96,9 @@ class WatchedWorld(World):
 
     def __init__(self, only: str | None = None) -> None:
         self.observer = Observer(only)
-        self.witness = self.observer.witness
+        self.oracle = self.observer.oracle
         super().__init__(recording=False, on_line=self.observer, limits=LIMITS)
-        self.witness.named = self.named
+        self.oracle.named = self.named
 
     def _check_primary(self, site: Address) -> None:
         """Ignore a second primary component if only one guarantee is asked for."""
@@ -110,24 +110,24 @@ class WatchedWorld(World):
         return self.sites[Address.parse(p).at].groups.directory[Address.parse(group)].name
 
     def make(self, move: Move, **notes: Any) -> list[News]:
-        """Make a move, and tell the witness what the application asks for in it."""
+        """Make a move, and tell the oracle what the application asks for in it."""
         match move:
             case Multicast(process=process, payload=str(payload)):
-                self.witness.asks(str(process), payload)
+                self.oracle.asks(str(process), payload)
             case CallFlush(process=process, ticket=ticket):
-                self.witness.calls_flush(str(process), ticket)
+                self.oracle.calls_flush(str(process), ticket)
             case JoinGroup(process=process, name=name, credentials=credentials):
-                self.witness.would_join(str(process), name, credentials)
+                self.oracle.would_join(str(process), name, credentials)
             case CreateGroup(process=process, name=name, credentials=credentials):
-                self.witness.would_join(str(process), name, credentials)
+                self.oracle.would_join(str(process), name, credentials)
             case AddMember(other=other, group=group):
-                self.witness.may_be_added(str(other), str(group))
+                self.oracle.may_be_added(str(other), str(group))
             case LeaveGroup(process=process, group=group):
-                self.witness.would_leave(str(process), str(group))
+                self.oracle.would_leave(str(process), str(group))
             case _:
                 pass
         news = super().make(move, **notes)
-        self.witness.between_moves()
+        self.oracle.between_moves()
         return news
 
 

@@ -48,7 +48,7 @@ class FlushSearch(AgreedViews):
     # -- What there is --------------------------------------------------------------------------
 
     def delivered(self, p: Address) -> list[str]:
-        return self.witness.deliveries[str(p), self.machines[p].current]
+        return self.oracle.deliveries[str(p), self.machines[p].current]
 
     def undelivered(self, p: Address) -> list[Message]:
         """The messages of its view that p holds and has not delivered."""
@@ -78,7 +78,7 @@ class FlushSearch(AgreedViews):
             for p in sorted(self.running)
             if (view := self.machines[p].view) is not None
             for m in self.machines[p].held(view.id)
-            if all(str(m.id) in self.witness.deliveries[str(q), view.id] for q in view.members)
+            if all(str(m.id) in self.oracle.deliveries[str(q), view.id] for q in view.members)
         ]
 
     # -- Steps ----------------------------------------------------------------------------------
@@ -111,12 +111,12 @@ class FlushSearch(AgreedViews):
 
         def advance() -> None:
             view = self.machines[p].advance()
-            self.witness.installs(str(p), view.id, tuple(str(q) for q in view.members))
+            self.oracle.installs(str(p), view.id, tuple(str(q) for q in view.members))
 
         self.attempt(advance)
 
     def deliver_one(self, p: Address, m: Message) -> None:
-        self.attempt(lambda: self.witness.delivers(str(p), str(m.id)))
+        self.attempt(lambda: self.oracle.delivers(str(p), str(m.id)))
 
     def arrive_at(self, p: Address, q: Address) -> None:
         packet, machine = self.channels.take(q, p), self.machines[p]
@@ -144,12 +144,12 @@ class FlushSearch(AgreedViews):
 
     def multicast_from(self, p: Address) -> None:
         current = self.machines[p].current
-        self.demand("Blocked", current == self.told[p], f"{p} is not blocked although a view is on its way")
-        number = len(self.witness.begun[str(p)]) + 1
+        self.demand("Blocked", current == self.told[p], f"{p} is not blocked although a view is in flight")
+        number = len(self.oracle.begun[str(p)]) + 1
         message = Message(id=MessageId(p, number), view=current, time=(), payload="")
-        self.witness.asks(str(p), "")
+        self.oracle.asks(str(p), "")
         self.step(p, lambda: self.machines[p].disseminate(message))
-        self.attempt(lambda: self.witness.multicasts(str(p), str(message.id), ""))
+        self.attempt(lambda: self.oracle.multicasts(str(p), str(message.id), ""))
         self.deliver_one(p, message)
 
     @rule(data=st.data())

@@ -117,7 +117,7 @@ def test_who_leaves_does_not_come_back_in_the_same_view() -> None:
 
 
 def test_a_name_is_free_in_the_view_after() -> None:
-    """The first of two founders gets the name of a group, and only after a former group of this name is gone."""
+    """The first of two creators gets the name of a group, and only after a former group of this name is gone."""
     groups = machine(ONE)
     groups.apply_changes((creation(G, A), creation(H, B)))
     assert set(groups.directory) == {G}

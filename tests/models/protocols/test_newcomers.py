@@ -31,7 +31,7 @@ def at_once(kind: str, to: frozenset[Address]) -> bool:
 
 
 class Run:
-    """A founds g, C founds h, and B asks to join g; ``events`` has what the processes see."""
+    """A creates g, C creates h, and B asks to join g; ``events`` has what the processes see."""
 
     def __init__(self) -> None:
         self.events: list[Line] = []
@@ -58,7 +58,7 @@ class Run:
             assert settle(self.world, rounds=1)
 
     def lose_site_one(self) -> None:
-        """Let the first site crash, with all that is under way from it."""
+        """Let the first site crash, with all that is in flight from it."""
         lost = tuple((site, self.world.network.waiting(ONE, site)) for site in (TWO, THREE))
         self.world.make(moves.CrashSite(site=ONE, lost=tuple(each for each in lost if each[1])))
         for site in (TWO, THREE):
@@ -81,7 +81,7 @@ def test_an_older_member_installs_the_view_first(run: Run) -> None:
 
 
 def test_a_newcomer_without_a_welcome_has_never_been_in_the_group(run: Run) -> None:
-    """If all older members fail, the newcomer founds the group anew, and sees nothing of the one that is gone."""
+    """If all older members fail, the newcomer creates the group again, and sees nothing of the one that is gone."""
     run.join_without_a_welcome(B)
     run.lose_site_one()
     group = run.world.sites[TWO].groups.lookup("g")
@@ -102,7 +102,7 @@ def test_a_newcomer_without_a_welcome_keeps_what_is_sent_to_itself(run: Run) -> 
 
 
 def machine(who: Address, *members: Address) -> GroupsMachine:
-    """The groups of one of three sites: A has founded g, and these have joined; nobody has welcomed the last."""
+    """The groups of one of three sites: A has created g, and these have joined; nobody has welcomed the last."""
     groups = GroupsMachine(who, recording=False)
     groups.bootstrap(View(id=1, members=(ONE, TWO, THREE)))
     groups.start(who.process(1))
@@ -143,7 +143,7 @@ def test_nothing_overtakes_a_leave_that_waits_for_a_welcome() -> None:
 
 
 def test_a_member_may_take_in_its_successor_and_leave(run: Run) -> None:
-    """The member that leaves has welcomed the other before, and so the group goes on."""
+    """The member that leaves has welcomed the other before, and so the group continues."""
     run.world.make(moves.AddMember(process=A, other=B, group=G))
     run.world.make(moves.LeaveGroup(process=A, group=G))
     settle(run.world)

@@ -1,7 +1,7 @@
 """Senders cannot be forged: a site accepts only packets that their sender is entitled to send.
 
 Each kind of packet, and of what sites multicast, is sent by one who may not, and is refused, with the site as it was.
-What only the directory of the moment shows, all sites pass over when it is delivered.
+What only the directory of the moment shows, all sites skip when it is delivered.
 
 Spec: Genuine of Flush, SiteViews, Groups and StateTransfer; Abcast!GenuineNumber.
 Paper: Birman and Joseph 1987, section 3.9.
@@ -139,7 +139,7 @@ FORGERIES: dict[str, tuple[Address, Any]] = {
         YOUNGEST, said(Gathered(kind="cbcast", to=(GROUP,), ids=(HELLO.id, HIS), payloads=2 * (HELLO.payload,)))
     ),
     "a request of another site's process": (YOUNGEST, said(JoinAsked(group=GROUP, process=MEMBER, credentials=""))),
-    "another site's process founds a group": (
+    "another site's process creates a group": (
         YOUNGEST, proposed(CreateGroup(group=GROUP, name="x", credentials="", process=MEMBER))
     ),
     "another site's process leaves": (YOUNGEST, proposed(LeaveGroup(group=GROUP, process=MEMBER))),
@@ -274,7 +274,7 @@ def test_a_kill_needs_the_credentials(credentials: str, killed: bool) -> None:
 
 @pytest.mark.parametrize("decider", [OLDEST, YOUNGEST])
 def test_only_the_site_of_the_oldest_member_refuses_one(decider: Address) -> None:
-    """A refusal by another site is ignored, and the process goes on waiting for its answer."""
+    """A refusal by another site is ignored, and the process keeps waiting for its answer."""
     groups = the_site(VICTIM).groups
     refusal = JoinRefused(group=GROUP, process=CLIENT, credentials="wrong", reason="")
     groups.delivered(message(YOUNGEST, JoinAsked(group=GROUP, process=CLIENT, credentials="wrong")))

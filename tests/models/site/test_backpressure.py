@@ -33,7 +33,7 @@ class Run:
         for site in (FAST, OTHER, SLOW):
             self.world.make(moves.StartProcess(process=site.process(1)))
             self.world.make(moves.JoinGroup(process=site.process(1), name="all"))
-            self.go_on()
+            self.run_until_idle()
         (self.group,) = self.world.groups()
 
     def see(self, line: Line) -> None:
@@ -44,24 +44,24 @@ class Run:
         payload = f"m{number}".ljust(size)
         self.world.make(moves.Multicast(process=FAST.process(1), to=(self.group,), payload=payload))
 
-    def go_on(self, *, without: Address | None = None) -> None:
-        """Let everything go on until nothing is left, except for one site."""
+    def run_until_idle(self, *, without: Address | None = None) -> None:
+        """Run until nothing is left, except for one site."""
         while settle(self.world, 1, without=without):
             self.most_held = max(self.most_held, *(len(s.multicasts.received) for s in self.world.sites.values()))
 
 
-def test_a_slow_member_holds_back_the_sender_and_its_recovery_lets_it_go_on() -> None:
+def test_a_slow_member_holds_back_the_sender_and_its_recovery_releases_it() -> None:
     """No site ever holds more messages than the limit, and at the end everything is delivered in order."""
     run = Run()
     many = 5 * UNSTABLE_MAX
     assert run.world.sites[FAST].may_multicast
     for number in range(many):
         run.multicast(number)
-        run.go_on(without=SLOW)
+        run.run_until_idle(without=SLOW)
     assert not run.world.sites[FAST].may_multicast
     assert len(run.delivered[str(OTHER.process(1))]) == UNSTABLE_MAX
     assert len(run.world.sites[FAST].groups.requests) == many - UNSTABLE_MAX
-    run.go_on()
+    run.run_until_idle()
     assert run.most_held == UNSTABLE_MAX
     assert run.world.sites[FAST].may_multicast
     assert all(not site.multicasts.received for site in run.world.sites.values())
@@ -69,16 +69,16 @@ def test_a_slow_member_holds_back_the_sender_and_its_recovery_lets_it_go_on() ->
     assert run.delivered[str(SLOW.process(1))] == run.delivered[str(FAST.process(1))]
 
 
-def test_the_exclusion_of_a_slow_member_lets_the_sender_go_on() -> None:
+def test_the_exclusion_of_a_slow_member_lets_the_sender_continue() -> None:
     """Multicasts stop waiting for a slow site when a view excludes it."""
     run = Run()
     for number in range(2 * UNSTABLE_MAX):
         run.multicast(number)
-        run.go_on(without=SLOW)
+        run.run_until_idle(without=SLOW)
     assert not run.world.sites[FAST].may_multicast
     for site in (FAST, OTHER):
         run.world.make(moves.Suspect(site=site, suspected=SLOW))
-    run.go_on(without=SLOW)
+    run.run_until_idle(without=SLOW)
     assert run.world.sites[FAST].may_multicast
     assert len(run.delivered[str(OTHER.process(1))]) == 2 * UNSTABLE_MAX
 
@@ -94,17 +94,17 @@ def test_what_waits_is_bounded_too() -> None:
     with pytest.raises(LocalProtocolError, match="multicast again when earlier multicasts are stable"):
         run.multicast(0)
     assert len(waiting) == REQUESTS_MAX
-    run.go_on()
+    run.run_until_idle()
     assert len(run.delivered[str(SLOW.process(1))]) == number
 
 
 def test_small_messages_may_wait_as_long_as_they_are_few_bytes() -> None:
-    """A process may have many small multicasts under way, which travel together."""
+    """A process may have many small multicasts in flight, which are batched."""
     run = Run()
     many = 10 * REQUESTS_MAX
     for number in range(many):
         run.multicast(number)
-    run.go_on()
+    run.run_until_idle()
     assert run.most_held == UNSTABLE_MAX
     assert len(run.delivered[str(SLOW.process(1))]) == many
 

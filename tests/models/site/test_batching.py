@@ -38,7 +38,7 @@ class Sites(DrivenSites):
         self.told.clear()
 
     def join(self, name: str, *members: Address) -> Address:
-        """Let processes join a group, the first of them founding it; return its address."""
+        """Let processes join a group, the first of them creating it; return its address."""
         for process in members:
             self.ask(process, lambda site, who=process: site.join_group(who, name, create=True))
             self.run()

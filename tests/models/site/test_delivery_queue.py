@@ -133,7 +133,7 @@ def call_flush(run: Run) -> None:
 
 @pytest.mark.parametrize("plant", [None, answers_for_the_failed])
 def test_a_site_answers_when_its_failed_are_excluded(run, monkeypatch, plant) -> None:
-    """Its members fail while another change is under way. So the answer to a call of flush has to wait for the next."""
+    """Its members fail while another change is in flight. So the answer to a call of flush has to wait for the next."""
     if plant:
         plant(monkeypatch)
     call_flush(run)
@@ -180,7 +180,7 @@ def test_who_waits_knows_what_it_has_been_told(run: Run) -> None:
 
 
 def test_flush_says_nothing_of_later_multicasts(run: Run) -> None:
-    """When a call of flush returns, what the process has multicast since that call may still be under way."""
+    """When a call of flush returns, what the process has multicast since that call may still be in flight."""
     run.world.make(moves.Multicast(process=P, to=(G,), payload="m"))
     run.world.make(moves.CallFlush(process=P, ticket=7))
     run.world.make(moves.Multicast(process=P, to=(G,), payload="n"))

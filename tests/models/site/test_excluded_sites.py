@@ -1,4 +1,4 @@
-"""A site that nobody knows any more is told so by whoever runs on the machines that it knows.
+"""A site that nobody knows any more is told so by whoever runs on the hosts that it knows.
 
 Spec: SiteViews (Dismiss, NobodyStrandedProp).
 """
@@ -18,9 +18,9 @@ OTHERS = [Address.of_site(machine, incarnation) for machine in (1, 2, 3) for inc
 FOURTH, RETURNED = Address.of_site(4), Address.of_site(4, 2)
 
 
-def restart(sites: DrivenSites, machines=(1, 2, 3)) -> None:
-    """Restart these machines, one after the other."""
-    for old in [site for site in sites.linked if site.site in machines]:
+def restart(sites: DrivenSites, hosts=(1, 2, 3)) -> None:
+    """Restart these hosts, one after the other."""
+    for old in [site for site in sites.linked if site.site in hosts]:
         del sites.linked[old]
         sites.begin(Address.of_site(old.site, old.incarnation + 1))
         sites.run(2000)
@@ -35,8 +35,8 @@ def in_one_view(sites: DrivenSites) -> bool:
     return all(view and set(view.sites) == set(sites.linked) for view in views)
 
 
-def ceases_and_returns(sites: DrivenSites) -> None:
-    """When the cut ends, the fourth site ceases; its successor joins through the sites that it was shown."""
+def shuts_down_and_returns(sites: DrivenSites) -> None:
+    """When the cut ends, the fourth site shuts down; its successor joins through the sites that it was shown."""
     stranded = sites.site(FOURTH)
     sites.cut.clear()
     sites.run(10_000)
@@ -49,7 +49,7 @@ def ceases_and_returns(sites: DrivenSites) -> None:
 
 @pytest.mark.parametrize("rounds", [1, 2])
 @pytest.mark.parametrize("hears_joiners", [False, True])
-def test_a_site_whose_fellows_were_all_replaced_ceases(rounds: int, hears_joiners: bool) -> None:
+def test_a_site_whose_peers_were_all_replaced_shuts_down(rounds: int, hears_joiners: bool) -> None:
     """That is so, too, if it has heard the new incarnations ask to join, and has ended its links with the old ones."""
     sites = DrivenSites(4, pace=Pace())
     isolate(sites)
@@ -58,11 +58,11 @@ def test_a_site_whose_fellows_were_all_replaced_ceases(rounds: int, hears_joiner
         sites.cut -= {(other, FOURTH) for other in OTHERS if other.incarnation == 2}
     for _ in range(rounds):
         restart(sites)
-    ceases_and_returns(sites)
+    shuts_down_and_returns(sites)
 
 
 @pytest.mark.parametrize("admitted", [False, True])
-def test_a_joiner_whose_contacts_were_all_replaced_ceases(admitted: bool) -> None:
+def test_a_joiner_whose_contacts_were_all_replaced_shuts_down(admitted: bool) -> None:
     """It may have been in a view meanwhile, without knowing: so it does not ask the new incarnations itself."""
     sites = DrivenSites(3, pace=Pace())
     if not admitted:
@@ -71,11 +71,11 @@ def test_a_joiner_whose_contacts_were_all_replaced_ceases(admitted: bool) -> Non
     isolate(sites)
     sites.run(3000)
     restart(sites)
-    ceases_and_returns(sites)
+    shuts_down_and_returns(sites)
 
 
 def joiner_with_one_contact_left() -> DrivenSites:
-    """Two contacts are of the past, and the third is cut off."""
+    """Two contacts are of the past, and the third is partitioned."""
     sites = DrivenSites(3, pace=Pace())
     contacts = tuple(sites.linked)
     restart(sites, (1, 2))
@@ -103,7 +103,7 @@ def test_a_joiner_learns_that_its_last_contact_is_gone_for_good() -> None:
 
 
 def test_a_site_that_has_only_lost_its_majority_keeps_what_it_has() -> None:
-    """Two of three machines restart at once. They are in no view, and dismiss nobody."""
+    """Two of three hosts restart at once. They are in no view, and dismiss nobody."""
     sites = DrivenSites(3, pace=Pace())
     for machine in (1, 2):
         del sites.linked[Address.of_site(machine)]
@@ -126,15 +126,15 @@ def test_a_joiner_that_was_in_a_forgotten_view_is_told_so() -> None:
     assert not contact.heard(FOURTH), "once in a view is enough"
 
 
-@pytest.mark.parametrize("machines", [(1, 2, 4), (4, 5, 6)])
-def test_a_system_that_is_founded_anew_is_not_dismissed_by_the_old_one(machines) -> None:
-    """The third site is left in view 2 without a majority. That is a higher number than the new founders have."""
+@pytest.mark.parametrize("hosts", [(1, 2, 4), (4, 5, 6)])
+def test_a_system_that_is_bootstrapped_again_is_not_dismissed_by_the_old_one(hosts) -> None:
+    """The third site is left in view 2 without a majority. That is a higher number than the new sites have."""
     sites = DrivenSites(4, pace=Pace())
     for gone in ((4,), (1, 2)):
         for machine in gone:
             del sites.linked[Address.of_site(machine)]
         sites.run(3000)
-    founders = tuple(Address.of_site(machine, 2) for machine in machines)
-    sites.found(founders)
+    initial = tuple(Address.of_site(machine, 2) for machine in hosts)
+    sites.found(initial)
     sites.run(20_000)
-    assert sites.linked.keys() >= set(founders)
+    assert sites.linked.keys() >= set(initial)

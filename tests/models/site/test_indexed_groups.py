@@ -40,7 +40,7 @@ changes = st.one_of(
 @given(st.lists(st.lists(changes, min_size=1, max_size=6) | st.sets(st.sampled_from(SITES)), min_size=4, max_size=20))
 def test_a_part_of_the_directory_changes_as_the_whole_does(steps: list) -> None:
     """A step is some changes, or the sites that are left. The index finds what the plain machine finds."""
-    known, plain, whole, founded = IndexedGroups(SITES[0]), GroupsMachine(SITES[0]), {}, set()
+    known, plain, whole, created = IndexedGroups(SITES[0]), GroupsMachine(SITES[0]), {}, set()
     for machine in (known, plain):
         machine.bootstrap(View(id=1, members=tuple(SITES)))
         machine.start(PROCESSES[0])
@@ -51,7 +51,7 @@ def test_a_part_of_the_directory_changes_as_the_whole_does(steps: list) -> None:
                 without_failed_sites(known.with_members_outside(step), step),
             )
         else:  # no address is used twice
-            made = [c for c in step if type(c) is not CreateGroup or not (c.group in founded or founded.add(c.group))]
+            made = [c for c in step if type(c) is not CreateGroup or not (c.group in created or created.add(c.group))]
             whole, part = changed(whole, made, SITES), changed(known.concerned_by(made), made, SITES)
         whole = {g: group for g, group in sorted(whole.items()) if group.view.members}
         known.enter(part.values())

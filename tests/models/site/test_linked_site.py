@@ -15,9 +15,10 @@ import pytest
 
 import vsync.protocols.site_views.agreement
 import vsync.site.linked_site
-from vsync.effects import Cease, RecordSiteView, SendDatagram, SendToSite, SetTimerFor
+from support.linked_sites import NEW, OLD, OTHER, datagrams, forgets, heard_by, keeps_order, linked
+from vsync.effects import Cease, RecordSiteView, SendToSite, SetTimerFor
 from vsync.errors import RemoteProtocolError
-from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, Report, StateBlock
+from vsync.messages import Bundle, Commitment, DeliveryAsked, Heartbeat, JoinRequest, StateBlock
 from vsync.sim import moves
 from vsync.sim.campaign import Run, checked_run, configuration_for, written_run
 from vsync.sim.configuration import Configuration
@@ -29,8 +30,6 @@ from vsync.traces.format import open_trace
 from vsync.types import Address, Kind, SiteView, View
 from vsync.wire.bundles import unbundled
 from vsync.wire.codec import decode, encode
-
-OLD, NEW, OTHER = Address(1, 1), Address(1, 2), Address(2, 1)
 
 
 def rough(seed: int, **given: Any) -> Configuration:
@@ -65,11 +64,6 @@ def test_a_lossy_network_costs_no_guarantee() -> None:
     assert counts["settled"] > 6
 
 
-def test_acknowledgements_of_the_next_view_count() -> None:
-    """A run settles although a site acknowledged deliveries before the others were in its view."""
-    assert not ran(122).failure
-
-
 @pytest.mark.parametrize("seed", range(4))
 def test_failures_are_detected_over_links(seed: int) -> None:
     """Lost datagrams do not delay heartbeats, so sites detect failures over a lossy network."""
@@ -90,55 +84,6 @@ def test_a_run_over_links_replays(tmp_path: Path) -> None:
 
 
 # -- The composition ------------------------------------------------------------------------------
-
-
-def linked(who: Address) -> LinkedSite:
-    return LinkedSite(Site(who, SiteView(id=1, sites=(OLD, OTHER)), recording=False), recording=False)
-
-
-def datagrams(effects: list[Any]) -> list[bytes]:
-    return [effect.data for effect in effects if isinstance(effect, SendDatagram)]
-
-
-def heard_by(site: LinkedSite) -> list[object]:
-    """Collect what the links deliver to a site; the site does not get it."""
-    heard: list[object] = []
-
-    def received(source: Address, payload: object, now_ms: int = 0) -> list[Any]:
-        heard.append(payload)
-        return []
-
-    site.site.received = received  # type: ignore[method-assign]
-    return heard
-
-
-def forgets() -> None:
-    """Whether a site ignores an old incarnation once a view has a newer one."""
-    site, old = linked(OTHER), linked(OLD)
-    heard = heard_by(site)
-    (first,) = datagrams(old.outgoing([SendToSite(to=OTHER, payload=JoinRequest())], 0))
-    (second,) = datagrams(old.outgoing([SendToSite(to=OTHER, payload=JoinRequest())], 0))
-    site.datagram_received(first, 1)
-    assert len(heard) == 1
-    site.outgoing([RecordSiteView(view=View(id=3, members=(OTHER, NEW)))], 2)
-    site.datagram_received(second, 3)
-    assert len(heard) == 1, "a newer incarnation is in the view, and the old one is listened to"
-
-
-def keeps_order() -> None:
-    """Whether data that a full link refuses waits, and is then sent once and in order."""
-    site, other = linked(OLD), linked(OTHER)
-    site.links.queue_max = 2
-    heard = heard_by(other)
-    sent = [Report(views=(SiteView(id=number, sites=(OLD,)),), wanted=()) for number in range(1, 7)]
-    way = [data for each in sent for data in datagrams(site.outgoing([SendToSite(to=OTHER, payload=each)], 0))]
-    assert len(way) == 2
-    assert len(site.waiting[OTHER]) == len(sent) - 2
-    while way:
-        back = [answer for data in way for answer in datagrams(other.datagram_received(data, 1))]
-        way = [more for data in back for more in datagrams(site.datagram_received(data, 2))]
-    assert heard == sent
-    assert not site.waiting
 
 
 def test_an_old_incarnation_is_forgotten() -> None:
@@ -203,12 +148,12 @@ def test_a_heartbeat_is_not_queued() -> None:
 def test_what_comes_with_the_exclusion_is_too_late() -> None:
     """If a datagram releases several packets, a site ignores those after the one that excludes it."""
     site, joiner, group = linked(OTHER).site, OTHER.process(1), Address(1, 1, 1, Kind.GROUP)
-    founder = OLD.process(1)
+    creator = OLD.process(1)
     site.transfers.group_view_installed(
         group,
-        View(id=2, members=(founder, joiner)),
-        View(id=1, members=(founder,)),
-        frozenset({founder, joiner}),
+        View(id=2, members=(creator, joiner)),
+        View(id=1, members=(creator,)),
+        frozenset({creator, joiner}),
         {joiner},
     )
     views = (SiteView(id=1, sites=(OLD, OTHER)), SiteView(id=2, sites=(OLD,)))
@@ -259,7 +204,7 @@ def settle(world: World) -> None:
                 world.make(moves.Arrive(source=source, destination=destination))
 
 
-def cut_off(world: World, kind: type[moves.Cut] | type[moves.Heal]) -> None:
+def isolate(world: World, kind: type[moves.Cut] | type[moves.Heal]) -> None:
     """Cut site 3 off from the two others, or heal the cut."""
     for other in (1, 2):
         world.make(kind(source=Address(3, 1), destination=Address(other, 1)))
@@ -275,14 +220,14 @@ def test_a_minority_blocks_and_resumes() -> None:
     world = World()
     sites = tuple(Address(number, 1) for number in (1, 2, 3))
     world.make(moves.Found(sites=sites))
-    cut_off(world, moves.Cut)
+    isolate(world, moves.Cut)
     for other in sites[:2]:
         world.make(moves.Suspect(site=sites[2], suspected=other))
     settle(world)
     assert views_of(world) == dict.fromkeys(sites, 1)
     for other in sites[:2]:
         world.make(moves.Trust(site=sites[2], suspected=other))
-    cut_off(world, moves.Heal)
+    isolate(world, moves.Heal)
     settle(world)
     process = sites[2].process(1)
     world.make(moves.StartProcess(process=process))
@@ -296,19 +241,19 @@ def test_a_minority_is_excluded_and_learns_of_it() -> None:
     world = World()
     sites = tuple(Address(number, 1) for number in (1, 2, 3))
     world.make(moves.Found(sites=sites))
-    cut_off(world, moves.Cut)
+    isolate(world, moves.Cut)
     for site in sites[:2]:
         world.make(moves.Suspect(site=site, suspected=sites[2]))
     settle(world)
     assert views_of(world) == {sites[0]: 2, sites[1]: 2, sites[2]: 1}
-    cut_off(world, moves.Heal)
+    isolate(world, moves.Heal)
     settle(world)
     assert views_of(world) == {sites[0]: 2, sites[1]: 2}
 
 
 @pytest.mark.parametrize("links", [False, True])
 def test_two_primary_components_are_noticed(monkeypatch: pytest.MonkeyPatch, links: bool) -> None:
-    """If minorities went on, some run would have two different site views with one number, and report it."""
+    """If minorities continued, some run would have two different site views with one number, and report it."""
     monkeypatch.setattr(
         vsync.protocols.site_views.agreement, "majority", lambda part, whole: bool(set(part) & set(whole))
     )

@@ -84,7 +84,7 @@ def test_a_site_founds_more_than_65_535_groups() -> None:
     """Each group has an address of its own, however many there were."""
     sites = Sites()
     one, two, _ = sites.processes
-    sites.site(one).groups.founded = 100_000
+    sites.site(one).groups.created = 100_000
     sites.join(one, "another")
     sites.join(two, "another")
     group = sites.site(two).lookup("another")

@@ -22,7 +22,7 @@ def join(sites, process):
     sites.ask(process, lambda site: site.start(process) + site.join_group(process, "g", create=True))
 
 
-def founded(**given):
+def bootstrapped(**given):
     sites = DrivenSites(2, **given)
     for process in MEMBERS:
         join(sites, process)
@@ -44,7 +44,7 @@ CALLS = st.tuples(st.sampled_from(MEMBERS), st.lists(TABLES, max_size=4), KINDS,
 @given(st.lists(CALLS, max_size=8))
 @pytest.mark.slow
 def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
-    plain, together = founded(), founded(together=True)
+    plain, together = bootstrapped(), bootstrapped(together=True)
     for sites in (plain, together):
         join(sites, LATE)
         for p, payloads, kind, pause_ms in calls:
@@ -61,7 +61,7 @@ def test_each_message_comes_once_and_in_order_while_somebody_joins(calls):
 
 
 def test_the_messages_of_one_call_are_one_batch():
-    sites = founded()
+    sites = bootstrapped()
     before = sites.site(ADA).multicasts.sent
     sites.ask(ADA, lambda site: site.multicast_many(ADA, [GROUP], ["m"] * 1000, "abcast"))
     sites.run()
@@ -70,7 +70,7 @@ def test_the_messages_of_one_call_are_one_batch():
 
 
 def test_each_message_that_goes_to_nobody_comes_back():
-    sites, gone = founded(), Address(1, 1, 9, Kind.GROUP)
+    sites, gone = bootstrapped(), Address(1, 1, 9, Kind.GROUP)
     sites.ask(ADA, lambda site: site.multicast_many(ADA, [gone], ["a", "b"]))
     assert told(sites, ADA) == [LackDestinations(to=(gone,), payload=SymbolTable.of_text(text)) for text in "ab"]
 
@@ -91,13 +91,13 @@ def test_each_message_that_goes_to_nobody_comes_back():
     ],
 )
 def test_a_refused_call_multicasts_none(wrong, words):
-    site = founded().site(ADA)
+    site = bootstrapped().site(ADA)
     with pytest.raises(LocalProtocolError, match=words):
         site.multicast_many(**{"process": ADA, "to": [GROUP], "payloads": ["a", "b"]} | wrong)
     assert (site.groups.running[ADA], site.groups.waits_for()) == (0, [])
 
 
 def test_only_so_many_bytes_wait():
-    site, payloads = founded().site(ADA), ["x" * 100_000] * 2
+    site, payloads = bootstrapped().site(ADA), ["x" * 100_000] * 2
     with pytest.raises(LocalProtocolError, match="already queued"):
         [site.multicast_many(ADA, [GROUP], payloads) for _ in range(1100)]

@@ -24,7 +24,7 @@ ONE, TWO, THREE = (Address.of_site(number) for number in (1, 2, 3))
 CALLER, OTHER, BUSY = ONE.process(1), TWO.process(1), THREE.process(1)
 G, H, BUSY_GROUP = (Address(site, 1, 1, Kind.GROUP) for site in (1, 2, 3))
 
-#: What the process may ask for. It has founded g, its first group; the other process has founded h.
+#: What the process may ask for. It has created g, its first group; the other process has created h.
 CALLS: dict[str, Move] = {
     "join h": moves.JoinGroup(process=CALLER, name="h", credentials="", create=False),
     "join h with its state": moves.JoinGroup(process=CALLER, name="h", create=False, with_state=True),

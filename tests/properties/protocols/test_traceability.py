@@ -121,8 +121,8 @@ EXTENDED = {
     "Abcast": ("CbcastLists", "Flush"),
     "Gbcast": ("Abcast", "CbcastLists", "Flush"),
 }
-#: The actions that TLC does not judge.  A trace that has one is refused, with its line.
-UNJUDGED = {
+#: The actions that TLC does not check.  A trace that has one is refused, with its line.
+UNCHECKED = {
     "CbcastLists!Multicast": "a site takes Abcast!MulticastAtOnce instead",
     "CbcastLists!Deliver": "a site delivers by Abcast!DeliverAtOnce, which is made of it",
     "CbcastLists!Install": "a site installs by Gbcast!InstallNext, which is made of Abcast!InstallInOrder",
@@ -172,36 +172,36 @@ def test_what_is_called_a_part_exists_and_is_no_action(module: str) -> None:
 
 
 @pytest.mark.parametrize("module", sorted(TRACE_MODULES))
-def test_each_action_can_be_judged_in_a_trace(module: str) -> None:
+def test_each_action_can_be_checked_in_a_trace(module: str) -> None:
     """The Trace module of a module knows exactly its registered actions."""
     text = spec_file(f"{TRACE_MODULES[module]}.tla").read_text(encoding="utf-8")
-    judged = set(re.findall(rf'"({module}!\w+)"', text))
-    assert judged == {name for name in (*ACTIONS, *ENVIRONMENT_ACTIONS) if name.startswith(f"{module}!")}
+    checked = set(re.findall(rf'"({module}!\w+)"', text))
+    assert checked == {name for name in (*ACTIONS, *ENVIRONMENT_ACTIONS) if name.startswith(f"{module}!")}
 
 
-def judged_actions() -> set[str]:
+def checked_actions() -> set[str]:
     """The actions that some Trace module knows."""
     texts = (spec_file(f"{writer.module}.tla").read_text(encoding="utf-8") for writer in WRITERS)
     return {name for text in texts for name in re.findall(r'"(\w+!\w+)"', text)}
 
 
-def test_each_action_is_judged_by_a_trace_module_or_listed_with_the_reason() -> None:
-    """Each registered action is judged by a Trace module, or is listed with a reason."""
+def test_each_action_is_checked_by_a_trace_module_or_listed_with_the_reason() -> None:
+    """Each registered action is checked by a Trace module, or is listed with a reason."""
     registered = {*ACTIONS, *ENVIRONMENT_ACTIONS}
-    assert registered - judged_actions() == UNJUDGED.keys()
+    assert registered - checked_actions() == UNCHECKED.keys()
 
 
-@pytest.mark.parametrize("action", sorted(UNJUDGED))
+@pytest.mark.parametrize("action", sorted(UNCHECKED))
 def test_an_action_that_no_trace_module_knows_is_refused_with_its_line(action: str) -> None:
-    """An action that cannot be judged is refused, with its line."""
+    """An action that cannot be checked is refused, with its line."""
     step = {"action": action, "site": "1.1", "arguments": {}, "variables": {}}
     with pytest.raises(InputError, match="line 3"):
         check_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, step]])
 
 
-def test_trace_modules_judge_only_actions_that_there_are() -> None:
+def test_trace_modules_check_only_actions_that_there_are() -> None:
     """Trace modules know only actions that the code or the environment registers."""
-    assert judged_actions() <= {*ACTIONS, *ENVIRONMENT_ACTIONS}
+    assert checked_actions() <= {*ACTIONS, *ENVIRONMENT_ACTIONS}
 
 
 @pytest.mark.parametrize("module", sorted(PARTS))

@@ -1,8 +1,8 @@
 """Groups: process groups, on top of sites that multicast to each other.
 
 The members of the views below are sites. A process group is an entry in a directory that every site has: its name, its
-credentials, its view. Changes of groups travel as GBCASTs to all sites, so all sites apply the same changes at the end
-of the same epoch. When a site fails, the next view of the sites removes its processes from their groups.
+credentials, its view. Changes of groups are sent as GBCASTs to all sites, so all sites apply the same changes at the
+end of the same epoch. When a site fails, the next view of the sites removes its processes from their groups.
 
 A multicast of a process goes to the sites where its destinations live, according to the directory when it begins. The
 directory changes only between the epochs in which messages are delivered, so all receivers use the same directory as
@@ -33,7 +33,7 @@ only at such sites, and the oldest site begins with an empty directory.
 
 Unlike Birman and Joseph 1987, where a site caches the views of groups that have no members there, each site here knows
 all groups: lookups are free and never stale, but changes go to all sites. And a
-refusal is not a reply but travels like a change, although it changes nothing. A reply could overtake the request on its
+refusal is not a reply but is sent like a change, although it changes nothing. A reply could overtake the request on its
 way to the site of a new member, which would then keep the request for ever.
 
 | module | what it has |

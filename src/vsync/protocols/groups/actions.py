@@ -64,7 +64,7 @@ class GroupsActions(GroupsState):
     @action("Groups!Create")
     def create(self, p: Address, g: Address, name: str, credentials: str) -> list[GroupsEffect]:
         """Create a group for a process, under a new address, and announce it to all sites."""
-        self.founded += 1
+        self.created += 1
         self.changes.append(CreateGroup(group=g, name=name, credentials=credentials, process=p))
         return []
 

@@ -380,7 +380,7 @@ class GroupsMachine(GroupsActions):
 
     def _create_group(self, p: Address, name: str, credentials: str) -> list[GroupsEffect]:
         """Create a group; nobody is told its credentials, not even other sites."""
-        g = Address(self.who.site, self.who.incarnation, self.founded + 1, Kind.GROUP)
+        g = Address(self.who.site, self.who.incarnation, self.created + 1, Kind.GROUP)
         return self.create(p, g, name, sealed(credentials, g))
 
     def _begin_to_welcome(self, as_told: AsTold) -> list[GroupsEffect] | None:

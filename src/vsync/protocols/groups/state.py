@@ -94,7 +94,7 @@ class GroupsState:
         self.agreed: list[GroupChange] = []  # changes to apply when the epoch is over
         self.joining: dict[tuple[Address, str], Joining] = {}  # what local processes wait for, by the group's name
         self.asking: dict[tuple[Address, Address], Asking] = {}  # the sites that they have asked, by group and process
-        self.founded = 0  # how many groups local processes have created
+        self.created = 0  # how many groups local processes have created
         self.newcomers = Newcomers()  # the members whom nobody has welcomed, as far as this site knows
 
     # -- Lookups ----------------------------------------------------------------------------------
