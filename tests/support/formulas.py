@@ -1,6 +1,6 @@
 """The formulas of VSProperties and VSGroups, transcribed word by word into sets and loops, for tests only.
 
-Slow and simple, and independent of the judges: it shares no code with them but the classes of the events. It
+Slow and simple, and independent of the checkers: it shares no code with them but the classes of the events. It
 evaluates every formula on every prefix of a sequence of events.
 """
 

@@ -1,21 +1,22 @@
-"""Long recorded runs with one planted violation each.
+"""Long simulated runs with one planted violation each.
 
-The run is one of the simulator, the same everywhere; it is accepted. Each function below changes as little of it
-as it can, at the last place where it can.
+The run itself is accepted. Each function below changes as little of it as it can, at the last place where it can.
 """
 
+import contextlib
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import attrs
 
+from vsync.check import Status, check_events
 from vsync.sim.campaign import written_run
 from vsync.sim.configuration import Configuration
 from vsync.traces.format import UNIFORM, Delivered, Installed, Multicasted, ServiceEvent
 from vsync.traces.record import Record, key_of, record_of
 
-SEED = 5
+SEEDS = range(1, 50)
 CONFIGURATION = Configuration(
     sites=5,
     processes=5,
@@ -38,13 +39,19 @@ CONFIGURATION = Configuration(
 
 
 def long_run(path: Path) -> Record:
-    """Writes the run to a file, and returns its path."""
-    written_run(CONFIGURATION, SEED, path, recording=False)
-    return record_of(path)[1]
+    """Returns the first run of over a thousand events in which every violation can be planted; `path` gets it."""
+    for seed in SEEDS:
+        written_run(CONFIGURATION, seed, path, recording=False)
+        run = record_of(path)[1]
+        with contextlib.suppress(LookupError):
+            results = ((name, check_events(plant(run))) for name, plant in PLANTED.items())
+            if len(run.events) > 1000 and all(name in r.with_status(Status.VIOLATED) for name, r in results):
+                return run
+    raise AssertionError("no seed gives a suitable run")
 
 
 def without_a_delivery(run: Record) -> list[ServiceEvent]:
-    """A member goes on to the next view without the last message that it delivered before."""
+    """A member moves to the next view without the last message that it delivered before."""
     events = list(run.events)
     installs = defaultdict(list)
     for event in events:
@@ -57,7 +64,7 @@ def without_a_delivery(run: Record) -> list[ServiceEvent]:
                 lost = [e for e in before if isinstance(e, Delivered) and e.group == install.group]
                 if lost:
                     return renumbered([event for event in events if event is not lost[-1]])
-    raise AssertionError("the run has no two members that go on together")
+    raise LookupError("the run has no two members that move together")
 
 
 def across_a_view(run: Record) -> list[ServiceEvent]:
@@ -77,7 +84,7 @@ def across_a_view(run: Record) -> list[ServiceEvent]:
                 if len(run.deliveries[key_of(delivery)]) > 1:
                     rest = [*events[:earlier], *events[earlier + 1 : place + 1], delivery, *events[place + 1 :]]
                     return renumbered(rest)
-    raise AssertionError("nothing is delivered before a member goes on")
+    raise LookupError("nothing is delivered before a view change")
 
 
 def _exchanged(run: Record, wanted: Callable[[Delivered, Delivered], bool]) -> list[ServiceEvent]:
@@ -97,7 +104,7 @@ def _exchanged(run: Record, wanted: Callable[[Delivered, Delivered], bool]) -> l
         if isinstance(first, Delivered) and isinstance(second, Delivered) and wanted(first, second):
             events[one], events[two] = second, first
             return renumbered(events)
-    raise AssertionError("the run has no such deliveries")
+    raise LookupError("the run has no such deliveries")
 
 
 def out_of_the_senders_order(run: Record) -> list[ServiceEvent]:
@@ -150,7 +157,7 @@ def twice(run: Record) -> list[ServiceEvent]:
     return renumbered([*run.events, first])
 
 
-def in_a_circle(run: Record) -> list[ServiceEvent]:
+def in_a_cycle(run: Record) -> list[ServiceEvent]:
     """Two processes each deliver the other's message before they multicast their own."""
     events = list(run.events)
     last: dict[str, Multicasted] = {}
@@ -165,7 +172,7 @@ def in_a_circle(run: Record) -> list[ServiceEvent]:
                 for delivery, multicast in zip(moved, (two, one), strict=True):
                     rest.insert(rest.index(multicast), delivery)
                 return renumbered(rest)
-    raise AssertionError("no two processes deliver what the other multicasts last")
+    raise LookupError("no two processes deliver what the other multicasts last")
 
 
 def _receivers(run: Record, message: Multicasted, at: Multicasted) -> list[Delivered]:
@@ -193,6 +200,6 @@ PLANTED: dict[str, Callable[[Record], list[ServiceEvent]]] = {
     "StrongTotalOrder": in_another_order,
     "SenderIntegrity": in_anothers_name,
     "NoDuplication": twice,
-    "DeliveryIntegrity": in_a_circle,
+    "DeliveryIntegrity": in_a_cycle,
 }
 """How to break a guarantee."""

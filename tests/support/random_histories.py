@@ -257,3 +257,9 @@ def bent(draw: st.DrawFn, histories: st.SearchStrategy[list[ServiceEvent]] | Non
 def by_process(events: Sequence[ServiceEvent], names: Sequence[str] = NAMES) -> list[ServiceEvent]:
     """Returns the events as a log that is concatenated process by process, in the order of `names`."""
     return numbered([event for name in names for event in events if event.process == name])
+
+
+ANY = st.one_of(noise(), bent(), legal(), disordered(), bent(legal_of_groups()), legal_of_groups(), failing())
+
+
+ANY_ORDER = ANY.flatmap(lambda events: st.sampled_from((events, by_process(events))))

@@ -1,37 +1,25 @@
-"""The streaming judge: it judges every guarantee, in every group of a trace, event by event.
+"""The checker: it checks every guarantee, in every group of a trace, event by event.
 
-On a file: `check_file(path)` examines it (`vsync.check.examination`). Events go to the judge of regular traces
-first (`vsync.check.regular`), which is quick and forgets what it no longer needs. If they are irregular, they are
-judged again by `TraceChecker`, which keeps everything.
+`TraceChecker` keeps all events, and decides every reported violation. For files, `check_file` puts a prefilter in front
+of it (`vsync.check.examination`).
 
-Live, in a test or a simulator: call `TraceChecker.observe(event)` for each service event as it happens. It returns the
-guarantees that the event breaks. The events may come in any order in which a multicast precedes its deliveries.
-
-Guarantees about messages alone are judged for all groups together, because a message's causes may come through other
-groups. Guarantees about views are judged for each group, as if it had a trace of its own; `vsync.traces.groups` says
-which events belong to it. A crash belongs to all groups in which the process has had events.
+Guarantees about messages alone are checked for all groups together, because the causes of a message may pass through
+other groups. Guarantees about views are checked for each group, as if it had a trace of its own; `vsync.traces.groups`
+says which events belong to it. A crash belongs to all groups in which the process has had events.
 
 Spec: VSProperties, VSGroups. Paper: 2.4.
 """
 
-import contextlib
-import math
-import os
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import islice
 from pathlib import Path
-from typing import Final
 
 import attrs
 
-import vsync.check.guarantees  # noqa: F401 (registers the checkers)
-from vsync.check.histories import Happening, Histories
-from vsync.check.open_views import Irregular, must
-from vsync.check.own import own_violation
-from vsync.check.profiles import Terms
+from vsync.check.custom import custom_violation
+from vsync.check.histories import Histories, Observation
+from vsync.check.profiles import CheckOptions
 from vsync.check.properties import GUARANTEES, Checker, Violation
-from vsync.check.regular import RegularChecker
 from vsync.check.results import (
     CheckResult,
     Counts,
@@ -51,22 +39,18 @@ from vsync.traces.format import (
     Moved,
     ServiceEvent,
     Stepped,
-    TraceReader,
-    open_trace,
 )
 from vsync.traces.groups import Groups, Placed, named_groups
-from vsync.traces.merge import Merger, merge
+from vsync.traces.merge import merge
 from vsync.traces.saved import rereadable
-
-HUGE_BYTES = 1 << 30
-WAITING_MAX: Final = 100_000
-"""If more events of a huge trace wait for their multicasts, a ledger takes less memory."""
-BATCH_EVENTS: Final = 256
-"""How many events are read at once, before they are judged."""
 
 
 class GuaranteeViolated(AssertionError):
-    """An event broke a guarantee, and the judge was asked to raise."""
+    """An event violated a guarantee, and the `TraceChecker` was created with `raising=True`.
+
+    Attributes:
+        violations: One violation for each guarantee that the event was the first to break.
+    """
 
     def __init__(self, violations: list[Violation]) -> None:
         super().__init__("; ".join(f"{broken.guarantee}: {broken.sentence}" for broken in violations))
@@ -80,103 +64,78 @@ def check_file(
     profile: str | None = None,
     without: Iterable[str] = (),
 ) -> CheckResult:
-    """Judges the trace in file `path` ("-" is standard input) and returns the verdict.
+    """Checks a trace file against the guarantees.
 
-    `guarantees` limits it to those names; `profile` takes the place of the header's; `without` leaves guarantees out.
-    Raises InputError if the trace cannot be used.
+    Args:
+        path: The file, which may be compressed with gzip or Zstandard; `"-"` is standard input.
+        guarantees: The names of the only guarantees to check. `"module:function"` names a custom one.
+        profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
+        without: The names of guarantees to leave out.
+
+    Returns:
+        The result. A violation does not raise; see `CheckResult.accepted`.
+
+    Raises:
+        InputError: If the file is not a valid trace, or a guarantee or the profile is unknown.
     """
-    from vsync.check.examination import Examination
+    from vsync.check.examination import FileCheck
 
-    terms = Terms(guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without))
+    options = CheckOptions(
+        guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without)
+    )
     with rereadable(path) as file:
-        return streamed(file, terms) or Examination(file, terms).check_result
+        return FileCheck(file, options).check_result
 
 
-def streamed(path: Path, terms: Terms) -> CheckResult | None:
-    """The verdict on a huge trace of whole logs that is regular, for which little memory is enough; else None."""
-    if os.path.isfile(path) and path.stat().st_size >= HUGE_BYTES and terms == Terms(guarantees=terms.guarantees):
-        with contextlib.suppress(Irregular):
-            return judge_regular_file(path, terms.guarantees, waiting_max=WAITING_MAX)
+def streamed(path: Path, terms: CheckOptions) -> CheckResult | None:  # TEMPORARY
+    """Nothing is streamed any more."""
     return None
 
 
 def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> CheckResult:
-    """Judges events by all guarantees but the excluded ones, which come with the reasons."""
-    asked = [name for name in GUARANTEES if name not in excluded]
-    try:
-        judge = RegularChecker(asked)
-        for event in merge(events, judge.multicast):
-            judge.observe(event)
-        check_result = judge.result()
-    except Irregular:
-        check_result = check_events(events, asked)
+    """Checks events against all guarantees except those in `excluded`, which maps each to the reason."""
+    check_result = check_events(events, [name for name in GUARANTEES if name not in excluded])
     findings = (
         attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in check_result.findings
     )
     return attrs.evolve(check_result, findings=tuple(findings))
 
 
-def judge_regular_file(
-    path: Path | str, guarantees: Iterable[str] | None = None, *, waiting_max: float = math.inf
-) -> CheckResult:
-    """Judges the trace in file `path` as long as it is regular, and keeps only what it needs.
-
-    Raises Irregular if the trace is not regular, and InputError if it cannot be used.
-    """
-    with open_trace(path) as reader:
-        judge = RegularChecker(guarantees, reader.header.guarantees, reader.header.promises)
-        must(not (reader.header.profile or reader.header.without or reader.header.incomplete), "it needs a reading")
-        merger, stream = Merger(judge.multicast), iter(reader)
-        while batch := list(islice(stream, BATCH_EVENTS)):
-            for event in merger.take(batch):
-                judge.observe(event)
-            must(merger.waiting <= waiting_max, "the logs are in order of time")
-        for event in merger.finish():
-            judge.observe(event)
-        return _with_facts(judge.result(), reader)
-
-
-def judge_irregular_file(path: Path | str, guarantees: Iterable[str] | None = None) -> CheckResult:
-    """Judges the trace in file `path`, and keeps all of it in memory.
-
-    Raises InputError if it cannot be used.
-    """
-    with open_trace(path) as reader:
-        events = list(merge(reader))
-        judge = TraceChecker(
-            guarantees, reader.header.guarantees, promised=reader.header.promises, groups=named_groups(events)
-        )
-        for event in events:
-            judge.observe(event)
-        return _with_facts(judge.result(), reader)
-
-
-def _with_facts(check_result: CheckResult, reader: TraceReader) -> CheckResult:
-    return attrs.evolve(
-        check_result,
-        source=reader.header.source,
-        run=reader.header.run,
-        truncated=reader.truncated,
-        unknown=dict(reader.unknown),
-    )
-
-
 def check_events(events: Iterable[Event], guarantees: Iterable[str] | None = None) -> CheckResult:
-    """Judges events, in any order that a trace may have, and returns the verdict."""
+    """Checks the events of a complete trace of the profile `primary`.
+
+    Args:
+        events: The events. Those of each process must be in order; the processes may be interleaved in any way.
+        guarantees: The names of the only guarantees to check.
+
+    Returns:
+        The result.
+
+    Raises:
+        InputError: If a guarantee is unknown.
+    """
     merged = list(merge(events))
-    judge = TraceChecker(guarantees=guarantees, groups=named_groups(merged))
+    checker = TraceChecker(guarantees=guarantees, groups=named_groups(merged))
     for event in merged:
-        judge.observe(event)
-    return judge.result()
+        checker.observe(event)
+    return checker.result()
 
 
 class TraceChecker:
-    """Judges events as they come, in causal order.
+    """Checks events one at a time, in any order in which each multicast precedes its deliveries.
 
-    `guarantees` limits the judge to those names, `claimed` to those that the trace's header claims; `promised` are
-    those that it promises beyond the usual ones. With `raising`, an event that breaks a guarantee raises
-    GuaranteeViolated. `groups` are the groups of the trace, if it is known to its end; otherwise, a name in a list of
-    destinations is that of a group from the first event on that names the group.
+    It keeps about a kilobyte for each event. For long traces, use `check_file`.
+
+    Args:
+        guarantees: The names of the only guarantees to check.
+        claimed: The guarantees that the header of the trace claims; the others are not checked.
+        raising: Whether `observe` raises `GuaranteeViolated` instead of returning violations.
+        groups: The groups of the trace, if they are known in advance. Otherwise, a name in a list of destinations
+            counts as a group from the first event that names that group.
+        promised: Optional guarantees that the system promises, such as `CausalAcrossPrimitives`.
+
+    Raises:
+        InputError: If a name in `guarantees` is unknown.
     """
 
     def __init__(
@@ -190,36 +149,47 @@ class TraceChecker:
         self._excluded = selected(guarantees, claimed, promised)
         self._raising = raising
         self._places = Groups(groups)
-        self._whole = _ScopeJudge(DEFAULT_GROUP, self._excluded)
-        self._groups: dict[str, _ScopeJudge] = {}
+        self._whole = _ScopeChecker(DEFAULT_GROUP, self._excluded)
+        self._groups: dict[str, _ScopeChecker] = {}
         self._kinds: Counter[str] = Counter()
         self._processes: set[str] = set()
-        self._own = [name for name, checker in GUARANTEES.items() if checker.own and name not in self._excluded]
+        self._custom = [name for name, checker in GUARANTEES.items() if checker.own and name not in self._excluded]
         self._events: list[ServiceEvent] = []
-        """All events, if there are guarantees of the user's own."""
+        """All events; kept only if there are custom guarantees."""
 
     def observe(self, event: Event) -> list[Violation]:
-        """Judges one event and returns the guarantees that are broken for the first time by it.
+        """Checks the next event.
 
-        With `raising`, it raises GuaranteeViolated instead.
+        Args:
+            event: The event. Protocol steps and simulator moves are ignored.
+
+        Returns:
+            The violations of the guarantees that this event is the first to break.
+
+        Raises:
+            GuaranteeViolated: If there are any, and the checker was created with `raising=True`.
         """
         if isinstance(event, (Stepped, Moved)):
             return []
         self._kinds[event.kind] += 1
         self._processes.add(event.process)
-        if self._own:
+        if self._custom:
             self._events.append(event)
         placed = self._places.place(event)
-        happening, violations = self._whole.observe(placed)
+        observation, violations = self._whole.observe(placed)
         for group in placed.groups:
-            violations += self._group(group).observe(placed, happening)[1]
+            violations += self._group(group).observe(placed, observation)[1]
         if violations and self._raising:
             raise GuaranteeViolated(violations)
         return violations
 
     def result(self) -> CheckResult:
-        """Returns the verdict on the events observed so far."""
-        groups = list(self._groups.values()) or [_ScopeJudge(DEFAULT_GROUP, self._excluded, self._whole)]
+        """Returns the result for the events observed so far.
+
+        Raises:
+            InputError: If the function of a custom guarantee fails.
+        """
+        groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]
         findings = [finding for scope in (self._whole, *groups) for finding in scope.findings(self._excluded)]
         findings = list(in_order(findings))
         following = implied({(f.group, f.guarantee): f.violation for f in findings if f.violation is not None})
@@ -228,18 +198,18 @@ class TraceChecker:
             if weaker is not None:
                 reason = f"follows from {weaker}"
                 findings[index] = attrs.evolve(finding, status=Status.FOLLOWS, reason=reason)
-        return CheckResult(findings=(*findings, *map(self._finding_of_own, self._own)), counts=self._counts())
+        return CheckResult(findings=(*findings, *map(self._custom_finding, self._custom)), counts=self._counts())
 
-    def _finding_of_own(self, name: str) -> Finding:
-        violation = own_violation(name, self._events)
+    def _custom_finding(self, name: str) -> Finding:
+        violation = custom_violation(name, self._events)
         if violation is None:
             return unbroken(name, kinds=self._kinds, cases=len(self._events), excluded=self._excluded)
         return Finding(guarantee=name, status=Status.VIOLATED, cases=len(self._events), violation=violation)
 
-    def _group(self, name: str) -> "_ScopeJudge":
+    def _group(self, name: str) -> "_ScopeChecker":
         group = self._groups.get(name)
         if group is None:
-            group = self._groups[name] = _ScopeJudge(name, self._excluded, self._whole)
+            group = self._groups[name] = _ScopeChecker(name, self._excluded, self._whole)
         return group
 
     def _counts(self) -> Counts:
@@ -254,10 +224,10 @@ class TraceChecker:
         )
 
 
-class _ScopeJudge:
-    """The histories of one group, or of all groups together, and the guarantees not broken there yet."""
+class _ScopeChecker:
+    """The histories of one group, or of all groups together, with the checkers of the guarantees there."""
 
-    def __init__(self, name: str, excluded: Iterable[str], whole: "_ScopeJudge | None" = None) -> None:
+    def __init__(self, name: str, excluded: Iterable[str], whole: "_ScopeChecker | None" = None) -> None:
         self.name = name
         self.histories: Histories = Histories(whole.histories if whole else None)
         self.kinds: Counter[str] = Counter()
@@ -269,12 +239,14 @@ class _ScopeJudge:
         self._checkers: dict[str, Checker] = {
             name: GUARANTEES[name]() for name in self._guarantees if name not in skipped
         }
-        self._standing: dict[str, list[tuple[str, Checker]]] = {}
+        self._active: dict[str, list[tuple[str, Checker]]] = {}
         """The checkers of unbroken guarantees, by the kinds of events that they need to see."""
-        self._sort(self._checkers)
+        self._index_by_kind(self._checkers)
         self._violations: dict[str, Violation] = {}
 
-    def observe(self, placed: Placed, in_whole: Happening | None = None) -> tuple[Happening | None, list[Violation]]:
+    def observe(
+        self, placed: Placed, in_whole: Observation | None = None
+    ) -> tuple[Observation | None, list[Violation]]:
         event = placed.event
         self.kinds[event.kind] += 1
         now = self.histories.record(event, placed.primitive, in_whole)
@@ -283,21 +255,21 @@ class _ScopeJudge:
         if event.kind == "install":
             self.views.add(now.view.id)
         broken: list[Violation] = []
-        for name, checker in self._standing.get("belated" if now.belated else event.kind, ()):
+        for name, checker in self._active.get("belated" if now.belated else event.kind, ()):
             violation = checker.check(now, self.histories)
             if violation is not None:
                 violation = attrs.evolve(violation, group=self.name)
                 self._violations[name] = violation
                 broken.append(violation)
         if broken:
-            self._sort({name: c for name, c in self._checkers.items() if name not in self._violations})
+            self._index_by_kind({name: c for name, c in self._checkers.items() if name not in self._violations})
         return now, broken
 
-    def _sort(self, standing: Mapping[str, Checker]) -> None:
-        self._standing = {}
+    def _index_by_kind(self, active: Mapping[str, Checker]) -> None:
+        self._active = {}
         for kind in (*KINDS, "belated"):
             concerned = {kind, "multicast"} if kind == "belated" else {kind}
-            self._standing[kind] = [(n, c) for n, c in standing.items() if not concerned.isdisjoint(c.concerns)]
+            self._active[kind] = [(n, c) for n, c in active.items() if not concerned.isdisjoint(c.concerns)]
 
     def findings(self, excluded: dict[str, str]) -> list[Finding]:
         return [self._finding(name, excluded) for name in self._guarantees]
@@ -312,7 +284,7 @@ class _ScopeJudge:
         if not other:
             return finding
         if other in excluded:
-            return attrs.evolve(finding, status=Status.HELD, reason=f"only {other} is broken, which is not judged")
+            return attrs.evolve(finding, status=Status.HELD, reason=f"only {other} is broken, which is not checked")
         return attrs.evolve(finding, status=Status.FOLLOWS, reason=f"follows from {other}")
 
 

@@ -1,10 +1,13 @@
-"""The examination of a trace file, from its bytes to its verdict.
+"""Checks a trace file. Every file takes this path:
 
-The file is read into a ledger. A reading takes the profile and the gaps into account. The judges get all events of a
-short trace. Of a long one they get the frame (installs, leaves, crashes, states) and the messages that the sieve picks
-out; or nothing, if it picks out none and the views are plain. If logs have gaps and nothing is broken, there is a
-second reading, in which each log ends at its first gap: so the whole logs are still compared on the messages that the
-others lack.
+1. It is read once into arrays of numbers (`vsync.traces.compact`).
+2. Its profile and the gaps in its logs are taken into account (`vsync.check.normalized`).
+3. A short trace goes to the `TraceChecker` whole. A longer one goes through the prefilter (`vsync.check.prefilter`),
+   and the checker gets only the membership events and the messages that the prefilter suspects. If there are no
+   suspects and the views are orderly, the checker is not needed.
+
+If logs have gaps and nothing is violated, steps 2 and 3 are repeated with each log cut off at its first gap. That
+compares the complete logs on the messages that the others lack.
 
 Spec: VSProperties, VSGroups. Paper: 2.4.
 """
@@ -16,7 +19,6 @@ import gc
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
-from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final
 
@@ -25,180 +27,204 @@ import attrs
 from vsync.check import gaps
 from vsync.check.checker import check_without
 from vsync.check.histories import Histories
+from vsync.check.normalized import NEED_ALL_INSTALLS, VIEW_UNKNOWN, NormalizedTrace
 from vsync.check.origins import located, origin_of
-from vsync.check.profiles import PRIMARY, Terms, promise_of
+from vsync.check.prefilter import find_suspects
+from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
+from vsync.check.prefilter.suspects import KEPT_MAX, Suspects
+from vsync.check.profiles import PRIMARY, CheckOptions, CheckPlan, plan_for
 from vsync.check.properties import GUARANTEES
-from vsync.check.reading import ASIDE, OF_ALL_INSTALLS, Reading
 from vsync.check.results import CheckResult, Counts, Finding, Status, in_order, lacking, unbroken
-from vsync.check.sieve import sifted
-from vsync.check.sieve.membership import Plain, plain_groups
-from vsync.check.sieve.suspects import KEPT_MAX, Suspects
-from vsync.errors import InputError
+from vsync.traces.compact import CompactTrace
 from vsync.traces.format import DEFAULT_GROUP, JoinAsked, Marked, ServiceEvent, failure_of, open_trace
 from vsync.traces.groups import AboutMessage, key_of
-from vsync.traces.ledger import Ledger
 from vsync.traces.record import Record, record_of
 from vsync.traces.view_numbers import number_views
 
-SHORT_MAX = 5_000
-"""The judges get all events of a trace that has no more."""
-YOUNG_MAX: Final = 100_000
-NAMESAKES_MAX: Final = 50
-"""If more multicasts have one name, nobody can tell which of them is delivered."""
-OF_THE_FRAME: Final = frozenset(name for name, each in GUARANTEES.items() if each.__module__.endswith("membership"))
-"""The guarantees that speak of no message, and InitialViewEvent."""
+UNFILTERED_MAX = 2_000
+"""A trace with at most this many events skips the prefilter, so all its counts are exact."""
+WHOLE_MAX = 5_000
+"""If the checker is needed for a trace with at most this many events, it gets all, and finds the first violation."""
+SAME_NAME_MAX: Final = 50
+"""If more multicasts than this share a name, their deliveries cannot be told apart."""
+MEMBERSHIP: Final = frozenset(name for name, each in GUARANTEES.items() if each.__module__.endswith("membership"))
+"""The guarantees that concern no message, and InitialViewEvent."""
 
 
-class Examination:
-    """A trace in a file that can be read again, with its ``judgement`` and the ``events`` that the judges have got.
+class FileCheck:
+    """Checks the trace in a file, and keeps what is needed to explain or draw it.
 
-    Errors: ``InputError`` if the trace cannot be used.
+    Args:
+        path: A file that can be read more than once.
+        options: The guarantees and the profile to check; by default those of the header.
+
+    Attributes:
+        header: The header of the trace.
+        check_result: The result.
+        normalized: The trace as it was checked.
+        events: The events that the `TraceChecker` got.
+        spans: What each process did in each view, by group, with all recorded messages.
+
+    Raises:
+        InputError: If the file is not a valid trace.
     """
 
-    def __init__(self, path: Path | str, terms: Terms | None = None) -> None:
-        self.path, self.terms = path, terms or Terms()
-        with _uncollected():
-            self._examine()
+    def __init__(self, path: Path | str, options: CheckOptions | None = None) -> None:
+        self.path, self.options = path, options or CheckOptions()
+        self.terms = self.options  # TEMPORARY
+        with _without_garbage_collection():
+            self._check()
 
-    @cached_property
+    @property
     def suspects(self) -> Suspects:
-        """What the sieve finds."""
-        return sifted(self.reading)
-
-    def part(self, messages: Collection[int] | None) -> list[ServiceEvent]:
-        """The frame, and all events of the messages with these numbers, or of all; in the order of the file."""
-        return sorted([*self.reading.frame(), *(event for _, event in self.about(messages))], key=attrgetter("line"))
-
-    def about(self, messages: Collection[int] | None) -> Iterator[tuple[int, ServiceEvent]]:
-        """The events of these messages, or of all, each with the number of its message."""
-        if messages is None or messages:
-            wanted = {line: m for line, m in self.reading.ledger.mentions() if messages is None or m in messages}
-            with open_trace(self.path) as reader:
-                for line, fields in reader.on_lines(wanted):
-                    if not isinstance(event := reader.event(line, fields), AboutMessage):
-                        raise InputError(
-                            f"{self.path}: expected a file that stays as it is, but it has changed: copy it"
-                        )
-                    yield wanted[line], self.reading.read(event, wanted[line])
+        """What the prefilter finds in the trace."""
+        return self._decisive.suspects
 
     def record(self, *, whole: bool = False) -> Record:
-        """The events that the judges have got, to explain them; or the ``whole`` trace, to draw it."""
-        if not whole and not self._has_own:
-            return Record(self.events, self._fields([event.line for event in self.events]))
-        raw = record_of(self.path)[1]
-        return Record([*self.part(None), *(e for e in raw.events if isinstance(e, Marked | JoinAsked))], raw.fields)
+        """Returns the events that the checker got, to explain a violation; or the `whole` trace, to draw it."""
+        if whole or self._decisive.has_custom:
+            return _whole_record(self.normalized)
+        return Record(self.events, self._fields([event.line for event in self.events]))
+
+    def _check(self) -> None:
+        with open_trace(self.path) as reader:
+            self.header = header = reader.header
+            plan = plan_for(header, self.options)
+            compact = CompactTrace(reader)
+        if "minimised" not in header.configuration:  # a minimised trace has only events that no gap hides
+            gaps.note_declared(compact, header)
+        inferred = number_views(compact, partitionable=plan.profile != PRIMARY, queues=plan.queues)
+        _exclude_unverifiable(plan, compact, views_are_numbered=not inferred)
+        first = NormalizedTrace(self.path, compact, header, plan, truncated=reader.truncated, numbered=not inferred)
+        self._decisive = attempt = _Pass(first)
+        if attempt.result.accepted and first.has_gaps and not attempt.has_custom:
+            second = _Pass(NormalizedTrace(self.path, compact.until_gaps(), header, plan, truncated=reader.truncated))
+            self._decisive = attempt if second.result.accepted else second
+        self.spans, self.normalized, self.events = first.recorded, self._decisive.normalized, self._decisive.events
+        notes = [*first.notes()]
+        if failure := failure_of(header):
+            notes.append(f"The application has failed in this run: {failure.error}.")
+        result = attrs.evolve(
+            self._decisive.result,
+            counts=_counts(first),
+            source=header.source,
+            run=header.run,
+            truncated=reader.truncated,
+            unknown=dict(reader.unknown),
+            profile=plan.profile,
+            notes=tuple(notes),
+        )
+        self.check_result = self._annotated(result) if result.first_events else result
 
     def _fields(self, lines: Collection[int]) -> dict[int, dict[str, Any]]:
         with open_trace(self.path) as reader:
             return dict(reader.on_lines(lines))
 
-    def _examine(self) -> None:
-        with open_trace(self.path) as reader:
-            self.header = header = reader.header
-            promise = promise_of(header, self.terms)
-            ledger = Ledger(reader)
-        self._has_own = any(each.own and name not in promise.excluded for name, each in GUARANTEES.items())
-        if "minimised" not in header.configuration:  # of which the gaps have hidden nothing
-            gaps.note_declared(ledger, header)
-        if inferred := number_views(ledger, may_part=promise.profile != PRIMARY, queues=promise.queues):
-            for name in (*OF_ALL_INSTALLS[:2], "RankByAge", "StateAtJoin", "TransitionalSet"):
-                promise.excluded.setdefault(name, "the views have no numbers")
-        self._has_namesakes = max(Counter(ledger.twice).values(), default=0) > NAMESAKES_MAX
-        if self._has_namesakes:
-            for name in [name for name, each in GUARANTEES.items() if not each.own and name not in OF_THE_FRAME]:
-                if name != "NoDuplication":
-                    promise.excluded.setdefault(name, "many multicasts have one name")
-        self.reading = first = Reading(ledger, header, promise, truncated=reader.truncated, numbered=not inferred)
-        self.stays = first.recorded
-        facts: dict[str, Any] = {"counts": _counts(first), "notes": tuple(first.notes()), "profile": promise.profile}
-        if failure := failure_of(header):
-            facts["notes"] += (f"The application has failed in this run: {failure.error}.",)
-        check_result = self._judged()
-        if check_result.accepted and first.has_gaps and not self._has_own:
-            kept = dict(vars(self))
-            vars(self).pop("suspects", None)
-            self.reading = Reading(ledger.until_gaps(), header, promise, truncated=reader.truncated)
-            if (second := self._judged()).accepted:
-                self.__dict__ = kept
-            else:
-                check_result = second
-        facts |= {"source": header.source, "run": header.run, "truncated": reader.truncated}
-        check_result = attrs.evolve(check_result, unknown=dict(reader.unknown), **facts)
-        self.check_result = self._told(check_result) if check_result.first_events else check_result
-
-    def _judged(self) -> CheckResult:
-        is_short = self._has_own or self.reading.ledger.kinds.total() <= SHORT_MAX
-        self.events: Sequence[ServiceEvent] = (
-            self.record().events if self._has_own else self.part(None if is_short else self.suspects.shown())
-        )
-        if self._has_namesakes and not self._has_own:
-            self.events = [*_twice_at_most(self.events)]
-        if not is_short and not self.suspects.times and (groups := plain_groups(self.reading)):
-            return CheckResult(findings=in_order([*self._of_plain(groups)]), counts=Counts())
-        sifted_alone = {} if is_short or self.suspects.times else {"FailureOrder": "the sieve has looked at all"}
-        check_result = check_without(self.events, sifted_alone | self.reading.excluded)
-        findings = [each for each in check_result.findings if not each.group.endswith(ASIDE)]
-        return attrs.evolve(check_result, findings=in_order(findings if is_short else [*map(self._of_all, findings)]))
-
-    def _of_plain(self, groups: dict[str, Plain]) -> Iterator[Finding]:
-        """The verdicts on a trace in which the sieve has found nothing for the judges."""
-        yield from (self._sifted(name, DEFAULT_GROUP) for name, each in GUARANTEES.items() if each.across_groups)
-        names, excluded = [name for name, each in GUARANTEES.items() if not each.across_groups], self.reading.excluded
-        for group, (_, kinds, cases) in groups.items():
-            for name in () if group.endswith(ASIDE) else names:
-                if name in cases:
-                    yield unbroken(name, kinds=kinds, cases=cases[name], excluded=excluded, group=group)
-                else:
-                    yield self._sifted(name, group)
-
-    def _of_all(self, finding: Finding) -> Finding:
-        """The verdict on the whole trace, from that on the part that the sieve has picked out."""
-        name = finding.guarantee
-        is_final = finding.violation or (name in OF_THE_FRAME and name != "InitialViewEvent")
-        return finding if is_final else self._sifted(name, finding.group)
-
-    def _sifted(self, name: str, group: str) -> Finding:
-        """The verdict on a guarantee about messages that no suspect breaks."""
-        found = self.suspects
-        kinds = self.reading.ledger.kinds if GUARANTEES[name].across_groups else found.kinds[group]
-        doubt = found.tangled or "too many messages are in doubt" * (found.times[group, name] > KEPT_MAX)
-        excluded = self.reading.excluded
-        if doubt and name not in excluded and not lacking(name, kinds):
-            excluded = {name: f"the trace is long, and {doubt}"}
-        return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)
-
-    def _told(self, check_result: CheckResult) -> CheckResult:
-        """The verdict with the number of violations, and with the origin of each line that it names."""
-        lines = {line for each in check_result.findings if each.violation for line in each.violation.lines}
+    def _annotated(self, result: CheckResult) -> CheckResult:
+        """Returns the result with the number of violations, and with the origin of each line that it names."""
+        lines = {line for each in result.findings if each.violation for line in each.violation.lines}
         origins = {line: origin for line, fields in self._fields(lines).items() if (origin := origin_of(fields))}
-        times = self.suspects.times + self._times_in_the_frame(check_result)
+        times = self.suspects.times + self._count_membership_violations(result)
 
-        def told(each: Finding) -> Finding:
+        def annotated(each: Finding) -> Finding:
             if each.violation is None:
                 return each
             violation = attrs.evolve(each.violation, sentence=located(each.violation.sentence, origins))
             count = 0 if each.status is Status.HELD else max(1, times[each.group, each.guarantee])
             return attrs.evolve(each, violation=violation, times=count)
 
-        return attrs.evolve(check_result, findings=tuple(map(told, check_result.findings)), origins=origins)
+        return attrs.evolve(result, findings=tuple(map(annotated, result.findings)), origins=origins)
 
-    def _times_in_the_frame(self, check_result: CheckResult) -> Counter[tuple[str, str]]:
-        """Lets the checkers of membership go on after their first violation."""
-        times, broken = Counter[tuple[str, str]](), [key for key in check_result.first_events if key[1] in OF_THE_FRAME]
+    def _count_membership_violations(self, result: CheckResult) -> Counter[tuple[str, str]]:
+        """Runs the checkers of violated membership guarantees again, this time past their first violation."""
+        times, broken = Counter[tuple[str, str]](), [key for key in result.first_events if key[1] in MEMBERSHIP]
         histories = {group: Histories() for group, _ in broken}
         checkers = {key: GUARANTEES[key[1]]() for key in broken}
-        for event in sorted(self.reading.frame(), key=lambda event: event.line) if broken else ():
+        for event in self.normalized.events(messages=()) if broken else ():
             group = getattr(event, "group", DEFAULT_GROUP)
             if group in histories and (now := histories[group].record(event)):
-                for name in OF_THE_FRAME:
+                for name in MEMBERSHIP:
                     if (group, name) in checkers and checkers[group, name].check(now, histories[group]):
                         times[group, name] += 1
                         self.suspects.in_views[group, now.view.id][name] += 1
         return times
 
 
+class _Pass:
+    """One pass over a normalized trace: its `result`, and the `events` that the checker got."""
+
+    def __init__(self, normalized: NormalizedTrace) -> None:
+        self.normalized = normalized
+        self.has_custom = any(each.own and name not in normalized.excluded for name, each in GUARANTEES.items())
+        self.events: Sequence[ServiceEvent] = ()
+        self.result = CheckResult(findings=in_order(self._findings()), counts=Counts())
+
+    @cached_property
+    def suspects(self) -> Suspects:
+        return find_suspects(self.normalized)
+
+    def _findings(self) -> list[Finding]:
+        normalized, size = self.normalized, self.normalized.compact.kinds.total()
+        if self.has_custom:
+            return self._run_checker(_whole_record(normalized).events)
+        if size > UNFILTERED_MAX and not self.suspects.times and (groups := orderly_groups(normalized)):
+            return [*self._without_checker(groups)]
+        if size <= WHOLE_MAX:
+            return self._run_checker(normalized.events())
+        settled = () if self.suspects.times else ("FailureOrder",)
+        return [*map(self._generalized, self._run_checker(normalized.events(self.suspects.shown()), settled))]
+
+    def _run_checker(self, events: Sequence[ServiceEvent], settled: Sequence[str] = ()) -> list[Finding]:
+        """Checks these events, except for the guarantees that the prefilter has `settled`."""
+        too_many = _has_too_many_of_one_name(self.normalized.compact) and not self.has_custom
+        self.events = [*_twice_at_most(events)] if too_many else events
+        excluded = dict.fromkeys(settled, "the prefilter has checked it") | self.normalized.excluded
+        return [each for each in check_without(self.events, excluded).findings if not each.group.endswith(VIEW_UNKNOWN)]
+
+    def _without_checker(self, groups: dict[str, OrderlyGroup]) -> Iterator[Finding]:
+        """Yields the findings for a trace without suspects whose views are orderly."""
+        yield from (self._of_prefilter(name, DEFAULT_GROUP) for name, each in GUARANTEES.items() if each.across_groups)
+        names = [name for name, each in GUARANTEES.items() if not each.across_groups]
+        for group, (_, kinds, cases) in groups.items():
+            for name in () if group.endswith(VIEW_UNKNOWN) else names:
+                if name in cases:
+                    yield unbroken(name, kinds=kinds, cases=cases[name], excluded=self.normalized.excluded, group=group)
+                else:
+                    yield self._of_prefilter(name, group)
+
+    def _generalized(self, finding: Finding) -> Finding:
+        """Returns the finding for the whole trace, given the one for the suspects."""
+        name = finding.guarantee
+        is_final = finding.violation or (name in MEMBERSHIP and name != "InitialViewEvent")
+        return finding if is_final else self._of_prefilter(name, finding.group)
+
+    def _of_prefilter(self, name: str, group: str) -> Finding:
+        """Returns the finding for a guarantee about messages that no suspect violates."""
+        found, excluded = self.suspects, self.normalized.excluded
+        kinds = self.normalized.compact.kinds if GUARANTEES[name].across_groups else found.kinds[group]
+        doubt = found.inconclusive or "too many messages are in doubt" * (found.times[group, name] > KEPT_MAX)
+        if doubt and name not in excluded and not lacking(name, kinds):
+            excluded = {name: f"the trace is long, and {doubt}"}
+        return unbroken(name, kinds=kinds, cases=found.cases[group, name], excluded=excluded, group=group)
+
+
+def _exclude_unverifiable(plan: CheckPlan, compact: CompactTrace, *, views_are_numbered: bool) -> None:
+    """Excludes the guarantees that need view numbers or distinct message names, if the trace lacks those."""
+    if not views_are_numbered:
+        for name in (*NEED_ALL_INSTALLS[:2], "RankByAge", "StateAtJoin", "TransitionalSet"):
+            plan.excluded.setdefault(name, "the views have no numbers")
+    if _has_too_many_of_one_name(compact):
+        for name, checker in GUARANTEES.items():
+            if not checker.own and name not in (*MEMBERSHIP, "NoDuplication"):
+                plan.excluded.setdefault(name, "many multicasts have one name")
+
+
+def _has_too_many_of_one_name(compact: CompactTrace) -> bool:
+    return max(Counter(compact.duplicates).values(), default=0) > SAME_NAME_MAX
+
+
 def _twice_at_most(events: Sequence[ServiceEvent]) -> Iterator[ServiceEvent]:
-    """The events, without those in which a process does the same with a message for the third time."""
+    """Yields the events, except where a process does the same with a message for the third time or later."""
     times = Counter[object]()
     for event in events:
         key = (event.process, event.kind, key_of(event)) if isinstance(event, AboutMessage) else event.line
@@ -207,13 +233,18 @@ def _twice_at_most(events: Sequence[ServiceEvent]) -> Iterator[ServiceEvent]:
             yield event
 
 
-def _counts(reading: Reading) -> Counts:
-    kinds = reading.ledger.kinds
+def _whole_record(normalized: NormalizedTrace) -> Record:
+    raw = record_of(normalized.path)[1]
+    return Record([*normalized.events(), *(e for e in raw.events if isinstance(e, Marked | JoinAsked))], raw.fields)
+
+
+def _counts(normalized: NormalizedTrace) -> Counts:
+    kinds = normalized.compact.kinds
     return Counts(
         events=kinds.total(),
-        processes=len(reading.ledger.logs),
-        groups=len(reading.recorded),
-        views=sum(len({stay.view.id for stay in stays} - {0}) for stays in reading.recorded.values()),
+        processes=len(normalized.compact.logs),
+        groups=len(normalized.recorded),
+        views=sum(len({span.view.id for span in spans} - {0}) for spans in normalized.recorded.values()),
         multicasts=kinds["multicast"],
         deliveries=kinds["deliver"],
         crashes=kinds["crash"],
@@ -221,15 +252,15 @@ def _counts(reading: Reading) -> Counts:
 
 
 @contextlib.contextmanager
-def _uncollected() -> Iterator[None]:
-    """Keeps the garbage collector from going through all that is kept, again and again."""
-    was_on = gc.isenabled()
+def _without_garbage_collection() -> Iterator[None]:
+    """Pauses the cyclic garbage collector, which would traverse the growing trace again and again."""
+    was_enabled = gc.isenabled()
     gc.disable()
     try:
         yield
     finally:
-        if was_on:
-            if gc.get_count()[0] > YOUNG_MAX and not gc.get_freeze_count():
-                gc.freeze()  # with the next line: makes all objects old, without a look at them
-                gc.unfreeze()
+        if was_enabled:
             gc.enable()
+
+
+Examination = FileCheck  # TEMPORARY

@@ -1,9 +1,9 @@
-"""Explanations: why a trace breaks a guarantee, with the fewest events that show it.
+"""Explains why a trace violates a guarantee, with the fewest events that show it.
 
-An explanation names the rule, lists the events, and argues step by step: this happened, so that must follow. It ends
-with what happened instead. It has few events: they break the guarantee by themselves, and none can be left out. They
-are also honest, which `vsync.check.minimise` explains. If the violation is that no order exists, z3 has found the
-events. If it is one of causality, the chain from the cause to its effect is a shortest one.
+An explanation states the rule, lists the events, and argues step by step what must follow from them. It ends with what
+happened instead. Its events violate the guarantee by themselves, none can be left out, and they are *faithful* to the
+whole trace (see `vsync.check.minimise`). If the violation is that no order exists, z3 finds the events. If it is one of
+causal order, the chain from the cause to its effect is a shortest one.
 
 The style is that of Elle (Kingsbury and Alvaro 2020): conclusions from the events, and then "however ...".
 
@@ -16,13 +16,13 @@ from math import inf
 
 import attrs
 
-from vsync.check.arguments import argument
 from vsync.check.checker import check_events
-from vsync.check.explain_words import Story
-from vsync.check.minimise import Breaks, Progress, TooMuchWork, reduced, smallest_start, unheard
-from vsync.check.orders import circle_of_deliveries, circle_of_logs, shortest_chain
+from vsync.check.explain_words import Evidence
+from vsync.check.minimise import Progress, SearchLimitReached, ViolationTest, ignore_progress, reduced, smallest_start
+from vsync.check.order_constraints import cycle_of_deliveries, cycle_of_logs, shortest_chain
 from vsync.check.origins import origin_of
 from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.reasoning import argument
 from vsync.check.results import CheckResult
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
@@ -32,7 +32,7 @@ EVENTS_MAX = 1_000_000
 
 
 @attrs.frozen(kw_only=True)
-class Told:
+class ExplainedEvent:
     """An event of an explanation: its line, its process, and a sentence about it."""
 
     line: int
@@ -51,7 +51,7 @@ class Explanation:
     guarantee: str
     group: str
     rule: str
-    events: tuple[Told, ...]
+    events: tuple[ExplainedEvent, ...]
     because: tuple[str, ...]
     however: str
 
@@ -67,36 +67,49 @@ class Explanation:
 
 
 def explanations(
-    record: Record, check_result: CheckResult | None = None, on_step: Progress = unheard
+    record: Record, check_result: CheckResult | None = None, on_step: Progress = ignore_progress
 ) -> tuple[Explanation, ...]:
-    """Returns the explanation of each violation of a trace, in the order of the file.
+    """Explains each violation of a trace, except those that follow from others.
 
-    `judgement` is the verdict of the streaming judge, if it is known already. Violations that follow from others are
-    not explained.
+    Args:
+        record: The trace.
+        check_result: Its result, if it is already known.
+        on_step: Called during the search with the number of events left and the number of checks so far.
+
+    Returns:
+        The explanations, in the order of the file.
     """
     check_result = check_events(record.events) if check_result is None else check_result
     return tuple(explanation(record, violation, on_step) for violation in check_result.violations)
 
 
 def explanation(
-    record: Record, violation: Violation, on_step: Progress = unheard, *, events_max: float = EVENTS_MAX
+    record: Record, violation: Violation, on_step: Progress = ignore_progress, *, events_max: float = EVENTS_MAX
 ) -> Explanation:
-    """Returns the explanation of one violation of the trace.
+    """Explains one violation.
 
-    If the search for the fewest events has to look at more than `events_max`, it is the judge's own sentence.
+    Args:
+        record: The trace.
+        violation: One of its violations.
+        on_step: Called during the search with the number of events left and the number of checks so far.
+        events_max: How many events the search may check in total. Beyond that, the checker's sentence is used.
+
+    Returns:
+        The explanation.
     """
     lines = None
-    with contextlib.suppress(TooMuchWork):
+    with contextlib.suppress(SearchLimitReached):
         if not GUARANTEES[violation.guarantee].own:
             lines = contradicting(record, violation, on_step, events_max=events_max)
-    story = Story(record, violation, _in_order(record.only(lines or violation.lines)))
-    because, however = argument(story) if lines else ([], violation.sentence)
+    evidence = Evidence(record, violation, _in_order(record.only(lines or violation.lines)))
+    because, however = argument(evidence) if lines else ([], violation.sentence)
     return Explanation(
         guarantee=violation.guarantee,
         group=violation.group,
         rule=" ".join((GUARANTEES[violation.guarantee].__doc__ or "").partition("\n\n")[0].split()),
         events=tuple(
-            Told(line=e.line, process=e.process, sentence=story.told(e) + _origin(record, e)) for e in story.events
+            ExplainedEvent(line=e.line, process=e.process, sentence=evidence.told(e) + _origin(record, e))
+            for e in evidence.events
         ),
         because=tuple(because),
         however=however,
@@ -116,10 +129,10 @@ def _in_order(events: list[ServiceEvent]) -> list[ServiceEvent]:
 
 
 def contradicting(
-    record: Record, violation: Violation, on_step: Progress = unheard, *, events_max: float = inf
+    record: Record, violation: Violation, on_step: Progress = ignore_progress, *, events_max: float = inf
 ) -> list[int]:
-    """Returns the lines of a few events that break the guarantee honestly, and of which none can be left out."""
-    breaks = Breaks(record, violation.guarantee, violation.group, events_max=events_max)
+    """Returns the lines of a few events that break the guarantee faithfully, and of which none can be left out."""
+    breaks = ViolationTest(record, violation.guarantee, violation.group, events_max=events_max)
     seed = [event.line for event in _seed(record, violation)]
     start = record.around(seed) if seed else []
     if not start or not breaks(start):
@@ -131,13 +144,13 @@ def contradicting(
 
 
 def _seed(record: Record, violation: Violation) -> list[ServiceEvent]:
-    """Returns a shortest contradiction, for guarantees where the judge may name a longer one; else nothing."""
+    """Returns a shortest contradiction, for guarantees where the checker may name a longer one; else nothing."""
     match violation.guarantee:
         case "DeliveryIntegrity":
-            return circle_of_logs(record, record.cone(violation.lines))
+            return cycle_of_logs(record, record.cone(violation.lines))
         case "StrongTotalOrder":
-            circle = circle_of_deliveries(causally_sorted(record.only(record.cone(violation.lines))))
-            return [*circle, *_multicasts(record, circle)]
+            cycle = cycle_of_deliveries(causally_sorted(record.only(record.cone(violation.lines))))
+            return [*cycle, *_multicasts(record, cycle)]
         case "Causal" | "CausalAcrossPrimitives":
             return _overtaken(record, violation)
         case "ReliableCausal":
@@ -170,10 +183,12 @@ def _skipped(record: Record, violation: Violation) -> list[ServiceEvent]:
     keys = {key_of(event) for event in had}
     causes = [e for e in record.only(violation.lines) if isinstance(e, Multicasted) and key_of(e) not in keys]
     for cause in causes:
-        turn = record.turn(cause, violation.group)
+        turn = record.last_view_change(cause, violation.group)
         view = getattr(turn, "view", None)
         effects = [
-            m for m in _multicasts(record, had) if getattr(record.turn(m, violation.group), "view", None) == view
+            m
+            for m in _multicasts(record, had)
+            if getattr(record.last_view_change(m, violation.group), "view", None) == view
         ]
         chain = shortest_chain(record, cause, effects)
         if chain:

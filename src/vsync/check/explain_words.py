@@ -1,8 +1,7 @@
-"""The words of explanations: how an event is described, and where in the trace it stands.
+"""The wording of explanations: how an event is described, and where it is in the trace.
 
-The reader knows the glossary of traces/README.md and nothing of the judge. So the description of an event has only what
-matters to the guarantee: the members of a view if they are in question, the sender of a message if a receiver was told
-a wrong one.
+The description of an event has only what matters to the guarantee: the members of a view if they are in question, the
+sender of a message if a receiver was told a wrong one.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -99,8 +98,8 @@ def at(*events: ServiceEvent) -> str:
     return f"({'lines' if len(lines) > 1 else 'line'} {listed(lines)})"
 
 
-class Story:
-    """The events of a contradiction, and the trace that they come from.
+class Evidence:
+    """The events that show a violation, and the trace that they come from.
 
     They are in the order of the file, unless a message would then be delivered before it is multicast.
     """
@@ -126,7 +125,7 @@ class Story:
         """Returns the view in which an event happens; None if the guarantee is not about views."""
         if "install" not in GUARANTEES[self.violation.guarantee].needs or isinstance(event, Installed):
             return None
-        turn = self.record.turn(event, self.violation.group)
+        turn = self.record.last_view_change(event, self.violation.group)
         return turn.view if isinstance(turn, Installed) else View(id=0, members=())
 
     def number(self, event: ServiceEvent) -> int:

@@ -1,7 +1,7 @@
-"""The histories of one group, or of all groups together, stored so that each guarantee can be judged event by event.
+"""The histories of one group, or of all groups together, stored so that each guarantee can be checked event by event.
 
 This is the variable `history` of VSProperties with an index. For each process it has the view and the deliveries; for
-each message, its multicasts and the processes that delivered it. The checkers read it; it judges nothing itself.
+each message, its multicasts and the processes that delivered it. The checkers read it; it checks nothing itself.
 
 The histories of a group are based on those of all groups together, `whole`. An event is recorded there first, then in
 the groups that it belongs to. A group takes from `whole` what does not depend on one group: the causal past of a
@@ -69,7 +69,7 @@ class Multicast:
 
     @property
     def past(self) -> Past:
-        """Everything that may have caused it; computed anew each time."""
+        """Everything that may have caused it; recomputed on each call."""
         past: Past = {}
         add_past(past, self)
         return past
@@ -132,7 +132,7 @@ class Move:
 
     @property
     def way(self) -> object:
-        """What is equal for processes that go together.  Spec: VSProperties!Way."""
+        """A key that is equal for processes that move together. Spec: VSProperties!Way."""
         return tuple((each.view.id, frozenset(each.view.members)) for each in (self.source, self.target))
 
 
@@ -145,11 +145,13 @@ class Process:
     """In the histories of a group: the same process in the histories of all groups."""
     installed: Installed | None = None
     place: int = 0
+    """The position of its latest event in its history, from 1."""
     multicasts: list[Multicast] = attrs.field(factory=list)
     deliveries: list[Delivery] = attrs.field(factory=list)
     abcasts: list[Delivery] = attrs.field(factory=list)
     """Its deliveries of ABCASTs; only in the histories of all groups."""
     ends: list[tuple[int, ServiceEvent]] = attrs.field(factory=list)
+    """Its installs, leaves and its crash, each with its position."""
     past: Past = attrs.field(factory=dict)
     news: Past = attrs.field(factory=dict)
     """What has been added to its past since its last multicast."""
@@ -180,7 +182,7 @@ class Process:
 
 
 @attrs.define(kw_only=True, eq=False)
-class Happening:
+class Observation:
     """An event, with what the histories know about it once it is recorded."""
 
     event: ServiceEvent
@@ -215,14 +217,14 @@ class Histories:
 
     @property
     def irregular(self) -> list[Message]:
-        """The messages with more than one mark."""
+        """The messages with more than one mark, which only incorrect traces have."""
         if self.whole is None:
             return list(self._irregular.values())
         return [self.messages[key] for key in self.whole._irregular if key in self.messages]
 
     def record(
-        self, event: ServiceEvent, primitive: str = CBCAST, in_whole: Happening | None = None
-    ) -> Happening | None:
+        self, event: ServiceEvent, primitive: str = CBCAST, in_whole: Observation | None = None
+    ) -> Observation | None:
         """Adds one event and returns what is known about it; None if no guarantee concerns it.
 
         `primitive` is the kind of multicast of the event's message. In the histories of a group, `in_whole` is what the
@@ -237,10 +239,10 @@ class Histories:
                 return self._delivered(event, primitive)
             case ToldSafe():
                 process, message = self._process(event.process), self._message(event)
-                return Happening(event=event, process=process, installed=process.installed, told_safe=message)
+                return Observation(event=event, process=process, installed=process.installed, told_safe=message)
             case Stated():
                 process = self._process(event.process)
-                return Happening(event=event, process=process, installed=process.installed)
+                return Observation(event=event, process=process, installed=process.installed)
             case Left() | Crashed():
                 return self._ended(event, self._process(event.process))
             case _:
@@ -285,7 +287,7 @@ class Histories:
 
     # -- one method for each kind of event
 
-    def _installed(self, event: Installed, process: Process) -> Happening:
+    def _installed(self, event: Installed, process: Process) -> Observation:
         move = None
         if process.installed is not None:
             move = Move(
@@ -299,16 +301,16 @@ class Histories:
         process.since_install = len(process.deliveries)
         process.abcasts_since_install = len(process.abcasts_of_all_groups)
         process.ends.append((process.place, event))
-        return Happening(event=event, process=process, installed=event, move=move, ends=True)
+        return Observation(event=event, process=process, installed=event, move=move, ends=True)
 
-    def _ended(self, event: Left | Crashed, process: Process) -> Happening:
-        happening = Happening(event=event, process=process, installed=process.installed, ends=True)
+    def _ended(self, event: Left | Crashed, process: Process) -> Observation:
+        observation = Observation(event=event, process=process, installed=process.installed, ends=True)
         process.ends.append((process.place, event))
         if isinstance(event, Left):
             process.installed = None
-        return happening
+        return observation
 
-    def _multicasted(self, event: Multicasted, in_whole: Happening | None) -> Happening:
+    def _multicasted(self, event: Multicasted, in_whole: Observation | None) -> Observation:
         process, message = self._process(event.process), self._message(event)
         whole = in_whole.multicast if in_whole else None
         last = process.multicasts[-1] if process.multicasts and whole is None else None
@@ -328,7 +330,7 @@ class Histories:
         message.multicasts.append(multicast)
         if whole is None:
             self._include_own(multicast, process, belated)
-        return Happening(
+        return Observation(
             event=event, process=process, installed=process.installed, multicast=multicast, belated=belated
         )
 
@@ -342,7 +344,7 @@ class Histories:
                 for each in message.multicasts:
                     _include(holder, each)
 
-    def _delivered(self, event: Delivered, primitive: str) -> Happening:
+    def _delivered(self, event: Delivered, primitive: str) -> Observation:
         process, message = self._process(event.process), self._message(event)
         delivery = Delivery(
             event=event, message=message, place=process.place, installed=process.installed, primitive=primitive
@@ -352,7 +354,7 @@ class Histories:
             message.repeated.append(delivery)
         if self.whole is None:
             self._include_seen(delivery, process)
-        return Happening(event=event, process=process, installed=process.installed, delivery=delivery)
+        return Observation(event=event, process=process, installed=process.installed, delivery=delivery)
 
     def _include_seen(self, delivery: Delivery, process: Process) -> None:
         message = delivery.message

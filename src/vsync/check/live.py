@@ -1,7 +1,4 @@
-"""The streaming judge for a running system: it judges each line of a trace as soon as it is written.
-
-As long as the lines are regular, the quick judge is enough (`vsync.check.regular`). From the first one that is not,
-the thorough judge takes over, and catches up on all before it. The verdict is that of the thorough judge in any case.
+"""Checks the lines of a trace while a running system produces them.
 
 Spec: VSProperties. Paper: 2.4.
 """
@@ -12,65 +9,55 @@ from typing import Any
 import attrs
 
 from vsync.check.checker import TraceChecker
-from vsync.check.open_views import Irregular
-from vsync.check.properties import GUARANTEES, Violation
-from vsync.check.regular import RegularChecker
+from vsync.check.properties import Violation
 from vsync.check.results import CheckResult
 from vsync.errors import InputError
-from vsync.traces.format import Header, Installed, Moved, ServiceEvent, Stepped, TraceReader
+from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 
 class LiveChecker:
-    """Judges the lines of one trace, in any order in which a multicast precedes its deliveries.
+    """Validates the lines of one trace and passes them to a `TraceChecker`.
 
-    `header` is the first line; error messages call the trace `name`.
+    The lines may come in any order in which each multicast precedes its deliveries.
+
+    Args:
+        header: The header of the trace.
+        name: What error messages call the trace.
+
+    Raises:
+        InputError: If the header names another profile than `primary`, or has `without` or `incomplete`.
     """
 
     def __init__(self, header: Header, name: str = "the running system") -> None:
-        first = header_fields(attrs.evolve(header, configuration={}))  # which is long, and says nothing to a judge
+        first = header_fields(attrs.evolve(header, configuration={}))  # the configuration is long, and not needed
         self._reader = TraceReader(io.BytesIO(encoded(first)), name)
         if header.profile not in (None, "primary") or header.without or header.incomplete:
-            raise InputError(f"{name}: expected whole logs of the usual profile: write a file, and call check_file")
-        self._header = header
-        self._events: list[ServiceEvent] = []  # those that only the quick judge has seen
-        self._judge: RegularChecker | TraceChecker = RegularChecker(
-            None, header.guarantees, header.promises, exact=True
-        )
-        if any(checker.own for checker in GUARANTEES.values()):
-            self._thorough()
+            raise InputError(
+                f"{name}: only complete logs of the profile primary can be checked live: "
+                "write a file and call check_file"
+            )
+        self._checker = TraceChecker(claimed=header.guarantees, promised=header.promises)
         self._line = 1
 
     def observe(self, fields: dict[str, Any]) -> list[Violation]:
-        """Judges the next line, and returns the guarantees that are broken for the first time by it.
+        """Checks the next line.
 
-        Raises InputError if the trace format does not allow the line here.
+        Args:
+            fields: The JSON object of the line. Lines that are not service events are only counted.
+
+        Returns:
+            The violations of the guarantees that this line is the first to break.
+
+        Raises:
+            InputError: If the trace format does not allow the line here.
         """
         self._line += 1
         event = self._reader.event(self._line, fields) if "event" in fields else None
-        if event is None or isinstance(event, (Stepped, Moved)):
-            return []
         if isinstance(event, Installed) and not event.view.id:
-            raise InputError(f'{self._reader.name}: line {self._line}: expected an "id" of the view: add it')
-        if isinstance(self._judge, TraceChecker):
-            return self._judge.observe(event)
-        try:
-            self._judge.observe(event)
-        except Irregular:
-            return self._thorough().observe(event)
-        self._events.append(event)
-        return []
+            raise InputError(f'{self._reader.name}: line {self._line}: the view has no "id": add it')
+        return [] if event is None else self._checker.observe(event)
 
     def result(self) -> CheckResult:
-        """Returns the verdict on the lines observed so far."""
-        try:
-            return self._judge.result()
-        except Irregular:
-            return self._thorough().result()
-
-    def _thorough(self) -> TraceChecker:
-        judge = self._judge = TraceChecker(claimed=self._header.guarantees, promised=self._header.promises)
-        for event in self._events:
-            judge.observe(event)
-        self._events.clear()
-        return judge
+        """Returns the result for the lines observed so far."""
+        return self._checker.result()

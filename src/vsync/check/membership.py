@@ -8,7 +8,7 @@ from bisect import bisect_right, insort
 from collections.abc import Sequence
 from functools import partial
 
-from vsync.check.histories import Happening, Histories, Move, crash_in
+from vsync.check.histories import Histories, Move, Observation, crash_in
 from vsync.check.properties import Checker, Violation, at, guarantee
 from vsync.check.succession import Succession
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, Stated, View
@@ -20,9 +20,9 @@ class SelfInclusion(Checker):
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no process installs a view"
+    unexercised = "no process installs a view"
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if not isinstance(now.event, Installed):
             return None
         self.cases += 1
@@ -39,13 +39,13 @@ class LocalMonotonicity(Checker):
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no process installs a second view"
+    unexercised = "no process installs a second view"
 
     def __init__(self) -> None:
         super().__init__()
         self._last: dict[str, Installed] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if not isinstance(now.event, Installed):
             return None
         last = self._last.get(now.event.process)
@@ -69,9 +69,9 @@ class InitialViewEvent(Checker):
 
     needs = ("install",)
     concerns = ("multicast", "deliver")
-    question = "nothing is multicast or delivered"
+    unexercised = "nothing is multicast or delivered"
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if not isinstance(now.event, Multicasted | Delivered):
             return None
         self.cases += 1
@@ -87,11 +87,13 @@ class InitialViewEvent(Checker):
 
 @guarantee("VSProperties!PrimaryComponentMembership")
 class PrimaryComponentMembership(Checker):
-    """There is one sequence of views: somebody goes from each to the next, and nobody goes past a view without it."""
+    """There is one sequence of views: some member moves from each to the next, and no process skips a view that
+    excludes it.
+    """
 
     needs = ("install",)
     concerns = ("install", "leave", "crash")
-    question = "no view is installed twice, and no two successive views are installed"
+    unexercised = "no view is installed twice, and no two successive views are installed"
 
     def __init__(self) -> None:
         super().__init__()
@@ -102,31 +104,31 @@ class PrimaryComponentMembership(Checker):
         """By the numbers of two views: the processes that went from one to the other, past the numbers between them."""
         self._succession = Succession()
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         event = now.event
         if not isinstance(event, Installed):
-            return self._nobody_goes_on(now, histories)
+            return self._no_survivor(now, histories)
         same = self._installed.setdefault(event.view.id, event)
         if same is event:
             insort(self._numbers, event.view.id)
-        deserted = self._nobody_goes_on(now, histories)  # in any case: violations are counted beyond the first
-        return self._differs(event, same) or self._goes_past(now, new=same is event) or deserted
+        broken_link = self._no_survivor(now, histories)  # always, because violations after the first are counted too
+        return self._differs(event, same) or self._goes_past(now, new=same is event) or broken_link
 
-    def _nobody_goes_on(self, now: Happening, histories: Histories) -> Violation | None:
+    def _no_survivor(self, now: Observation, histories: Histories) -> Violation | None:
         """Returns the violation if no member of two successive views goes from the one to the other."""
         crash_of = partial(crash_in, histories)
         match now.event:
             case Installed() as event:
-                deserted = self._succession.installed(event, now.move is not None, crash_of)
+                broken_link = self._succession.installed(event, now.move is not None, crash_of)
             case Left() as event:
-                deserted = self._succession.left(event, now.view.id, crash_of)
+                broken_link = self._succession.left(event, now.view.id, crash_of)
             case Crashed() as event:
-                deserted = self._succession.crashed(event, crash_of)
+                broken_link = self._succession.crashed(event, crash_of)
             case _:
                 return None
-        if deserted is None:
+        if broken_link is None:
             return None
-        source, target, ends = deserted
+        source, target, ends = broken_link
         return self.violation(
             f"{target.process} installs {target.view} ({at(target)}), but nobody goes there from {source.view}, which "
             f"{source.process} installs ({at(source)}): {', '.join(map(_instead, ends))}",
@@ -160,7 +162,7 @@ class PrimaryComponentMembership(Checker):
                 )
         return None
 
-    def _goes_past(self, now: Happening, new: bool) -> Violation | None:
+    def _goes_past(self, now: Observation, new: bool) -> Violation | None:
         """Returns the violation if a process goes from one view to another, and others have installed one between."""
         if now.move is not None:
             ends = now.move.source.view.id, now.move.target.view.id
@@ -176,7 +178,7 @@ class PrimaryComponentMembership(Checker):
                     return self._past(now, moves[name], self._installed[now.view.id])
         return None
 
-    def _past(self, now: Happening, move: Move, passed: Installed) -> Violation:
+    def _past(self, now: Observation, move: Move, passed: Installed) -> Violation:
         return self.violation(
             f"{move.process} goes from view {move.source.view.id} ({at(move.source)}) to {move.target.view} "
             f"({at(move.target)}), past {passed.view}, which {passed.process} installs ({at(passed)}) without it",
@@ -188,7 +190,7 @@ class PrimaryComponentMembership(Checker):
 
 
 def _instead(event: ServiceEvent) -> str:
-    """What a process does that does not go on to the next view."""
+    """Describes what a process does instead of moving to the next view."""
     match event:
         case Installed():
             return f"{event.process} comes to view {event.view.id} from no view ({at(event)})"
@@ -200,11 +202,13 @@ def _instead(event: ServiceEvent) -> str:
 
 @guarantee("VSProperties!AgreementOnSuccessors")
 class AgreementOnSuccessors(Checker):
-    """Processes that go on from the same view install the same next view; no member of the first enters it anew."""
+    """Processes that move on from the same view install the same next view, and no member of the first enters it as a
+    newcomer.
+    """
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no two processes go on from the same view"
+    unexercised = "no two processes move on from the same view"
 
     def __init__(self) -> None:
         super().__init__()
@@ -214,12 +218,12 @@ class AgreementOnSuccessors(Checker):
         self._entered: dict[int, dict[str, Installed]] = {}
         """By the number of a view: the processes that have come to it from no view."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if not isinstance(now.event, Installed):
             return None
-        return self._enters_anew(now, now.event) or (self._goes_elsewhere(now, now.move) if now.move else None)
+        return self._rejoins(now, now.event) or (self._goes_elsewhere(now, now.move) if now.move else None)
 
-    def _enters_anew(self, now: Happening, event: Installed) -> Violation | None:
+    def _rejoins(self, now: Observation, event: Installed) -> Violation | None:
         entered = self._entered.setdefault(event.view.id, {})
         moves = self._moves_to.setdefault(event.view.id, {})
         if now.move is None:
@@ -240,7 +244,7 @@ class AgreementOnSuccessors(Checker):
                     )
         return None
 
-    def _goes_elsewhere(self, now: Happening, move: Move) -> Violation | None:
+    def _goes_elsewhere(self, now: Observation, move: Move) -> Violation | None:
         other = self._move_from.setdefault(move.source.view.id, move)
         if other is move:
             return None
@@ -260,18 +264,20 @@ class AgreementOnSuccessors(Checker):
 
 @guarantee("VSProperties!TransitionalSet")
 class TransitionalSet(Checker):
-    """Members of a view that meet in a later one come from the same view, unless they have parted or are told so."""
+    """Members of a view that meet in a later one come from the same view, unless they were partitioned or are told
+    otherwise.
+    """
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no two processes go on to the same view"
+    unexercised = "no two processes move to the same view"
 
     def __init__(self) -> None:
         super().__init__()
         self._moves_to: dict[int, dict[View, dict[object, Move]]] = {}
         self._told = False
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
         if move is None:
             return None
@@ -283,11 +289,13 @@ class TransitionalSet(Checker):
                 for one, two in ((move, other), (other, move)):
                     if _is_misled(one, two):
                         told = one.target.came_with is not None
-                        return self._mistold(now, one, two) if told else self._from_different_views(now, move, other)
+                        return (
+                            self._misinformed(now, one, two) if told else self._from_different_views(now, move, other)
+                        )
         by_source.setdefault(move.source.view, {})[move.process, move.target.came_with] = move
         return None
 
-    def _mistold(self, now: Happening, one: Move, two: Move) -> Violation:
+    def _misinformed(self, now: Observation, one: Move, two: Move) -> Violation:
         has = "has" if one.source.view.id != two.source.view.id else "has not"
         return self.violation(
             f"{one.process} goes from view {one.source.view.id} ({at(one.source)}) to {one.target.view} and is told "
@@ -300,7 +308,7 @@ class TransitionalSet(Checker):
             two.target,
         )
 
-    def _from_different_views(self, now: Happening, move: Move, other: Move) -> Violation:
+    def _from_different_views(self, now: Observation, move: Move, other: Move) -> Violation:
         return self.violation(
             f"{move.process} goes to {move.target.view} ({at(move.target)}) from {move.source.view} "
             f"({at(move.source)}), but {other.process} goes there ({at(other.target)}) from "
@@ -318,8 +326,8 @@ def _is_misled(one: Move, two: Move) -> bool:
     here, there = one.source.view, two.source.view
     if one.target.came_with is not None:
         return (two.process in (one.process, *one.target.came_with)) != (here.id == there.id)
-    has_parted = here.id < there.id < two.target.view.id and one.process not in there.members
-    return two.process in here.members and here.id != there.id and not has_parted
+    was_partitioned = here.id < there.id < two.target.view.id and one.process not in there.members
+    return two.process in here.members and here.id != there.id and not was_partitioned
 
 
 @guarantee("VSProperties!RankAgreement")
@@ -328,13 +336,13 @@ class RankAgreement(Checker):
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no view is installed twice"
+    unexercised = "no view is installed twice"
 
     def __init__(self) -> None:
         super().__init__()
         self._installed: dict[tuple[int, frozenset[str]], Installed] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         event = now.event
         if not isinstance(event, Installed):
             return None
@@ -354,17 +362,17 @@ class RankAgreement(Checker):
 
 @guarantee("VSProperties!RankByAge")
 class RankByAge(Checker):
-    """Members that stay keep their order from one view to the next, and new ones stand behind them."""
+    """Members that stay keep their order from one view to the next, and new members rank behind them."""
 
     needs = ("install",)
     concerns = ("install",)
-    question = "no two successive views are installed"
+    unexercised = "no two successive views are installed"
 
     def __init__(self) -> None:
         super().__init__()
         self._installed: dict[int, dict[View, Installed]] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         event = now.event
         if not isinstance(event, Installed):
             return None
@@ -397,13 +405,13 @@ class StateAtJoin(Checker):
 
     needs = ("state",)
     concerns = ("state",)
-    question = "no view has the states of two processes"
+    unexercised = "no view has the states of two processes"
 
     def __init__(self) -> None:
         super().__init__()
         self._stated: dict[int, Stated] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         event = now.event
         if not isinstance(event, Stated):
             return None

@@ -1,15 +1,14 @@
-"""Making a bad trace smaller: the rest breaks the same guarantee, and for a reason that is true of the whole trace.
+"""Shrinks a violating trace, so that the rest violates the same guarantee for a reason that is true of the whole trace.
 
-First, keep only the causal cone: events that did not happen before the violation cannot matter to it. Second, if that
+First, keep only the causal past: events that did not happen before the violation cannot matter to it. Second, if that
 is enough, keep only the events that concern the processes and messages of the violation. Third, delta debugging
-(ddmin): leave out parts as long as the judge still finds the guarantee broken, until no event and no pair of events can
-be left out.
+(ddmin): leave out parts as long as the guarantee is still violated, until no event and no pair of events can be left
+out.
 
-The judge alone is not enough to decide what may be left out. Without a delivery, for instance, a message seems to be
-missing, and the judge finds Virtual Synchrony broken although the trace keeps it. So a smaller trace must also be
-*honest*:
+The checker alone cannot decide what may be left out. Without a delivery, for instance, a message seems to be missing,
+and Virtual Synchrony seems violated although the trace keeps it. So a smaller trace must also be *faithful*:
 
-- with all events that concern the processes and messages of the violation put back, the guarantee is still broken;
+- with all events that concern the processes and messages of the violation put back, the guarantee is still violated;
 - deliveries, and multicasts if the guarantee needs them, happen in the same view as in the trace; and at each process,
   a view follows the same view as there, or none;
 - if the guarantee needs multicasts, every delivered message keeps its multicast, if it had one.
@@ -37,26 +36,26 @@ PAIRS_MAX: Final = 24
 """The largest number of events for which pairs are tried as well."""
 
 AROUND_MAX: Final = 200
-"""If more events concern a violation, those that the judge names are tried first."""
+"""If more events concern a violation, those that the checker names are tried first."""
 
 Progress = Callable[[int, int], None]
-"""Called with how many events are left, and how often the judge was asked."""
+"""Called with the number of events left and the number of checks so far."""
 
 
-def unheard(left: int, asked: int) -> None:
+def ignore_progress(left: int, asked: int) -> None:
     """Reports no progress."""
 
 
-class TooMuchWork(Exception):
+class SearchLimitReached(Exception):
     """The search has looked at as many events as it may."""
 
 
-class Breaks:
-    """Decides whether some events of a trace break one of its guarantees, honestly.
+class ViolationTest:
+    """Decides whether some events of a trace break one of its guarantees, faithfully.
 
     With `alone`, the events must also make sense as a trace of their own: they include the kinds of events that the
-    guarantee needs, so that it is judged, and they break no guarantee that the whole trace keeps. When all calls
-    together have looked at `events_max` events, they raise TooMuchWork.
+    guarantee needs, so that it is checked, and they break no guarantee that the whole trace keeps. When all calls
+    together have looked at `events_max` events, they raise SearchLimitReached.
     """
 
     def __init__(
@@ -69,30 +68,30 @@ class Breaks:
         self._deliveries_in_view = "install" in needs
         self._multicasts_in_view = {"install", "multicast"} <= needs
         self._with_multicasts = "multicast" in needs
-        self._turns: dict[int, ServiceEvent | None] = {}
+        self._last_changes: dict[int, ServiceEvent | None] = {}
         self._broken = {name for _, name in check_events(record.events).first_events} if alone else None
 
     def __call__(self, lines: Collection[int]) -> bool:
-        """Says whether the events on these lines break the guarantee, honestly."""
+        """Says whether the events on these lines break the guarantee, faithfully."""
         events = self._only(lines)
         return (
             self._in_their_views(events)
             and self._multicast_if_they_were(events)
-            and self._broken_in_truth(events)
-            and (self._broken is None or self._judged_alone(events, self._broken))
+            and self._broken_in_context(events)
+            and (self._broken is None or self._valid_alone(events, self._broken))
         )
 
     def _only(self, lines: Collection[int]) -> list[ServiceEvent]:
         self._events_left -= len(lines)
         if self._events_left < 0:
-            raise TooMuchWork
+            raise SearchLimitReached
         return self._record.only(lines)
 
-    def _broken_in_truth(self, events: Sequence[ServiceEvent]) -> bool:
+    def _broken_in_context(self, events: Sequence[ServiceEvent]) -> bool:
         """Whether these events break the guarantee, and still do so with all related events put back.
 
         With these, the guarantee might be broken for another reason, which the given events do not show. So the
-        violation must consist of given events; only that it ends with a process that goes on to a next view may be
+        violation must consist of given events; only that it ends with a process that moves to another view may be
         shown by another install than the first.
         """
         found = violation_by(events, self._guarantee, self._group)
@@ -100,14 +99,14 @@ class Breaks:
             return False
         lines = {event.line for event in events}
         whole = lines | {*self._record.around(found.lines)}
-        in_truth = violation_by(self._only(whole), self._guarantee, self._group)
-        if in_truth is None or not lines.issuperset(in_truth.others):
+        in_context = violation_by(self._only(whole), self._guarantee, self._group)
+        if in_context is None or not lines.issuperset(in_context.others):
             return False
-        ends = [self._record.at_line[violation.line] for violation in (found, in_truth)]
-        one_goes_on = ends[0].process == ends[1].process and all(isinstance(end, Installed) for end in ends)
-        return in_truth.line in lines or one_goes_on
+        ends = [self._record.at_line[violation.line] for violation in (found, in_context)]
+        same_move = ends[0].process == ends[1].process and all(isinstance(end, Installed) for end in ends)
+        return in_context.line in lines or same_move
 
-    def _judged_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
+    def _valid_alone(self, events: Sequence[ServiceEvent], broken: Collection[str]) -> bool:
         check_result = check_events(events)
         found = {(violation.group, violation.guarantee) for violation in check_result.violations}
         return (self._group, self._guarantee) in found and all(name in broken for _, name in check_result.first_events)
@@ -115,15 +114,22 @@ class Breaks:
     def _in_their_views(self, events: Sequence[ServiceEvent]) -> bool:
         now: dict[str, ServiceEvent] = {}
         for event in events:
-            turn, is_turn = now.get(event.process), isinstance(event, Installed | Left) and event.group == self._group
+            change, is_change = (
+                now.get(event.process),
+                isinstance(event, Installed | Left) and event.group == self._group,
+            )
             asked = (isinstance(event, Delivered | ToldSafe) and self._deliveries_in_view) or (
                 isinstance(event, Multicasted) and self._multicasts_in_view
             )
-            if is_turn and isinstance(turn, Installed) and turn is not self._turn(event):
+            if is_change and isinstance(change, Installed) and change is not self._last_change(event):
                 return False
-            if asked and turn is not self._turn(event) and (turn or isinstance(self._turn(event), Installed)):
+            if (
+                asked
+                and change is not self._last_change(event)
+                and (change or isinstance(self._last_change(event), Installed))
+            ):
                 return False
-            if is_turn:
+            if is_change:
                 now[event.process] = event
         return True
 
@@ -134,24 +140,26 @@ class Breaks:
         delivered = {key_of(event) for event in events if isinstance(event, Delivered)}
         return all(key in multicast for key in delivered if self._record.multicasts.get(key))
 
-    def _turn(self, event: ServiceEvent) -> ServiceEvent | None:
-        if event.line not in self._turns:
-            self._turns[event.line] = self._record.turn(event, self._group)
-        return self._turns[event.line]
+    def _last_change(self, event: ServiceEvent) -> ServiceEvent | None:
+        if event.line not in self._last_changes:
+            self._last_changes[event.line] = self._record.last_view_change(event, self._group)
+        return self._last_changes[event.line]
 
 
 def violation_by(events: Iterable[ServiceEvent], guarantee: str, group: str) -> Violation | None:
-    """Returns how these events break a guarantee, as the streaming judge finds it; None if they do not.
+    """Returns how these events break a guarantee, as the Python checker finds it; None if they do not.
 
     The kinds of events that the guarantee needs may be missing here; a verdict on a whole trace requires them.
     """
     events = list(events)
-    judge = TraceChecker(guarantees=(guarantee,), groups=named_groups(events))
-    found = (violation for event in merge(events) for violation in judge.observe(event))
+    checker = TraceChecker(guarantees=(guarantee,), groups=named_groups(events))
+    found = (violation for event in merge(events) for violation in checker.observe(event))
     return next((violation for violation in found if violation.group == group), None)
 
 
-def reduced(lines: Iterable[int], breaks: Callable[[Collection[int]], bool], on_step: Progress = unheard) -> list[int]:
+def reduced(
+    lines: Iterable[int], breaks: Callable[[Collection[int]], bool], on_step: Progress = ignore_progress
+) -> list[int]:
     """Returns a part of `lines` for which `breaks` holds, and from which no line and no pair can be left out.
 
     `breaks` must hold for `lines` themselves. The same arguments give the same result.
@@ -187,7 +195,7 @@ def _without_pairs(
     return left
 
 
-def smallest_start(record: Record, violation: Violation, breaks: Breaks) -> list[int]:
+def smallest_start(record: Record, violation: Violation, breaks: ViolationTest) -> list[int]:
     """Returns a small set of lines that break the guarantee, to start from.
 
     It tries, in this order: the events that concern the processes and messages of the violation; the same with a view
@@ -203,14 +211,16 @@ def smallest_start(record: Record, violation: Violation, breaks: Breaks) -> list
     return [event.line for event in record.events]
 
 
-def minimised(record: Record, violation: Violation, explained: Iterable[int], on_step: Progress = unheard) -> list[int]:
-    """Returns the lines of a smallest part of the trace that the judge rejects for the same reason.
+def minimised(
+    record: Record, violation: Violation, explained: Iterable[int], on_step: Progress = ignore_progress
+) -> list[int]:
+    """Returns the lines of a smallest part of the trace that the checker rejects for the same reason.
 
     The part breaks the same guarantee in the same group, breaks no guarantee that the trace keeps, and makes sense in a
     file of its own. `explained` are the lines of the explanation. The search starts with the events that concern their
     processes and messages, and with one event of each kind that the guarantee needs.
     """
-    breaks = Breaks(record, violation.guarantee, violation.group, alone=True)
+    breaks = ViolationTest(record, violation.guarantee, violation.group, alone=True)
     start = set(record.around(explained))
     for kind in GUARANTEES[violation.guarantee].needs:
         start |= {next(event.line for event in record.events if event.kind == kind)}
@@ -225,9 +235,9 @@ def write_minimised(path: Path | str, header: Header, record: Record, lines: Ite
 
     The same trace and lines give the same bytes.
     """
-    story = {**header.configuration, "minimised": guarantee}
+    configuration = {**header.configuration, "minimised": guarantee}
     count = 0
-    with TraceWriter(path, attrs.evolve(header, configuration=story)) as writer:
+    with TraceWriter(path, attrs.evolve(header, configuration=configuration)) as writer:
         for event in record.only(set(lines)):
             writer.write({**record.fields.get(event.line, event_fields(event)), "line": event.line})
             count += 1

@@ -4,7 +4,7 @@ Spec: VSProperties, "Multicast". Paper: 2.4, 4; names of Chockler, Keidar, Viten
 Specifications, ACM Computing Surveys 33(4), 2001.
 """
 
-from vsync.check.histories import Delivery, Happening, Histories, Multicast
+from vsync.check.histories import Delivery, Histories, Multicast, Observation
 from vsync.check.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import Installed, Left, ServiceEvent, Unsent, View
 
@@ -15,10 +15,10 @@ class DeliveryIntegrity(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("deliver",)
-    question = "nothing is delivered"
+    unexercised = "nothing is delivered"
     across_groups = True
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is None or isinstance(now.event, Unsent):
             return None
         self.cases += 1
@@ -37,10 +37,10 @@ class NoDuplication(Checker):
 
     needs = ()
     concerns = ("multicast", "deliver")
-    question = "nothing is multicast or delivered"
+    unexercised = "nothing is multicast or delivered"
     across_groups = True
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.multicast is not None:
             self.cases += 1
             message = now.multicast.message
@@ -73,10 +73,10 @@ class SenderIntegrity(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("belated", "deliver")
-    question = "no delivery of a multicast message names the sender"
+    unexercised = "no delivery of a multicast message names the sender"
     across_groups = True
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             for multicast in now.delivery.message.multicasts:
                 if self._forged(multicast, now.delivery):
@@ -91,7 +91,7 @@ class SenderIntegrity(Checker):
         self.cases += delivery.event.sender is not None
         return delivery.event.sender not in (None, multicast.sender)
 
-    def _other_sender(self, now: Happening, multicast: Multicast, delivery: Delivery) -> Violation:
+    def _other_sender(self, now: Observation, multicast: Multicast, delivery: Delivery) -> Violation:
         return self.violation(
             f"{delivery.event.process} is told that {multicast.message.id} is from {delivery.event.sender} "
             f"({at(delivery.event)}), but {multicast.sender} has multicast it ({at(multicast.event)})",
@@ -107,9 +107,9 @@ class SendingViewDelivery(Checker):
 
     needs = ("install", "multicast", "deliver")
     concerns = ("belated", "deliver")
-    question = "no message that was multicast is delivered"
+    unexercised = "no message that was multicast is delivered"
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             message, view = now.delivery.message, now.view
             self.cases += bool(message.multicasts)
@@ -124,7 +124,7 @@ class SendingViewDelivery(Checker):
         return None
 
     def _in_different_views(
-        self, now: Happening, delivered: ServiceEvent, installed: Installed | None, multicast: Multicast
+        self, now: Observation, delivered: ServiceEvent, installed: Installed | None, multicast: Multicast
     ) -> Violation:
         view = installed.view.id if installed else None
         return self.violation(
@@ -145,9 +145,9 @@ class SameViewDelivery(Checker):
 
     needs = ("install", "deliver")
     concerns = ("deliver",)
-    question = "no message is delivered more than once"
+    unexercised = "no message is delivered more than once"
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is None:
             return None
         message = now.delivery.message
@@ -173,7 +173,7 @@ class CleanFailure(Checker):
 
     needs = ("install", "multicast", "deliver")
     concerns = ("install", "leave", "belated", "deliver")
-    question = "nothing is delivered in a view that has excluded a member"
+    unexercised = "nothing is delivered in a view that has excluded a member"
 
     def __init__(self) -> None:
         super().__init__()
@@ -184,7 +184,7 @@ class CleanFailure(Checker):
         self._within: set[str] = set()
         """The processes that are in a view that lacks an earlier member."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if isinstance(now.event, Installed):
             self._installed(now.process.name, now.view)
         elif isinstance(now.event, Left):
@@ -211,7 +211,7 @@ class CleanFailure(Checker):
         else:
             self._within.discard(process)
 
-    def _too_late(self, now: Happening, multicast: Multicast, delivery: Delivery) -> Violation:
+    def _too_late(self, now: Observation, multicast: Multicast, delivery: Delivery) -> Violation:
         return self.violation(
             f"{multicast.sender} multicasts {multicast.message.id} ({at(multicast.event)}) in view "
             f"{multicast.view.id}, but {delivery.event.process} delivers it ({at(delivery.event)}) in "

@@ -1,6 +1,6 @@
 """The guarantees that no message is lost. Each has a checker with the name of its formula in VSProperties.
 
-They all compare what processes have delivered when they leave a view: when they go on to the next one, or leave the
+They all compare what processes have delivered when they leave a view: when they move to the next one, or leave the
 group. A process that crashes may lack anything.
 
 Spec: VSProperties, "Multicast". Paper: 2.4, 3.1, 3.4; names of Chockler, Keidar, Vitenberg, Group Communication
@@ -12,7 +12,7 @@ from collections.abc import Iterable
 
 import attrs
 
-from vsync.check.histories import Delivery, Happening, Histories, Message, Move, Multicast, Process, crash_in
+from vsync.check.histories import Delivery, Histories, Message, Move, Multicast, Observation, Process, crash_in
 from vsync.check.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import UNIFORM, Crashed, Installed, Left, ServiceEvent, ToldSafe, View
 from vsync.traces.groups import MessageKey
@@ -24,13 +24,13 @@ class VirtualSynchrony(Checker):
 
     needs = ("install", "deliver")
     concerns = ("install",)
-    question = "no two processes go together from one view to the next"
+    unexercised = "no two processes go together from one view to the next"
 
     def __init__(self) -> None:
         super().__init__()
         self._moves: dict[object, Move] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
         if move is None:
             return None
@@ -65,9 +65,9 @@ class Atomicity(Checker):
 
     needs = ("install", "multicast", "deliver")
     concerns = ("install", "leave")
-    question = "no process leaves a view in which it has multicast"
+    unexercised = "no process leaves a view in which it has multicast"
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         source = _left_view(now)
         if source is None:
             return None
@@ -96,7 +96,7 @@ class Atomicity(Checker):
         return "SendingViewDelivery"
 
 
-def _left_view(now: Happening) -> Installed | None:
+def _left_view(now: Observation) -> Installed | None:
     """Returns the install that began the view that a process leaves by this event, for the next one or altogether."""
     if now.move is not None:
         return now.move.source
@@ -112,8 +112,8 @@ class _Due:
 
 
 @attrs.frozen(eq=False)
-class _Said:
-    """A report that a message is stable; ``ends`` says how much of its process's list of that name came before."""
+class _StableReport:
+    """A report that a message is stable; `ends` is the length of its process's list `ends` at that time."""
 
     event: ToldSafe
     installed: Installed
@@ -121,7 +121,7 @@ class _Said:
     ends: int
 
     def has_since(self, member: str, view: View) -> bool:
-        """Whether this has been a member of all views of the process since that one.  Spec: VSProperties!Remaining."""
+        """Whether `member` was in all views of the process since `view`. Spec: VSProperties!Remaining."""
         installed = (event.view for _, event in self.process.ends[: self.ends] if isinstance(event, Installed))
         return member in self.installed.view.members and all(
             member in each.members for each in installed if each.id > view.id
@@ -138,10 +138,10 @@ class _AllDeliver(Checker, ABC):
         """The places in its history at which a process left a view."""
 
     @abstractmethod
-    def _without_it(self, now: Happening, end: ServiceEvent, due: _Due) -> Violation:
+    def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
         """Returns the violation that a member left the view, by the event `end`, without the message."""
 
-    def _becomes_due(self, now: Happening, due: _Due, histories: Histories) -> Violation | None:
+    def _becomes_due(self, now: Observation, due: _Due, histories: Histories) -> Violation | None:
         """Notes that a message is due; returns the violation if a member has left the view without it."""
         view = due.shown.view
         self._due.setdefault(view.id, {}).setdefault(view, {})[due.message.key] = due
@@ -152,7 +152,7 @@ class _AllDeliver(Checker, ABC):
                     return self._without_it(now, end, due)
         return None
 
-    def _leaves(self, now: Happening, source: Installed) -> Violation | None:
+    def _leaves(self, now: Observation, source: Installed) -> Violation | None:
         """Notes that a process leaves a view; returns the violation if it lacks a message that is due."""
         place, view_id = now.process.ends[-1][0], source.view.id
         self._gone.setdefault((now.process.name, view_id), []).append((place, now.event))
@@ -175,13 +175,13 @@ class UniformAgreement(_AllDeliver):
 
     needs = ("install", "deliver")
     concerns = ("install", "leave", "deliver")
-    question = "no process leaves a view in which a uniform ABCAST was delivered"
+    unexercised = "no process leaves a view in which a uniform ABCAST was delivered"
 
     def __init__(self) -> None:
         super().__init__()
         self._delivered: set[tuple[MessageKey, View]] = set()
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         source, delivery = _left_view(now), now.delivery
         if source is not None:
             return self._leaves(now, source)
@@ -190,7 +190,7 @@ class UniformAgreement(_AllDeliver):
         self._delivered.add((delivery.message.key, now.view))
         return self._becomes_due(now, _Due(message=delivery.message, shown=delivery), histories)
 
-    def _without_it(self, now: Happening, end: ServiceEvent, due: _Due) -> Violation:
+    def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
         return self.violation(
             f"{due.shown.event.process} delivers the uniform ABCAST {due.message.id} ({at(due.shown.event)}) in "
             f"{due.shown.view}, but {end.process} leaves that view ({at(end)}) without having delivered it",
@@ -203,11 +203,13 @@ class UniformAgreement(_AllDeliver):
 
 @guarantee("VSProperties!SafeIndication")
 class SafeIndication(_AllDeliver):
-    """If a process is told that a message is stable, no member of its view goes on, or crashes, without the message."""
+    """If a process is told that a message is stable, no member of its view leaves that view, or crashes, without the
+    message.
+    """
 
     needs = ("install", "deliver", "safe")
     concerns = ("install", "leave", "crash", "multicast", "belated", "deliver", "safe")
-    question = "no process leaves a view with a message that was reported as stable"
+    unexercised = "no process leaves a view with a message that was reported as stable"
 
     def __init__(self) -> None:
         super().__init__()
@@ -216,27 +218,27 @@ class SafeIndication(_AllDeliver):
         """The first multicast or delivery of a message in each view."""
         self._lacking: _Due | None = None
         """The message that a member lacked when it left a view."""
-        self._said: dict[MessageKey, dict[tuple[View, str], _Said]] = {}
+        self._reports: dict[MessageKey, dict[tuple[View, str], _StableReport]] = {}
         """By message: the first reports that it is stable, by view and process."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if isinstance(now.event, Crashed):
             return self._crashed(now, now.event, histories)
-        return self._without_crash(now, histories) or self._said_of_crashed(now, histories)
+        return self._without_crash(now, histories) or self._reported_despite_crash(now, histories)
 
-    def _without_crash(self, now: Happening, histories: Histories) -> Violation | None:
+    def _without_crash(self, now: Observation, histories: Histories) -> Violation | None:
         source, shown = _left_view(now), now.delivery or now.multicast
         if source is not None:
             return self._leaves(now, source)
         if isinstance(now.event, ToldSafe) and now.told_safe is not None:
-            return self._told(now, now.event, now.told_safe, histories)
+            return self._reported(now, now.event, now.told_safe, histories)
         if shown is None or self._shown.setdefault(shown.message.key, {}).setdefault(shown.view, shown) is not shown:
             return None
         if shown.message.key not in self._safe:
             return None
         return self._becomes_due(now, _Due(message=shown.message, shown=shown), histories)
 
-    def _told(self, now: Happening, event: ToldSafe, message: Message, histories: Histories) -> Violation | None:
+    def _reported(self, now: Observation, event: ToldSafe, message: Message, histories: Histories) -> Violation | None:
         if now.installed is None and not _has_seen(event.process, message, histories):
             return self.violation(
                 f"{event.process} is told that {message.id} is stable ({at(event)}), but it is in no view and has "
@@ -250,49 +252,49 @@ class SafeIndication(_AllDeliver):
                     return violation
         return None
 
-    def _said_of_crashed(self, now: Happening, histories: Histories) -> Violation | None:
+    def _reported_despite_crash(self, now: Observation, histories: Histories) -> Violation | None:
         """Returns the violation if a member has crashed without a message that was reported as stable in its view."""
         if isinstance(now.event, ToldSafe) and now.told_safe is not None and now.installed is not None:
-            told = _Said(now.event, now.installed, now.process, len(now.process.ends))
-            said = self._said.setdefault(now.told_safe.key, {})
-            if said.setdefault((now.view, now.process.name), told) is not told:
+            told = _StableReport(now.event, now.installed, now.process, len(now.process.ends))
+            report = self._reports.setdefault(now.told_safe.key, {})
+            if report.setdefault((now.view, now.process.name), told) is not told:
                 return None
             return self._missed(now, now.told_safe, now.view.members, histories)
         shown = now.delivery or now.multicast
-        if shown is None or shown.message.key not in self._said:
+        if shown is None or shown.message.key not in self._reports:
             return None
         if self._shown[shown.message.key][shown.view] is not shown:
             return None
         return self._missed(now, shown.message, shown.view.members, histories)
 
-    def _crashed(self, now: Happening, event: Crashed, histories: Histories) -> Violation | None:
+    def _crashed(self, now: Observation, event: Crashed, histories: Histories) -> Violation | None:
         """Returns the violation if the view of a process that crashes relied on its having a message."""
-        told = (histories.messages[key] for key in self._said)
+        told = (histories.messages[key] for key in self._reports)
         return next(filter(None, (self._missed(now, each, (event.process,), histories) for each in told)), None)
 
     def _missed(
-        self, now: Happening, message: Message, members: Iterable[str], histories: Histories
+        self, now: Observation, message: Message, members: Iterable[str], histories: Histories
     ) -> Violation | None:
         """Returns the violation if one of these processes has crashed without a message that counted as stable."""
         lacking = [(member, crash_in(histories, member)) for member in members if member not in message.deliveries]
         crashes = {member: crash for member, crash in lacking if crash is not None}
-        for said in self._said.get(message.key, {}).values() if crashes else ():
+        for report in self._reports.get(message.key, {}).values() if crashes else ():
             for shown in self._shown.get(message.key, {}).values():
                 for member, crash in crashes.items():
-                    if member in shown.view.members and said.has_since(member, shown.view):
+                    if member in shown.view.members and report.has_since(member, shown.view):
                         return self.violation(
-                            f"{said.event.process} is told that {message.id} is stable ({at(said.event)}) in "
-                            f"{said.installed.view}, but {member} crashes ({at(crash)}) without having delivered it",
+                            f"{report.event.process} is told that {message.id} is stable ({at(report.event)}) in "
+                            f"{report.installed.view}, but {member} crashes ({at(crash)}) without having delivered it",
                             now.event,
-                            said.event,
-                            said.installed,
+                            report.event,
+                            report.installed,
                             shown.event,
                             shown.installed,
                             crash,
                         )
         return None
 
-    def _without_it(self, now: Happening, end: ServiceEvent, due: _Due) -> Violation:
+    def _without_it(self, now: Observation, end: ServiceEvent, due: _Due) -> Violation:
         self._lacking = due
         safe, shown = self._safe[due.message.key], due.shown
         does = "delivers" if isinstance(shown, Delivery) else "multicasts"

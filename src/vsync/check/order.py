@@ -2,11 +2,11 @@
 
 For each process, a checker keeps a summary that says in constant time (or in the size of the group) whether an event
 can break the guarantee. Only then does it search the histories for the contradicting events, which decide. So the
-summary may be coarse when a trace is also wrong in other ways, and still no event is misjudged.
+summary may be coarse when a trace is also wrong in other ways, and still no event is misreported.
 
-"Reliable" means without gaps. A gap shows when a process leaves a view (it installs another, leaves the group or
-crashes) and has delivered a message of that view, but not an earlier one that it requires. Nobody is asked for messages
-of a view in which it never was: a new member may be given a message whose predecessors came before it.
+"Reliable" means gap-free. A gap shows when a process leaves a view (it installs another, leaves the group or crashes)
+and has delivered a message of that view, but not an earlier one that it requires. No process needs the messages of a
+view that it was never in: a new member may be given a message whose predecessors came before it.
 
 Spec: VSProperties, "Order". Paper: 3.1 (CBCAST); Chockler, Keidar, Vitenberg 2001, section 6.
 """
@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from vsync.check.histories import Delivery, Happening, Histories, Message, Multicast, Past, Process, add_past
+from vsync.check.histories import Delivery, Histories, Message, Multicast, Observation, Past, Process, add_past
 from vsync.check.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import ABCAST, CBCAST, GBCAST, UNIFORM, ServiceEvent
 
@@ -42,7 +42,7 @@ class FIFO(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("belated", "deliver")
-    question = "no process delivers two messages of one sender"
+    unexercised = "no process delivers two messages of one sender"
     across_groups = True
 
     def __init__(self) -> None:
@@ -50,14 +50,14 @@ class FIFO(Checker):
         self._latest: dict[tuple[str, str, str], int] = {}
         """The highest number that a process has delivered among the messages of a sender and of a primitive."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             return self._delivered(now, now.delivery)
         if now.multicast is not None and now.belated:
             return self._multicast_afterwards(now, now.multicast, histories)
         return None
 
-    def _delivered(self, now: Happening, delivery: Delivery) -> Violation | None:
+    def _delivered(self, now: Observation, delivery: Delivery) -> Violation | None:
         for multicast in delivery.message.multicasts:
             receiver, sender = now.process.name, multicast.sender
             latest = max(
@@ -73,7 +73,7 @@ class FIFO(Checker):
             self._latest[own] = max(self._latest.get(own, 0), multicast.number)
         return None
 
-    def _multicast_afterwards(self, now: Happening, multicast: Multicast, histories: Histories) -> Violation | None:
+    def _multicast_afterwards(self, now: Observation, multicast: Multicast, histories: Histories) -> Violation | None:
         for name, first in multicast.message.deliveries.items():
             for later in histories.processes[name].deliveries:
                 for before in _others(later, multicast):
@@ -116,7 +116,7 @@ class ReliableFIFO(Checker):
 
     needs = ("install", "multicast", "deliver")
     concerns = ("install", "leave", "crash", "belated", "deliver")
-    question = "no process leaves a view after delivering a message that was not its sender's first there"
+    unexercised = "no process leaves a view after delivering a message that was not its sender's first there"
 
     def __init__(self) -> None:
         super().__init__()
@@ -125,7 +125,7 @@ class ReliableFIFO(Checker):
         self._complete: dict[tuple[str, str, int], int] = {}
         """How many of a sender's multicasts in a view a process had delivered without a gap."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             for multicast in now.delivery.message.multicasts:
                 self._reach(now.process.name, multicast)
@@ -141,7 +141,7 @@ class ReliableFIFO(Checker):
         if last is None or last.number < multicast.number:
             reached[multicast.sender, multicast.view.id] = multicast
 
-    def _done(self, now: Happening, histories: Histories) -> Violation | None:
+    def _done(self, now: Observation, histories: Histories) -> Violation | None:
         name = now.process.name
         for (sender, view_id), last in self._reached.pop(name, {}).items():
             if not now.process.was_in(view_id, now.process.place):
@@ -192,7 +192,7 @@ class Causal(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("belated", "deliver")
-    question = "no process delivers a message that may have been caused by another"
+    unexercised = "no process delivers a message that may have been caused by another"
     across_groups = True
 
     def __init__(self) -> None:
@@ -200,14 +200,14 @@ class Causal(Checker):
         self._causes: defaultdict[tuple[str, str], Past] = defaultdict(dict)
         """What may have caused the messages of a primitive that a process delivered."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             return self._delivered(now, now.delivery, histories)
         if now.multicast is not None and now.belated:
             return self._multicast_afterwards(now.multicast, histories)
         return None
 
-    def _delivered(self, now: Happening, delivery: Delivery, histories: Histories) -> Violation | None:
+    def _delivered(self, now: Observation, delivery: Delivery, histories: Histories) -> Violation | None:
         receiver, message = now.process.name, delivery.message
         kinds = {kind for multicast in message.multicasts for kind in self._ordered_with(multicast)}
         if any(message.within(self._causes[receiver, kind]) for kind in kinds):
@@ -290,7 +290,7 @@ class ReliableCausal(Checker):
 
     needs = ("install", "multicast", "deliver")
     concerns = ("install", "leave", "crash", "belated", "deliver")
-    question = "no process leaves a view after delivering a message that may have been caused by another"
+    unexercised = "no process leaves a view after delivering a message that may have been caused by another"
 
     def __init__(self) -> None:
         super().__init__()
@@ -301,7 +301,7 @@ class ReliableCausal(Checker):
         self._complete: dict[tuple[str, str, int], int] = {}
         """How many of a sender's multicasts in a view a process had delivered without a gap."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None:
             for multicast in now.delivery.message.multicasts:
                 self._add_causes(now.process.name, multicast)
@@ -316,7 +316,7 @@ class ReliableCausal(Checker):
         views[view_id] = multicast.caused or views.get(view_id, False)
         add_past(self._causes[process], multicast)
 
-    def _done(self, now: Happening, histories: Histories) -> Violation | None:
+    def _done(self, now: Observation, histories: Histories) -> Violation | None:
         causes = self._causes[now.process.name]
         for view_id, caused in self._views.pop(now.process.name, {}).items():
             if not now.process.was_in(view_id, now.process.place):

@@ -1,4 +1,4 @@
-"""Where an event comes from: the file and line of the original log, and its time stamp. No judge goes by these."""
+"""Where an event comes from: the file and line of the original log, and its timestamp. Checking ignores these."""
 
 import re
 from collections.abc import Mapping
@@ -9,13 +9,13 @@ SHOWN_MAX: Final = 120
 
 
 def origin_of(fields: Mapping[str, Any]) -> str:
-    """The origin and the time of a line of a trace, as far as it has them."""
+    """Returns the origin and the time of a line of a trace, as far as it has them."""
     time = next((fields[key] for key in TIMES if fields.get(key) is not None), None)
     return ", ".join(str(each)[-SHOWN_MAX:] for each in (fields.get("origin"), time) if each is not None)
 
 
 def located(sentence: str, origins: Mapping[int, str]) -> str:
-    """A sentence in which the origin follows each line that it names."""
+    """Returns the sentence with the origin added after each line number that it names."""
     return re.sub(
         r"\bline (\d{1,12})\b",
         lambda found: f"{found[0]} [{origins[int(found[1])]}]" if int(found[1]) in origins else found[0],

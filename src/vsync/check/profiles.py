@@ -1,4 +1,4 @@
-"""Profiles: what kinds of systems promise, and so by which guarantees a trace is judged.
+"""Profiles: what each kind of system promises, and so against which guarantees a trace is checked.
 
 Spec: VSProperties. Paper: Moser, Amir, Melliar-Smith, Agarwal, Extended Virtual Synchrony, 1994; Chockler, Keidar,
 Vitenberg 2001.
@@ -40,8 +40,15 @@ PROFILES: Final = {
 
 
 @attrs.frozen(kw_only=True)
-class Terms:
-    """What a caller asks for: only some ``guarantees``; a ``profile``; more guarantees than that has, or fewer."""
+class CheckOptions:
+    """What a caller wants to have checked.
+
+    Attributes:
+        guarantees: The names of the only guarantees to check.
+        profile: A profile to use instead of the header's.
+        promises: Guarantees to check in addition to those of the profile.
+        without: Guarantees to leave out.
+    """
 
     guarantees: tuple[str, ...] | None = None
     profile: str | None = None
@@ -50,38 +57,41 @@ class Terms:
 
 
 @attrs.frozen(kw_only=True)
-class Promise:
-    """What a trace is judged by. ``excluded`` are the other guarantees, each with the reason."""
+class CheckPlan:
+    """How a trace is checked. `excluded` maps each guarantee that is left out to the reason."""
 
     profile: str
     excluded: dict[str, str]
     one_order: bool
-    """Whether the order of ABCASTs holds for whoever delivers them."""
+    """Whether ABCASTs are ordered even for processes that crash or are partitioned."""
     queues: bool
     """Whether a multicast may wait at its sender until a later view."""
 
 
-def promise_of(header: Header, terms: Terms) -> Promise:
-    """Puts together what the header promises and what the caller asks. Raises InputError for an unknown name."""
-    profile = (terms.profile or header.profile or PRIMARY).strip().lower()
+def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
+    """Combines what the header promises with what the caller requests. Raises InputError for an unknown name."""
+    profile = (options.profile or header.profile or PRIMARY).strip().lower()
     if profile not in PROFILES:
         raise InputError(
-            f"expected one of the profiles {', '.join(PROFILES)}, but came {profile!r}: correct it, or give --profile"
+            f"unknown profile {profile!r}: choose from {', '.join(PROFILES)}, in the header or with --profile"
         )
-    without = (*terms.without, *(header.without or ()))
-    selected([*without, *terms.promises], None)
-    more = {*terms.promises, *(header.promises or ())}
-    promised = {*PROFILES[profile], *more, *(header.guarantees or ()), *(terms.guarantees or ())}
+    without = (*options.without, *(header.without or ()))
+    selected([*without, *options.promises], None)
+    more = {*options.promises, *(header.promises or ())}
+    promised = {*PROFILES[profile], *more, *(header.guarantees or ()), *(options.guarantees or ())}
     one_order = profile != PRIMARY and "StrongTotalOrder" in promised
     excluded = _because(f"the profile {profile} does not promise it", {*PROFILES[PRIMARY]} - promised)
     excluded |= _because("it is left out by name", without)
-    excluded |= selected(terms.guarantees, header.guarantees, more)
-    for name in {*terms.promises} - {*without}:
+    excluded |= selected(options.guarantees, header.guarantees, more)
+    for name in {*options.promises} - {*without}:
         excluded.pop(name, None)
-    return Promise(
+    return CheckPlan(
         profile=profile, excluded=excluded, one_order=one_order, queues="SendingViewDelivery" not in promised
     )
 
 
 def _because(reason: str, names: Iterable[str]) -> dict[str, str]:
     return dict.fromkeys(sorted(names), reason)
+
+
+Terms = CheckOptions  # TEMPORARY

@@ -1,11 +1,9 @@
-"""The guarantees of virtual synchrony. Each has a checker with the name of its formula in VSProperties.
+"""What the checkers of all guarantees have in common. `vsync.check.guarantees` lists the modules that contain them.
 
-A checker gets one event after the other, together with the histories up to that event. It returns a `Violation` at the
-first event at which its formula becomes false. It uses no other checker and nothing of the implementation. `cases`
-counts how often the guarantee was put to the test. If that is 0, the guarantee is not judged, however long the trace
-is.
-
-This module has what all checkers have in common; `vsync.check.guarantees` lists the modules that contain them.
+Each guarantee has a checker class with the name of its formula in VSProperties. A checker gets one event after the
+other, together with the histories up to that event, and returns a `Violation` at the first event at which its formula
+becomes false. It uses no other checker and nothing of the implementation. `cases` counts how often the guarantee was
+exercised; if that is 0, the guarantee counts as not checked, however long the trace is.
 
 Spec: VSProperties. Paper: 2.4, 3.1, 3.2.
 """
@@ -16,18 +14,20 @@ from typing import ClassVar, Final
 
 import attrs
 
-from vsync.check.histories import Happening, Histories
+from vsync.check.histories import Histories, Observation
 from vsync.traces.format import DEFAULT_GROUP, ServiceEvent
-
-# ---------------------------------------------------------------------------------------- vocabulary
 
 
 @attrs.frozen(kw_only=True)
 class Violation:
-    """A broken guarantee, and the events that break it.
+    """A violated guarantee, and the events that violate it.
 
-    `line` is the event at which it breaks; `others` are the lines of the other events that are needed for the
-    contradiction; `sentence` describes it for people.
+    Attributes:
+        guarantee: The name of the guarantee.
+        line: The line of the event at which it becomes false.
+        others: The lines of the other events that are needed for the contradiction.
+        sentence: A description for people.
+        group: The group; empty for the default group and for all groups together.
     """
 
     guarantee: str
@@ -43,33 +43,36 @@ class Violation:
 
 
 class Checker(ABC):
-    """One guarantee, judged event by event in one group; with `across_groups`, in all groups together.
+    """Checks one guarantee, event by event, in one group. The first paragraph of a subclass's docstring is its rule.
 
-    `formula` is its name in the specification. `needs` are the kinds of events without which a trace says nothing about
-    it. `concerns` are the kinds of events that it must see. `question` completes the sentence "it was not put to the
-    test: ...". The kind `belated` is a multicast of a message that was already multicast or delivered; a checker that
-    sees multicasts sees these, too.
+    Attributes:
+        formula: Its name in the specification.
+        needs: The kinds of events without which a trace says nothing about it.
+        concerns: The kinds of events that `check` must see. The extra kind `belated` is a multicast of a message that
+            was already multicast or delivered; a checker that sees multicasts sees these, too.
+        unexercised: Completes the sentence "it was not exercised: ...".
+        across_groups: Whether it is checked once for all groups together.
     """
 
     formula: ClassVar[str]
     needs: ClassVar[tuple[str, ...]]
     concerns: ClassVar[tuple[str, ...]]
-    question: ClassVar[str]
+    unexercised: ClassVar[str]
     across_groups: ClassVar[bool] = False
     own: ClassVar[bool] = False
-    """Whether it is a user's own (`vsync.check.own`), and no formula of the specification."""
+    """Whether it is a custom guarantee (`vsync.check.custom`) rather than a formula of the specification."""
     if_promised: ClassVar[bool] = False
-    """Whether it is judged only if the header promises it, or if somebody asks for it."""
+    """Whether it is checked only if the header promises it or the caller requests it."""
 
     def __init__(self) -> None:
         self.cases = 0
 
     def explained_by(self, histories: Histories) -> str:
-        """Returns the guarantee that a violation is really about, now that the whole trace is known; usually ""."""
+        """Returns the guarantee that really causes the violation, given the whole trace; usually ""."""
         return ""
 
     @abstractmethod
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         """Returns the violation if the event `now` makes the formula false."""
 
     def violation(self, sentence: str, now: ServiceEvent, *others: ServiceEvent | None) -> Violation:
@@ -139,5 +142,5 @@ def guarantee_name(checker: type[Checker]) -> str:
 
 
 def at(event: ServiceEvent) -> str:
-    """Returns the place of an event, as part of a sentence."""
+    """Returns the line of an event, as part of a sentence."""
     return f"line {event.line}"

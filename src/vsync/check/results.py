@@ -1,17 +1,14 @@
-"""The verdict on a trace: which guarantees held, which were violated, and which were not judged, with the reasons.
+"""The result of checking a trace: which guarantees held, which were violated, and which were not checked, and why.
 
-Three rules make verdicts reliable and short:
+*Not checked is not the same as held.* A guarantee is not checked if the trace lacks the events that it needs (without
+multicasts, nothing can be said about Delivery Integrity), if the header does not claim it, if the caller did not
+request it, or if it was never exercised (a single process cannot break Virtual Synchrony).
 
-*Not judged is not the same as held.* A guarantee is not judged if the trace lacks the events that it needs (without
-multicasts, nothing can be said about Delivery Integrity), if the header does not claim it, if the caller did not ask
-for it, or if it was never put to the test (a single process cannot break Virtual Synchrony). The verdict gives the
-reason.
+*The first violation counts.* A guarantee is checked up to the first event that breaks it.
 
-*The first violation counts.* A guarantee is judged up to the first event that breaks it.
-
-*Only the weakest guarantee is reported.* An event often breaks several guarantees, because a weaker one cannot fail
+*Only the weakest guarantee is reported.* One event often breaks several guarantees, because a weaker one cannot fail
 without the stronger ones. Then the weaker one is reported as violated, and the stronger ones as following from it. The
-table `FOLLOWS` of `vsync.check.properties` says which follow from which.
+table `FOLLOWS` in `vsync.check.properties` says which follow from which.
 
 Spec: VSProperties.
 """
@@ -34,26 +31,48 @@ FirstEvents = Mapping[tuple[str, str], int]
 """The line of the first event that breaks each violated guarantee, by group and name."""
 
 
-UNASKED: Final = "it was not asked for"
-"""Why a guarantee is not judged that the caller leaves out."""
+NOT_REQUESTED: Final = "it was not requested"
+"""The reason for a guarantee that the caller leaves out."""
+NOT_EXERCISED: Final = "it was not exercised"
+"""How the reason begins if nothing in the trace could have violated the guarantee."""
+MISSING_EVENTS: Final = "no event of this kind is recorded: "
+"""How the reason begins if the trace lacks a kind of event that the guarantee needs."""
 
 
 class Status(enum.StrEnum):
-    """The possible verdicts on one guarantee."""
+    """The outcome for one guarantee.
+
+    Attributes:
+        HELD: It was exercised and not violated.
+        VIOLATED: It was violated.
+        FOLLOWS: It was violated only as a consequence of the violation of a weaker guarantee.
+        NOT_CHECKED: It was not checked; `Finding.reason` says why. Its value in JSON is `"not judged"`.
+    """
 
     HELD = "held"
     VIOLATED = "violated"
     FOLLOWS = "follows"
-    NOT_JUDGED = "not judged"
+    NOT_CHECKED = "not judged"
+    NOT_JUDGED = NOT_CHECKED  # TEMPORARY
+
+    @property
+    def label(self) -> str:
+        """The status as it is shown to people. JSON output has the `value`."""
+        return "not checked" if self is Status.NOT_CHECKED else self.value
 
 
 @attrs.frozen(kw_only=True)
 class Finding:
-    """The verdict on one guarantee in one group; for guarantees about messages alone, in all groups together.
+    """The outcome for one guarantee in one group; for a guarantee about messages alone, in all groups together.
 
-    `reason` says why it is not judged, or from which other violation it follows. `cases` is how often it was put to the
-    test before it was violated, or in the whole trace; in a long trace, at least so often. `times` is how often it is
-    broken.
+    Attributes:
+        guarantee: The name of the guarantee.
+        status: The outcome.
+        group: The group; empty for the default group and for all groups together.
+        cases: How often it was exercised, up to its first violation. For a long trace, this is a lower bound.
+        violation: The violation, if there is one.
+        reason: Why it was not checked, or from which other violation it follows.
+        times: How often it was violated. Only `check_file` counts this.
     """
 
     guarantee: str
@@ -67,7 +86,7 @@ class Finding:
 
 @attrs.frozen(kw_only=True)
 class Counts:
-    """The size of a trace."""
+    """How many events, processes, groups, views, multicasts, deliveries and crashes a trace has."""
 
     events: int = 0
     processes: int = 0
@@ -80,11 +99,18 @@ class Counts:
 
 @attrs.frozen(kw_only=True)
 class CheckResult:
-    """The verdict on one trace.
+    """The result of checking one trace.
 
-    `source` and `run` are those of its header. `truncated` says that the last line was incomplete and left out;
-    `unknown` counts the events with unknown names, which were skipped. `notes` say what gaps in the logs hide.
-    `origins` has the original file, line and time of the lines that violations name.
+    Attributes:
+        findings: The outcome for each guarantee in each group.
+        counts: The size of the trace.
+        source: The system that wrote the trace, from its header.
+        run: The name of the run, from its header.
+        truncated: Whether the last line was incomplete, and therefore ignored.
+        unknown: How many events of each unknown name were skipped.
+        profile: The profile against which the trace was checked.
+        notes: Sentences about what could not be checked because of gaps in the logs.
+        origins: The original file, line and time of each line that a violation names.
     """
 
     findings: tuple[Finding, ...]
@@ -110,29 +136,31 @@ class CheckResult:
 
     @property
     def first_events(self) -> FirstEvents:
-        """The first event that breaks each guarantee, including violations that follow from others."""
+        """The line that first breaks each guarantee, by group and name, including consequent violations."""
         return {(f.group, f.guarantee): f.violation.line for f in self.findings if f.violation is not None}
 
     def with_status(self, status: Status) -> tuple[str, ...]:
-        """Returns the names of the guarantees that have this status in some group."""
+        """Returns the names of the guarantees that have the given `status` in at least one group."""
         found = {finding.guarantee for finding in self.findings if finding.status is status}
         return tuple(name for name in GUARANTEES if name in found)
 
     def _repr_html_(self) -> str:
-        """The verdict as a table, for a notebook; violations come first."""
+        """Returns the result as a table for a notebook, violations first."""
         rows = (
-            (f.guarantee, f.group, f.status.value, f.reason or (f.violation.sentence if f.violation else ""))
+            (f.guarantee, f.group, f.status.label, f.reason or (f.violation.sentence if f.violation else ""))
             for f in sorted(
-                self.findings, key=lambda f: (f.status is not Status.VIOLATED, f.status is Status.NOT_JUDGED)
+                self.findings, key=lambda f: (f.status is not Status.VIOLATED, f.status is Status.NOT_CHECKED)
             )
         )
         cells = ("".join(f'<td style="text-align: left">{html.escape(cell)}</td>' for cell in row) for row in rows)
         broken = ", ".join(self.with_status(Status.VIOLATED))
-        said = html.escape(f"violated: {broken}" if broken else f"{len(self.with_status(Status.HELD))} guarantees held")
-        return f"<p><b>{said}</b></p><table>{''.join(f'<tr>{row}</tr>' for row in cells)}</table>"
+        headline = html.escape(
+            f"violated: {broken}" if broken else f"{len(self.with_status(Status.HELD))} guarantees held"
+        )
+        return f"<p><b>{headline}</b></p><table>{''.join(f'<tr>{row}</tr>' for row in cells)}</table>"
 
     def as_json(self) -> dict[str, Any]:
-        """Returns the verdict as a JSON object, for other programs."""
+        """Returns the result as a JSON object, as `vsync check --json` prints it."""
         fields: dict[str, Any] = attrs.asdict(self)
         for finding in fields["findings"]:
             finding["status"] = finding["status"].value
@@ -142,21 +170,23 @@ class CheckResult:
 def selected(
     asked: Iterable[str] | None, claimed: Iterable[str] | None, promised: Iterable[str] | None = None
 ) -> dict[str, str]:
-    """Returns the guarantees that are not to be judged, each with the reason: not asked for, or not claimed.
+    """Returns the guarantees that are not to be checked, each with the reason: not requested, or not claimed.
 
-    `promised` are those that the header promises beyond the usual ones. The caller may also ask for a guarantee of
-    its own, `module:function`, which the header need not claim. Raises InputError if there is no such guarantee. An
-    unknown name in the header is accepted, for it may belong to a later version.
+    `promised` are the optional guarantees that the header promises. The caller may also request a custom guarantee,
+    `module:function`, which the header need not claim. Raises InputError if a requested guarantee is unknown. An
+    unknown name in the header is accepted, because it may belong to a later version.
     """
     excluded: dict[str, str] = {}
     promised = tuple(promised or ())
     asked = None if asked is None else tuple(asked)
     for name in asked or ():
         if ":" in name and name not in GUARANTEES:
-            from vsync.check.own import register
+            from vsync.check.custom import register
 
             register(name)
-    excluded |= {name: UNASKED for name, guarantee in GUARANTEES.items() if guarantee.own and name not in (asked or ())}
+    excluded |= {
+        name: NOT_REQUESTED for name, guarantee in GUARANTEES.items() if guarantee.own and name not in (asked or ())
+    }
     claims = None if claimed is None else {*claimed, *promised}
     named = {*promised, *(claims or ()), *(asked or ())}
     excluded |= {
@@ -169,37 +199,38 @@ def selected(
         excluded |= dict.fromkeys(unclaimed, "the header does not claim it")
     if asked is not None:
         wanted = set(asked)
-        strange = sorted(wanted - GUARANTEES.keys())
-        if strange:
+        unknown = sorted(wanted - GUARANTEES.keys())
+        if unknown:
             raise InputError(
-                f"expected names of guarantees, but came {', '.join(strange)}: choose from {', '.join(GUARANTEES)}, or "
-                "name a function of your own, my_module:function"
+                f"unknown guarantee {', '.join(unknown)}: choose from {', '.join(GUARANTEES)}, or name a function of "
+                "your own, as in my_module:function"
             )
-        excluded |= {name: UNASKED for name in GUARANTEES if name not in wanted}
+        excluded |= {name: NOT_REQUESTED for name in GUARANTEES if name not in wanted}
     return excluded
 
 
 def lacking(name: str, kinds: Container[str]) -> str:
-    """Returns why events of these kinds are not enough to judge a guarantee; "" if they are."""
+    """Returns why events of these kinds are not enough to check a guarantee; "" if they are enough."""
     needs = GUARANTEES[name].needs
     for kind in needs:
         if kind not in kinds:
-            return f"no event of this kind is recorded: {', '.join([kind for kind in needs if kind not in kinds])}"
+            return f"{MISSING_EVENTS}{', '.join([kind for kind in needs if kind not in kinds])}"
     return ""
 
 
 def unbroken(
     name: str, *, kinds: Container[str], cases: int, excluded: Mapping[str, str], group: str = DEFAULT_GROUP
 ) -> Finding:
-    """Returns the verdict on a guarantee that nothing has broken: it held, or was not judged, and why.
+    """Returns the verdict on a guarantee that nothing has broken: it held, or was not checked, and why.
 
-    `kinds` are the kinds of the recorded events; `excluded` gives the reasons for guarantees that are not to be judged.
+    `kinds` are the kinds of the recorded events; `excluded` gives the reasons for guarantees that are not to be
+    checked.
     """
     reason = excluded.get(name) or lacking(name, kinds)
     if not reason and cases == 0:
-        reason = f"it was not put to the test: {GUARANTEES[name].question}"
+        reason = f"{NOT_EXERCISED}: {GUARANTEES[name].unexercised}"
     if reason:
-        return Finding(guarantee=name, group=group, status=Status.NOT_JUDGED, reason=sys.intern(reason))
+        return Finding(guarantee=name, group=group, status=Status.NOT_CHECKED, reason=sys.intern(reason))
     return Finding(guarantee=name, group=group, status=Status.HELD, cases=cases)
 
 
@@ -212,10 +243,11 @@ def in_order(findings: Sequence[Finding]) -> tuple[Finding, ...]:
 
 
 def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, str], str]:
-    """Returns the violations that follow from another one, by group and name, each with the other guarantee.
+    """Returns the violations that follow from another one, by group and name, each with the name of the other
+    guarantee.
 
-    The event that breaks the other guarantee is among those that contradict this one. Both are in the same group, or
-    one in all groups together.
+    A violation follows from another if its events include the one that breaks the other guarantee, and both are in the
+    same group, or one of them concerns all groups.
     """
     breaking: defaultdict[str, defaultdict[int, set[str]]] = defaultdict(lambda: defaultdict(set))
     for (group, name), violation in violations.items():
@@ -231,7 +263,7 @@ def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, 
 
 
 def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResult | TlcCheckResult") -> str | None:
-    """Returns how two judgements of one trace differ, or None if they agree.
+    """Returns how two result of one trace differ, or None if they agree.
 
     They agree if they find the same guarantees violated, each first by the same event.
     """

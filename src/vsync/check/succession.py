@@ -1,13 +1,12 @@
-"""Who goes on from each view of a group to the next: somebody must, or another component has taken its place.
+"""Tracks who *survives* from each view of a group to the next. Some member must, or another component has taken over.
 
-A member of two successive views *goes on* if it installs the second, or a later one, coming from another view. It does
-not go on if it crashes or leaves the first view before that, or if it enters the second as if it were new. As long as
-neither has happened, it may still go on. For each pair of views, one member that may is watched. When it does not go on
-after all, another one is looked for.
+A member of two successive views survives if it installs the second, or a later one, coming from another view. It does
+not survive if it first crashes or leaves, or if it enters the second view as a newcomer. Until one of these happens, it
+may still survive. For each pair of views, one such member is watched; if it turns out not to survive, another is looked
+for.
 
-Spec: VSProperties!SomebodyGoesOn.
-Paper: Chockler, Keidar, Vitenberg, Group Communication Specifications, ACM Computing Surveys 33(4), 2001,
-section 3.
+Spec: VSProperties!SomebodyGoesOn. Paper: Chockler, Keidar, Vitenberg, Group Communication Specifications, ACM Computing
+Surveys 33(4), 2001, section 3.
 """
 
 from bisect import bisect_left
@@ -24,8 +23,8 @@ CrashOf = Callable[[str], ServiceEvent | None]
 """The crash of a process, if it has crashed; it may never have been in the group."""
 
 
-class Deserted(NamedTuple):
-    """Nobody goes on from the first of two successive views: what the members of both did instead."""
+class NoSurvivor(NamedTuple):
+    """No member survives from `source` to `target`; `ends` is what the members of both views did instead."""
 
     source: Installed
     target: Installed
@@ -40,8 +39,8 @@ class _Install(NamedTuple):
 
 
 @attrs.define(eq=False)
-class _Course:
-    """What a process has done in the group: its installs of a later view than all before, and the views it has left."""
+class _ViewHistory:
+    """What a process has done in the group: its installs of a view later than all before, and its leaves."""
 
     place: int = 0
     numbers: list[int] = attrs.field(factory=list)
@@ -49,7 +48,7 @@ class _Course:
     left: dict[int, tuple[int, Left]] = attrs.field(factory=dict)
 
     def end(self, source: int, target: int) -> tuple[bool, ServiceEvent] | None:
-        """Whether the process has gone on from one view to another, and by which event that is settled."""
+        """Returns whether the process survived from one view to another and the deciding event; None if still open."""
         index = bisect_left(self.numbers, target)
         install = self.installs[index] if index < len(self.installs) else None
         left = self.left.get(source)
@@ -59,58 +58,58 @@ class _Course:
 
 
 class Succession:
-    """The views of one group, and who goes on from each to the next."""
+    """The views of one group, and who survives from each to the next."""
 
     def __init__(self) -> None:
         self._views: dict[int, Installed] = {}
-        self._courses: defaultdict[str, _Course] = defaultdict(_Course)
+        self._histories: defaultdict[str, _ViewHistory] = defaultdict(_ViewHistory)
         self._watched: dict[int, str] = {}
-        """By the number of the first view of a pair: the member that may still go on from it."""
+        """By the number of the first view of a pair: the member that may still survive it."""
         self._watching: defaultdict[str, list[int]] = defaultdict(list)
-        """The same by process, as heaps; some of the pairs may be watched no more."""
+        """The same by process, as heaps. Some of these pairs may no longer be watched."""
 
-    def installed(self, event: Installed, moved: bool, crash_of: CrashOf) -> Deserted | None:
+    def installed(self, event: Installed, moved: bool, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes an install; ``moved`` says whether its process came from another view."""
-        course, number = self._courses[event.process], event.view.id
-        course.place += 1
-        if not course.numbers or number > course.numbers[-1]:
-            course.numbers.append(number)
-            course.installs.append(_Install(course.place, event, moved))
+        history, number = self._histories[event.process], event.view.id
+        history.place += 1
+        if not history.numbers or number > history.numbers[-1]:
+            history.numbers.append(number)
+            history.installs.append(_Install(history.place, event, moved))
         new = self._views.setdefault(number, event) is event
-        return self._settle(event.process, number - 1, crash_of) or (
+        return self._recheck(event.process, number - 1, crash_of) or (
             (self._find(number - 1, crash_of) or self._find(number, crash_of)) if new else None
         )
 
-    def left(self, event: Left, view: int, crash_of: CrashOf) -> Deserted | None:
+    def left(self, event: Left, view: int, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes that a process leaves the group in this view."""
-        course = self._courses[event.process]
-        course.place += 1
-        course.left.setdefault(view, (course.place, event))
-        return self._settle(event.process, view, crash_of)
+        history = self._histories[event.process]
+        history.place += 1
+        history.left.setdefault(view, (history.place, event))
+        return self._recheck(event.process, view, crash_of)
 
-    def crashed(self, event: Crashed, crash_of: CrashOf) -> Deserted | None:
+    def crashed(self, event: Crashed, crash_of: CrashOf) -> NoSurvivor | None:
         """Notes a crash, which ``crash_of`` knows already."""
-        return self._settle(event.process, None, crash_of)
+        return self._recheck(event.process, None, crash_of)
 
-    def _settle(self, process: str, last: int | None, crash_of: CrashOf) -> Deserted | None:
-        """Looks again at the pairs for which this process is watched, up to a view or all of them."""
+    def _recheck(self, process: str, last: int | None, crash_of: CrashOf) -> NoSurvivor | None:
+        """Rechecks the pairs for which this process is watched, up to view `last` or all of them."""
         watching = self._watching[process]
         while watching and (last is None or watching[0] <= last):
             number = heappop(watching)
             if self._watched.get(number) == process:
                 del self._watched[number]
-                if deserted := self._find(number, crash_of):
-                    return deserted
+                if broken := self._find(number, crash_of):
+                    return broken
         return None
 
-    def _find(self, number: int, crash_of: CrashOf) -> Deserted | None:
-        """Finds a member that has gone on from this view to the next, or may still do so, and watches it."""
+    def _find(self, number: int, crash_of: CrashOf) -> NoSurvivor | None:
+        """Finds a member that survived from this view to the next, or watches one that still may."""
         source, target = self._views.get(number), self._views.get(number + 1)
         if source is None or target is None or number in self._watched:
             return None
         ends: list[ServiceEvent] = []
         for name in set(target.view.members).intersection(source.view.members):
-            end = self._courses[name].end(number, number + 1) if name in self._courses else None
+            end = self._histories[name].end(number, number + 1) if name in self._histories else None
             crash = crash_of(name) if end is None else None
             if end is None and crash is None:
                 self._watched[number] = name
@@ -119,4 +118,4 @@ class Succession:
             if end is not None and end[0]:
                 return None
             ends += [end[1]] if end else [crash] if crash else []
-        return Deserted(source, target, tuple(sorted(ends, key=lambda event: event.line)))
+        return NoSurvivor(source, target, tuple(sorted(ends, key=lambda event: event.line)))

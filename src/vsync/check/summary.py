@@ -1,20 +1,20 @@
-"""A trace in short: one row for each view."""
+"""Summarizes a trace with one row for each view."""
 
 from collections import defaultdict
 from collections.abc import Iterator
 
 import attrs
 
-from vsync.check.examination import Examination
+from vsync.check.examination import FileCheck
 from vsync.check.results import Status
-from vsync.traces.stays import Stay, by_view
+from vsync.traces.spans import Span, by_view
 
 
 @attrs.frozen(kw_only=True)
 class ViewSummary:
-    """A view, the line of its first install, and what has happened in it.
+    """A view, the line of its first install, and what happened in it.
 
-    ``deliveries`` has each process that has installed it. ``violations`` are those of guarantees about views.
+    `deliveries` has an entry for each process that installed it. `violations` counts those of guarantees about views.
     """
 
     group: str
@@ -26,24 +26,22 @@ class ViewSummary:
     violations: dict[str, int]
 
 
-def summary_of(examination: Examination) -> Iterator[ViewSummary]:
-    """The views of each group, in order."""
-    broken = {
-        (each.group, each.guarantee) for each in examination.check_result.findings if each.status is Status.VIOLATED
-    }
-    for group, stays in examination.stays.items():
-        for number, own in by_view([stay for stay in stays if stay.view.id]).items():
-            found = examination.suspects.in_views[group, number].items() if broken else ()
-            sides: dict[frozenset[str], list[Stay]] = defaultdict(list)
-            for stay in own:
-                sides[frozenset(stay.view.members)].append(stay)
+def summary_of(checked: FileCheck) -> Iterator[ViewSummary]:
+    """Yields the views of each group, in order."""
+    broken = {(each.group, each.guarantee) for each in checked.check_result.findings if each.status is Status.VIOLATED}
+    for group, spans in checked.spans.items():
+        for number, own in by_view([span for span in spans if span.view.id]).items():
+            found = checked.suspects.in_views[group, number].items() if broken else ()
+            sides: dict[frozenset[str], list[Span]] = defaultdict(list)
+            for span in own:
+                sides[frozenset(span.view.members)].append(span)
             for side in sides.values():
                 yield ViewSummary(
                     group=group,
                     view=int(str(number)),
-                    line=min(stay.first for stay in side),
+                    line=min(span.first for span in side),
                     members=side[0].view.members,
-                    multicasts=sum(len(stay.sent) + stay.queued for stay in side),
-                    deliveries={stay.log.name: len(stay.got) for stay in side},
+                    multicasts=sum(len(span.sent) + span.queued for span in side),
+                    deliveries={span.log.name: len(span.delivered) for span in side},
                     violations={name: times for name, times in found if (group, name) in broken},
                 )

@@ -1,10 +1,10 @@
 """The guarantees about total order: those of ABCASTs, of uniform ABCASTs and of GBCASTs.
 
 Weak Total Order, ABCAST Order and Strong Total Order demand that one order exists: for the ABCASTs of processes that go
-together from one view to the next, for those of all that go on, or for the uniform ABCASTs of all processes. The
-deliveries form a graph: each message follows the one that the same process delivered before it. The checker keeps the
-messages in a list that agrees with this graph. A delivery that contradicts the list makes the checker rearrange the
-part between the two places concerned. If that is impossible, the graph has a cycle.
+together from one view to the next, for those of all that install another view, or for the uniform ABCASTs of all
+processes. The deliveries form a graph: each message follows the one that the same process delivered before it. The
+checker keeps the messages in a list that agrees with this graph. A delivery that contradicts the list makes the checker
+rearrange the part between the two places concerned. If that is impossible, the graph has a cycle.
 
 Reliable Total Order and GBCAST Order compare what processes had delivered in a view before a message. Such a set is
 stored as an integer with one bit for each message of the view, so comparisons are cheap.
@@ -17,7 +17,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from itertools import pairwise
 
-from vsync.check.histories import ABCASTS, Delivery, Happening, Histories, Move
+from vsync.check.histories import ABCASTS, Delivery, Histories, Move, Observation
 from vsync.check.properties import Checker, Violation, at, guarantee
 from vsync.traces.format import GBCAST, UNIFORM, Installed, Left, ServiceEvent
 from vsync.traces.groups import MessageKey
@@ -26,11 +26,11 @@ _Pair = tuple[Delivery, Delivery]
 """Two deliveries by one process, one after the other."""
 
 
-def _told_round(circle: list[_Pair]) -> str:
+def _describe_cycle(cycle: list[_Pair]) -> str:
     """Returns a cycle in words."""
     return "; ".join(
         f"{a.event.process} delivers {a.message.id} ({at(a.event)}) before {b.message.id} ({at(b.event)})"
-        for a, b in circle
+        for a, b in cycle
     )
 
 
@@ -52,13 +52,13 @@ class WeakTotalOrder(Checker):
 
     needs = ("install", "deliver")
     concerns = ("install",)
-    question = "no two processes go together from one view to the next after delivering the same two ABCASTs"
+    unexercised = "no two processes go together from one view to the next after delivering the same two ABCASTs"
 
     def __init__(self) -> None:
         super().__init__()
         self._moves: defaultdict[object, _Together] = defaultdict(_Together)
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         move = now.move
         if move is None or len(move.abcasts) < 2:
             return None
@@ -72,10 +72,10 @@ class WeakTotalOrder(Checker):
             crossed = _crossed(move.abcasts, other.abcasts)
             if crossed is not None:
                 return self._in_different_orders(now, move, other, crossed)
-        circle = together.order.all_follow(move.abcasts)
-        return None if circle is None else self._in_a_circle(now, move, together, circle)
+        cycle = together.order.all_follow(move.abcasts)
+        return None if cycle is None else self._in_a_cycle(now, move, together, cycle)
 
-    def _in_different_orders(self, now: Happening, move: Move, other: Move, crossed: list[Delivery]) -> Violation:
+    def _in_different_orders(self, now: Observation, move: Move, other: Move, crossed: list[Delivery]) -> Violation:
         first, second, *_ = (delivery.message.id for delivery in crossed)
         here, there = crossed[:2], crossed[2:]
         return self.violation(
@@ -90,17 +90,17 @@ class WeakTotalOrder(Checker):
             *(delivery.event for delivery in crossed),
         )
 
-    def _in_a_circle(self, now: Happening, move: Move, together: _Together, circle: list[_Pair]) -> Violation:
-        involved = {pair[0].event.process for pair in circle}
+    def _in_a_cycle(self, now: Observation, move: Move, together: _Together, cycle: list[_Pair]) -> Violation:
+        involved = {pair[0].event.process for pair in cycle}
         others = [other for other in together.moves.values() if other.process in involved and other is not move]
         names = ", ".join(each.process for each in (move, *others))
         return self.violation(
             f"{names} go together from view {move.source.view.id} to {move.target.view}, but their deliveries of "
-            f"ABCASTs in the first form a cycle: {_told_round(circle)}",
+            f"ABCASTs in the first form a cycle: {_describe_cycle(cycle)}",
             now.event,
             move.source,
             *(event for other in others for event in (other.source, other.target)),
-            *(each.event for pair in circle for each in pair),
+            *(each.event for pair in cycle for each in pair),
         )
 
 
@@ -125,47 +125,47 @@ def _crossed(one: list[Delivery], two: list[Delivery]) -> list[Delivery] | None:
 
 @guarantee("VSProperties!ABCASTOrder")
 class ABCASTOrder(Checker):
-    """There is one order of all ABCASTs, to whichever groups and processes, for all that go on to a next view."""
+    """There is one order of all ABCASTs, whatever their destinations, for all processes that move to another view."""
 
     needs = ("install", "deliver")
     concerns = ("install", "leave", "deliver")
-    question = "no two processes go on to a next view after delivering two ABCASTs"
+    unexercised = "no two processes move to another view after delivering two ABCASTs"
     across_groups = True
 
     def __init__(self) -> None:
         super().__init__()
         self._compared: dict[str, int] = {}
-        """How many ABCASTs each process had delivered when it last went on to a next view; 0 for fewer than two."""
+        """How many ABCASTs each process had delivered when it last moved to another view; 0 for fewer than two."""
         self._order = _Order()
         self._within: set[tuple[str, str]] = set()
         """The processes, each with a group in which it has a view."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         if now.delivery is not None and now.delivery.primitive in ABCASTS:
             self._order.add(now.delivery.message.key)  # so the list begins close to the order that comes out
         elif isinstance(now.event, Left):
             self._within.discard((now.process.name, now.event.group))
         elif isinstance(now.event, Installed):
             if (place := (now.process.name, now.event.group)) in self._within:
-                return self._goes_on(now)
+                return self._moves(now)
             self._within.add(place)
         return None
 
-    def _goes_on(self, now: Happening) -> Violation | None:
+    def _moves(self, now: Observation) -> Violation | None:
         name, abcasts = now.process.name, now.process.abcasts
         compared = self._compared.get(name, 0)
         if len(abcasts) < 2 or len(abcasts) == compared:
             return None
         self.cases += not compared and bool(self._compared)
         self._compared[name] = len(abcasts)
-        circle = self._order.all_follow(abcasts[max(compared - 1, 0) :])
-        if circle is None:
+        cycle = self._order.all_follow(abcasts[max(compared - 1, 0) :])
+        if cycle is None:
             return None
         return self.violation(
-            f"{name} goes on to a next view ({at(now.event)}), but these deliveries of ABCASTs form a cycle: "
-            f"{_told_round(circle)}",
+            f"{name} moves to another view ({at(now.event)}), but these deliveries of ABCASTs form a cycle: "
+            f"{_describe_cycle(cycle)}",
             now.event,
-            *(each.event for pair in circle for each in pair),
+            *(each.event for pair in cycle for each in pair),
         )
 
 
@@ -175,7 +175,7 @@ class StrongTotalOrder(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("deliver",)
-    question = "no two processes deliver the same two successive uniform ABCASTs"
+    unexercised = "no two processes deliver the same two successive uniform ABCASTs"
     across_groups = True
 
     def __init__(self) -> None:
@@ -183,7 +183,7 @@ class StrongTotalOrder(Checker):
         self._last: dict[str, Delivery] = {}
         self._order = _Order()
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
         if delivery is None or delivery.primitive != UNIFORM:
             return None
@@ -194,13 +194,13 @@ class StrongTotalOrder(Checker):
             return None
         both = last.message.deliveries.keys() & delivery.message.deliveries.keys()
         self.cases += len(both) > 1
-        circle = self._order.follows(last, delivery)
-        if circle is None:
+        cycle = self._order.follows(last, delivery)
+        if cycle is None:
             return None
         return self.violation(
-            f"these deliveries of uniform ABCASTs form a cycle: {_told_round(circle)}",
+            f"these deliveries of uniform ABCASTs form a cycle: {_describe_cycle(cycle)}",
             now.event,
-            *(each.event for pair in circle for each in pair),
+            *(each.event for pair in cycle for each in pair),
         )
 
 
@@ -225,7 +225,7 @@ class _Order:
         for delivery in deliveries:
             self.add(delivery.message.key)
         different = [pair for pair in pairwise(deliveries) if pair[0].message is not pair[1].message]
-        return next((circle for pair in different if (circle := self.follows(*pair)) is not None), None)
+        return next((cycle for pair in different if (cycle := self.follows(*pair)) is not None), None)
 
     def follows(self, earlier: Delivery, later: Delivery) -> list[_Pair] | None:
         """Makes the message of `later` follow that of `earlier`; returns the cycle if that closes one."""
@@ -236,7 +236,7 @@ class _Order:
             return None
         beyond = self._reached(b, self._after, lambda place: place <= self._place[a])
         if a in beyond:
-            return _turns([(earlier, later), *self._path(b, a, beyond)])
+            return _joined([(earlier, later), *self._path(b, a, beyond)])
         behind = self._reached(a, self._before, lambda place: place >= self._place[b])
         moved = [*sorted(behind, key=self._place.__getitem__), *sorted(beyond, key=self._place.__getitem__)]
         for message, place in zip(moved, sorted(self._place[each] for each in moved), strict=True):
@@ -268,17 +268,17 @@ class _Order:
         return pairs[::-1]
 
 
-def _turns(circle: list[_Pair]) -> list[_Pair]:
+def _joined(cycle: list[_Pair]) -> list[_Pair]:
     """Returns a cycle in which successive deliveries of one process are joined."""
-    turns: list[_Pair] = []
-    for earlier, later in circle:
-        if turns and turns[-1][1] is earlier:
-            turns[-1] = (turns[-1][0], later)
+    joined: list[_Pair] = []
+    for earlier, later in cycle:
+        if joined and joined[-1][1] is earlier:
+            joined[-1] = (joined[-1][0], later)
         else:
-            turns.append((earlier, later))
-    if len(turns) > 1 and turns[-1][1] is turns[0][0]:
-        turns[0] = (turns.pop()[0], turns[0][1])
-    return turns
+            joined.append((earlier, later))
+    if len(joined) > 1 and joined[-1][1] is joined[0][0]:
+        joined[0] = (joined.pop()[0], joined[0][1])
+    return joined
 
 
 class _Seen:
@@ -317,7 +317,7 @@ class ReliableTotalOrder(Checker):
 
     needs = ("install", "deliver")
     concerns = ("deliver",)
-    question = "no two processes deliver uniform ABCASTs in one view"
+    unexercised = "no two processes deliver uniform ABCASTs in one view"
 
     def __init__(self) -> None:
         super().__init__()
@@ -326,7 +326,7 @@ class ReliableTotalOrder(Checker):
         self._at_rank: dict[tuple[int, int], Delivery] = {}
         """By view and rank: the first delivery of a uniform ABCAST after so many others."""
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
         if delivery is None or delivery.primitive != UNIFORM:
             return None
@@ -347,11 +347,11 @@ class ReliableTotalOrder(Checker):
         if before == before_first:
             return None
         odd = self._seen.in_one_only(before, before_first, delivery.view.id)
-        return self.violation(*_told_apart(now, delivery, first, odd, histories))
+        return self.violation(*_differing_predecessors(now, delivery, first, odd, histories))
 
 
-def _told_apart(
-    now: Happening, delivery: Delivery, first: Delivery, odd: MessageKey, histories: Histories
+def _differing_predecessors(
+    now: Observation, delivery: Delivery, first: Delivery, odd: MessageKey, histories: Histories
 ) -> tuple[str, ServiceEvent, ServiceEvent, ServiceEvent | None]:
     """Returns the sentence and events of a violation: only one of two processes delivered `odd` before a message."""
     earlier = _earlier_delivery(delivery, odd, histories) or _earlier_delivery(first, odd, histories)
@@ -370,14 +370,14 @@ class GBCASTOrder(Checker):
 
     needs = ("install", "deliver")
     concerns = ("deliver",)
-    question = "no GBCAST is delivered twice"
+    unexercised = "no GBCAST is delivered twice"
 
     def __init__(self) -> None:
         super().__init__()
         self._seen = _Seen()
         self._first: dict[MessageKey, tuple[Delivery, int]] = {}
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
         if delivery is None:
             return None
@@ -400,4 +400,4 @@ class GBCASTOrder(Checker):
         if before == before_first:
             return None
         odd = self._seen.in_one_only(before, before_first, delivery.view.id)
-        return self.violation(*_told_apart(now, delivery, first, odd, histories))
+        return self.violation(*_differing_predecessors(now, delivery, first, odd, histories))

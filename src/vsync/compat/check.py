@@ -3,7 +3,6 @@
 MODULES: dict[str, str] = {
     "check.groups": "traces.groups",
     "check.merge": "traces.merge",
-    "check.names": "traces.names",
     "check.record": "traces.record",
     "check.writer": "traces.writer",
     "check.agreement": "engines.agreement",
@@ -23,6 +22,20 @@ MODULES: dict[str, str] = {
     "check.trace": "traces.format",
     "check.judge": "check.checker",
     "check.judgement": "check.results",
+    "check.sieve.causes": "check.prefilter.causal_order",
+    "check.sieve.in_views": "check.prefilter.view_delivery",
+    "check.sieve.one_order": "check.prefilter.total_order",
+    "check.sieve": "check.prefilter",
+    "check.reading": "check.normalized",
+    "check.orders": "check.order_constraints",
+    "check.arguments": "check.reasoning",
+    "check.seen_failures": "check.failure_order",
+    "check.own": "check.custom",
+    "traces.ledger": "traces.compact",
+    "traces.stays": "traces.spans",
+    "traces.names": "traces.message_numbers",
+    "check.names": "traces.message_numbers",
+    "engines.clocked": "engines.node_steps",
     "show.under_way": "show.in_flight",
 }
 
@@ -31,8 +44,21 @@ NAMES: dict[str, dict[str, object]] = {
         "Judge": "TraceChecker",
         "TraceChecker.judgement": "result",
         "judge_file": "check_file",
+        "judge_regular_file": "check_file",
+        "judge_irregular_file": "check_file",
         "judge_events": "check_events",
         "judge_without": "check_without",
+    },
+    "check.properties": {
+        name: f"check.{module}:{name}"
+        for module, names in {
+            "membership": "SelfInclusion LocalMonotonicity InitialViewEvent PrimaryComponentMembership "
+            "AgreementOnSuccessors TransitionalSet RankAgreement StateAtJoin",
+            "multicasts": "DeliveryIntegrity NoDuplication SenderIntegrity SendingViewDelivery SameViewDelivery "
+            "CleanFailure",
+            "no_loss": "VirtualSynchrony SafeIndication",
+        }.items()
+        for name in names.split()
     },
     "show.notebook": {"Trace.judgement": "check_result"},
     "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult"},

@@ -1,8 +1,8 @@
-"""Negative traces: accepted traces with one change, on which both judges must agree.
+"""Negative traces: accepted traces with one change, on which both checkers must agree.
 
 Each operator makes one kind of change wherever it can: it swaps two events of a process, drops or repeats one, moves it
 to another view, forges the sender of a message, changes the ranks in a view, and so on. A changed trace either breaks a
-guarantee or is still legal. The streaming judge and TLC both decide this; they share only the code that reads and
+guarantee or is still legal. The Python checker and TLC both decide this; they share only the code that reads and
 merges traces. So if they disagree, one of them has a bug.
 
 Of the many possible changes of a trace, some are chosen, spread evenly over it. The reader accepts each changed trace:
@@ -66,7 +66,7 @@ class Negative:
 
 @attrs.frozen(kw_only=True)
 class CheckedNegative:
-    """A changed trace with the verdicts of both judges."""
+    """A changed trace with the verdicts of both checkers."""
 
     negative: Negative
     check_result: CheckResult
@@ -74,12 +74,12 @@ class CheckedNegative:
 
     @property
     def rejected(self) -> bool:
-        """Whether the streaming judge finds a guarantee broken; if the judges agree, so does TLC."""
+        """Whether the Python checker finds a guarantee broken; if the checkers agree, so does TLC."""
         return not self.check_result.accepted
 
     @property
     def disagreement(self) -> str:
-        """How the judges differ; empty if they agree."""
+        """How the checkers differ; empty if they agree."""
         return self.spec.disagreement(self.check_result)
 
 
@@ -114,18 +114,18 @@ def negatives_of(name: str, header: Header, run: Record, each: int, directory: P
     return written
 
 
-def judged(
+def check_negatives(
     negatives: Sequence[Negative], *, cores: int | None = None, on_done: Callable[[int], None] = lambda traces: None
 ) -> list[CheckedNegative]:
-    """Judges changed traces with both judges, and returns the verdicts in the order of the traces.
+    """Checks changed traces with both checkers, and returns the verdicts in the order of the traces.
 
     Arguments and errors: as for `check_by_spec`.
     """
     paths = [negative.path for negative in negatives]
-    said = check_by_spec(paths, cores=cores, on_done=on_done)
+    results = check_by_spec(paths, cores=cores, on_done=on_done)
     return [
         CheckedNegative(negative=negative, check_result=check_file(negative.path), spec=spec)
-        for negative, spec in zip(negatives, said, strict=True)
+        for negative, spec in zip(negatives, results, strict=True)
     ]
 
 
@@ -165,7 +165,7 @@ def swap(run: Record) -> Iterator[Change]:
         for one, two in pairwise(place for place in own if not isinstance(run.events[place], Crashed)):
             first, second = run.events[one], run.events[two]
             yield Change(
-                sentence=f"line {second.line} ({_told(second)}) comes before line {first.line} ({_told(first)})",
+                sentence=f"{_at(second)} comes before {_at(first)}",
                 edits={one: (second,), two: (first,)},
             )
 
@@ -189,7 +189,7 @@ def drop(run: Record) -> Iterator[Change]:
     for own in _by_process(run):
         for place in own:
             event = run.events[place]
-            yield Change(sentence=f"line {event.line} ({_told(event)}) is missing", edits={place: ()})
+            yield Change(sentence=f"{_at(event)} is missing", edits={place: ()})
 
 
 @operator("duplicate")
@@ -199,10 +199,10 @@ def duplicate(run: Record) -> Iterator[Change]:
         lasting = [place for place in own if not isinstance(run.events[place], Crashed)]
         for place in lasting:
             event = run.events[place]
-            told = f"line {event.line} ({_told(event)}) comes twice"
-            yield Change(sentence=f"{told} at once", edits={place: (event, event)})
+            description = f"{_at(event)} comes twice"
+            yield Change(sentence=f"{description} at once", edits={place: (event, event)})
             if (last := lasting[-1]) != place:
-                yield Change(sentence=f"{told}, again at the end", edits={last: (run.events[last], event)})
+                yield Change(sentence=f"{description}, again at the end", edits={last: (run.events[last], event)})
 
 
 @operator("move across a view")
@@ -213,10 +213,10 @@ def move_across_a_view(run: Record) -> Iterator[Change]:
             first, second = run.events[one], run.events[two]
             if isinstance(second, Installed) and isinstance(first, AboutMessage):
                 edits = {one: (), two: (second, first)}
-                yield Change(sentence=f"line {first.line} ({_told(first)}) comes after {second.view}", edits=edits)
+                yield Change(sentence=f"{_at(first)} comes after {second.view}", edits=edits)
             if isinstance(first, Installed) and isinstance(second, AboutMessage):
                 edits = {one: (second, first), two: ()}
-                yield Change(sentence=f"line {second.line} ({_told(second)}) comes before {first.view}", edits=edits)
+                yield Change(sentence=f"{_at(second)} comes before {first.view}", edits=edits)
 
 
 @operator("forge a sender")
@@ -229,7 +229,8 @@ def forge_a_sender(run: Record) -> Iterator[Change]:
             for name in (name for name in names if name not in senders):
                 forged = attrs.evolve(event, sender=name)
                 yield Change(
-                    sentence=f"line {event.line} ({_told(event)}) says that {name} sent it", edits={place: (forged,)}
+                    sentence=f"{_at(event)} says that {name} sent it",
+                    edits={place: (forged,)},
                 )
 
 
@@ -241,8 +242,8 @@ def change_a_rank(run: Record) -> Iterator[Change]:
             for rank in range(len(event.view.members) - 1):
                 members = list(event.view.members)
                 members[rank : rank + 2] = reversed(members[rank : rank + 2])
-                told = f"line {event.line} ({_told(event)}) has {members[rank]} before {members[rank + 1]}"
-                yield Change(sentence=told, edits={place: (_with_view(event, members),)})
+                description = f"{_at(event)} has {members[rank]} before {members[rank + 1]}"
+                yield Change(sentence=description, edits={place: (_with_view(event, members),)})
 
 
 @operator("change a membership")
@@ -251,13 +252,13 @@ def change_a_membership(run: Record) -> Iterator[Change]:
     names = sorted({name for event in run.events if isinstance(event, Installed) for name in event.view.members})
     for place, event in enumerate(run.events):
         if isinstance(event, Installed):
-            told = f"line {event.line} ({_told(event)})"
+            description = _at(event)
             for name in event.view.members if len(event.view.members) > 1 else ():
                 rest = [member for member in event.view.members if member != name]
-                yield Change(sentence=f"{told} is without {name}", edits={place: (_with_view(event, rest),)})
+                yield Change(sentence=f"{description} is without {name}", edits={place: (_with_view(event, rest),)})
             for name in (name for name in names if name not in event.view.members):
                 more = [*event.view.members, name]
-                yield Change(sentence=f"{told} is with {name}", edits={place: (_with_view(event, more),)})
+                yield Change(sentence=f"{description} is with {name}", edits={place: (_with_view(event, more),)})
 
 
 @operator("renumber a view")
@@ -266,8 +267,8 @@ def renumber_a_view(run: Record) -> Iterator[Change]:
     for place, event in enumerate(run.events):
         if isinstance(event, Installed):
             view = View(id=event.view.id + 1, members=event.view.members)
-            told = f"line {event.line} ({_told(event)}) has the next number"
-            yield Change(sentence=told, edits={place: (attrs.evolve(event, view=view),)})
+            description = f"{_at(event)} has the next number"
+            yield Change(sentence=description, edits={place: (attrs.evolve(event, view=view),)})
 
 
 @operator("deliver elsewhere")
@@ -280,8 +281,8 @@ def deliver_elsewhere(run: Record) -> Iterator[Change]:
             for name in names:
                 if name != event.process and place < crashed.get(name, len(run.events)):
                     other = attrs.evolve(event, process=name)
-                    told = f"line {event.line} ({_told(event)}) is moved to {name}"
-                    yield Change(sentence=told, edits={place: (other,)})
+                    description = f"{_at(event)} is moved to {name}"
+                    yield Change(sentence=description, edits={place: (other,)})
 
 
 @operator("lose a message")
@@ -305,7 +306,7 @@ def change_a_state(run: Record) -> Iterator[Change]:
     for place, event in enumerate(run.events):
         if isinstance(event, Stated):
             other = attrs.evolve(event, state=f"{event.state}, and more")
-            yield Change(sentence=f"line {event.line} ({_told(event)}) is changed", edits={place: (other,)})
+            yield Change(sentence=f"{_at(event)} is changed", edits={place: (other,)})
 
 
 # ---------------------------------------------------------------------------------------- helpers
@@ -326,7 +327,7 @@ def _exchanged(run: Record, concerned: Callable[[ServiceEvent], bool]) -> Iterat
         for one, two in pairwise(place for place in own if concerned(run.events[place])):
             first, second = run.events[one], run.events[two]
             yield Change(
-                sentence=f"line {second.line} ({_told(second)}) and line {first.line} ({_told(first)}) are swapped",
+                sentence=f"{_at(second)} and {_at(first)} are swapped",
                 edits={one: (second,), two: (first,)},
             )
 
@@ -339,7 +340,11 @@ def _with_view(event: Installed, members: Sequence[str]) -> Installed:
     return attrs.evolve(event, view=View(id=event.view.id, members=tuple(members)))
 
 
-def _told(event: ServiceEvent) -> str:
+def _at(event: ServiceEvent) -> str:
+    return f"line {event.line} ({_describe(event)})"
+
+
+def _describe(event: ServiceEvent) -> str:
     """Returns an event in a few words."""
     match event:
         case Installed():
@@ -356,3 +361,6 @@ def _told(event: ServiceEvent) -> str:
             return f"{event.process} crashes"
         case _:
             return f"{event.kind} at {event.process}"
+
+
+judged = check_negatives  # TEMPORARY

@@ -1,1 +1,1 @@
-"""TLC and Apalache: they check the models of the specification, and TLC also judges recorded traces."""
+"""Runs TLC and Apalache on the models of the specification, and TLC on recorded traces."""

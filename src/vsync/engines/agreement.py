@@ -1,11 +1,11 @@
-"""Judges traces with TLC, and compares its verdicts with those of the streaming judge.
+"""Checks traces with TLC, and compares its verdicts with those of the Python checker.
 
-Both judges check the same guarantees on the service events, one in Python and one in TLA+. They agree if they find the
-same guarantees violated, each first at the same event; if not, one of them has a bug. TLC alone judges the protocol
+Both checkers check the same guarantees on the service events, one in Python and one in TLA+. They agree if they find
+the same guarantees violated, each first at the same event; if not, one of them has a bug. TLC alone checks the protocol
 events, if there are any: each step must be allowed by the specification. If the guarantees hold but a step is not
 allowed, that is a disagreement, too: the implementation or the specification is wrong.
 
-The traces are split into parts, and several runs of TLC judge them at the same time.
+The traces are split into batches, which several runs of TLC check in parallel.
 
 Spec: TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
@@ -22,17 +22,17 @@ import attrs
 
 from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
-from vsync.engines.clocked import as_one_run
+from vsync.engines.node_steps import as_one_run
 from vsync.engines.parts import Parts
-from vsync.engines.protocol import OnEvaluated, ProtocolJudgement, check_protocol_with_tlc
-from vsync.engines.service import judge_files_with_tlc
+from vsync.engines.protocol import OnEvaluated, ProtocolResult, check_protocol_with_tlc
+from vsync.engines.service import check_files_with_tlc
 from vsync.errors import EngineStopped, InputError
 from vsync.traces.format import of_other_protocols, open_trace
 
-PART_MAX: Final = 125
-"""The largest number of traces per part. Large parts are faster; with small ones less work is lost on Ctrl-C."""
-PART_MIN: Final = 20
-"""The smallest number of traces per part, as each part starts TLC several times, which takes seconds."""
+BATCH_MAX: Final = 125
+"""The most traces in a batch. Large batches are faster; with small ones, less work is lost on Ctrl-C."""
+BATCH_MIN: Final = 20
+"""The fewest traces in a batch, because each starts TLC several times, which takes seconds."""
 
 
 @attrs.frozen(kw_only=True)
@@ -40,11 +40,11 @@ class SpecCheckResult:
     """TLC's verdict on one trace.
 
     `service` is the verdict on the service events, and `protocol` the one on the protocol events. `protocol` is None if
-    there are none, or if they cannot be judged; `unusable` is then the reason.
+    there are none, or if they cannot be checked; `unusable` is then the reason.
     """
 
     service: TlcCheckResult
-    protocol: ProtocolJudgement | None = None
+    protocol: ProtocolResult | None = None
     unusable: str = ""
 
     @property
@@ -60,10 +60,10 @@ class SpecCheckResult:
         return f"{self.protocol.module} does not allow line {self.protocol.line}: {self.protocol.reason}"
 
     def disagreement(self, check_result: CheckResult | TlcCheckResult) -> str:
-        """Returns how TLC's verdict differs from that of the streaming judge; empty if they agree."""
+        """Returns how TLC's verdict differs from that of the Python checker; empty if they agree."""
         differences = disagreement(check_result, self.service)
         if differences:
-            return f"the streaming judge and TLC disagree: {differences}"
+            return f"the Python checker and TLC disagree: {differences}"
         if check_result.accepted and self.rejection:
             return f"the guarantees hold, but {self.rejection}"
         return ""
@@ -77,7 +77,7 @@ class SpecCheckResult:
                 for (group, name), line in sorted(self.service.first_events.items())
             ],
             "steps": self.protocol.steps if self.protocol else 0,
-            "unjudged": self.protocol.unjudged if self.protocol else 0,
+            "unjudged": self.protocol.unchecked if self.protocol else 0,
             "rejected": {
                 "module": self.protocol.module,
                 "line": self.protocol.line,
@@ -98,14 +98,14 @@ def check_by_spec(
     on_evaluated: OnEvaluated | None = None,
     chosen: Mapping[Path | str, Parts] | None = None,
 ) -> list[SpecCheckResult]:
-    """Judges the traces in files with TLC, and returns the verdicts in the order of the files.
+    """Checks the traces in files with TLC, and returns the verdicts in the order of the files.
 
     Arguments and errors: as for `checked_by_spec`.
     """
-    said = dict(
+    results = dict(
         checked_by_spec(paths, guarantees, cores=cores, on_done=on_done, on_evaluated=on_evaluated, chosen=chosen)
     )
-    return [said[index] for index in range(len(paths))]
+    return [results[index] for index in range(len(paths))]
 
 
 def checked_by_spec(
@@ -120,23 +120,23 @@ def checked_by_spec(
 ) -> Iterator[tuple[int, SpecCheckResult]]:
     """Yields TLC's verdicts on the traces in files as they become known, each with the index of its file.
 
-    `guarantees` names the guarantees to judge. `cores` is the number of cores to use, all if None. `on_done` gets the
+    `guarantees` names the guarantees to check. `cores` is the number of cores to use, all if None. `on_done` gets the
     number of traces that are done; each trace is counted twice, for its service and its protocol events. `on_evaluated`
     gets, from any thread, the expressions of the specification that protocol events exercise. Setting `stop`, from
-    another thread or a signal handler, ends the judging. No run of TLC outlives this function. Raises InputError if a
-    trace cannot be used, and EngineError if TLC gives no complete verdicts. `chosen` has the service events to judge
-    of each file, if not all.
+    another thread or a signal handler, ends the checking. All runs of TLC have ended when this function returns. Raises
+    InputError if a trace cannot be used, and EngineError if TLC gives no complete verdicts. `chosen` has the service
+    events to check of each file, if not all.
     """
     cores = max(1, cores or os.cpu_count() or 1)
     asked = None if guarantees is None else tuple(guarantees)
     stop = stop or threading.Event()
-    parts = _parts(len(paths), cores)
+    parts = _batches(len(paths), cores)
     with ThreadPoolExecutor(max_workers=cores) as pool:
         running: dict[Future[Any], int] = {}
         for number, part in enumerate(parts):
             of_part = [paths[index] for index in part]
-            running[pool.submit(judge_files_with_tlc, of_part, asked, stop=stop, parts=chosen)] = number
-            running[pool.submit(_judge_protocol, of_part, stop, on_evaluated, cores if len(parts) == 1 else 1)] = number
+            running[pool.submit(check_files_with_tlc, of_part, asked, stop=stop, parts=chosen)] = number
+            running[pool.submit(_check_protocol, of_part, stop, on_evaluated, cores if len(parts) == 1 else 1)] = number
         waiting = Counter(running.values())
         try:
             for future in as_completed(running):
@@ -156,17 +156,17 @@ def checked_by_spec(
             raise
 
 
-def _parts(traces: int, cores: int) -> list[range]:
-    """Splits the traces into parts of a suitable size, the same number for each core."""
-    rounds = -(-traces // (cores * PART_MAX))
-    count = min(-(-traces // PART_MIN), rounds * cores)
+def _batches(traces: int, cores: int) -> list[range]:
+    """Splits the traces into batches of a suitable size, the same number for each core."""
+    rounds = -(-traces // (cores * BATCH_MAX))
+    count = min(-(-traces // BATCH_MIN), rounds * cores)
     return [range(start, traces, count) for start in range(count)]
 
 
-def _judge_protocol(
+def _check_protocol(
     paths: Sequence[Path | str], stop: threading.Event, on_evaluated: OnEvaluated | None, cores: int
-) -> list[tuple[ProtocolJudgement | None, str]]:
-    """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be judged."""
+) -> list[tuple[ProtocolResult | None, str]]:
+    """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be checked."""
     numbers: list[list[int]] = []
     foreign: list[str] = []
 
@@ -181,20 +181,20 @@ def _judge_protocol(
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []
 
     try:
-        told = check_protocol_with_tlc(steps(), stop=stop, on_evaluated=on_evaluated, cores=cores)
+        results = check_protocol_with_tlc(steps(), stop=stop, on_evaluated=on_evaluated, cores=cores)
     except InputError as problem:
         if len(paths) == 1:
-            return [(None, f"{paths[0]}: {_lacking_argument(paths[0]) or problem}")]
-        half = len(paths) // 2  # so one that cannot be judged is found soon, and the others are judged
+            return [(None, f"{paths[0]}: {_missing_argument(paths[0]) or problem}")]
+        half = len(paths) // 2  # bisect, so that one unusable trace does not keep the others from being checked
         parts = (paths[:half], paths[half:])
-        return [each for part in parts for each in _judge_protocol(part, stop, on_evaluated, cores)]
+        return [each for part in parts for each in _check_protocol(part, stop, on_evaluated, cores)]
     return [
-        (_at_line_of_file(check_result, lines) if check_result.steps + check_result.unjudged else None, reason)
-        for check_result, lines, reason in zip(told, numbers, foreign, strict=True)
+        (_at_line_of_file(check_result, lines) if check_result.steps + check_result.unchecked else None, reason)
+        for check_result, lines, reason in zip(results, numbers, foreign, strict=True)
     ]
 
 
-def _lacking_argument(path: Path | str) -> str:
+def _missing_argument(path: Path | str) -> str:
     """Says which step is the first to lack an argument of its action, if any does. TLC would name no line."""
     import vsync.site.linked_site  # noqa: F401 (registers the actions)
 
@@ -203,11 +203,14 @@ def _lacking_argument(path: Path | str) -> str:
             action, given = str(fields.get("action")), fields.get("arguments")
             for name in ARGUMENTS.get(action, ()):
                 if not isinstance(given, dict) or name not in given:
-                    return f'line {line}: expected the argument "{name}" of {action}, but came none: add it'
+                    return f'line {line}: the step {action} lacks its argument "{name}": add it'
     return ""
 
 
-def _at_line_of_file(check_result: ProtocolJudgement, numbers: Sequence[int]) -> ProtocolJudgement:
+def _at_line_of_file(check_result: ProtocolResult, numbers: Sequence[int]) -> ProtocolResult:
     """Returns the verdict with its line number in the file, where blank lines count."""
     line = None if check_result.line is None else numbers[check_result.line - 2]
     return attrs.evolve(check_result, line=line)
+
+
+_judge_protocol = _check_protocol  # TEMPORARY

@@ -83,17 +83,17 @@ def find_apalache(environment: Mapping[str, str] = os.environ) -> tuple[str, ...
         found = shutil.which("apalache-mc", path=environment.get("PATH"))
         if found is None:
             raise EngineMissing(
-                "Apalache is not installed: expected VSYNC_APALACHE to name its executable or its jar, or "
-                "apalache-mc on the PATH; install it from https://apalache-mc.org"
+                "Apalache is not installed: get it from https://apalache-mc.org, then put apalache-mc on the PATH "
+                "or set VSYNC_APALACHE to its executable or jar"
             )
         return (found,)
     program = Path(shutil.which(chosen, path=environment.get("PATH")) or chosen).absolute()
     if not program.is_file():
-        raise EngineError(f"expected Apalache at {program}, but there is no such file: correct or unset VSYNC_APALACHE")
+        raise EngineError(f"cannot run Apalache, no such file: {program}: correct or unset VSYNC_APALACHE")
     if program.suffix == ".jar":
         return (str(find_java()), "-Xmx4096m", "-jar", str(program))
     if not os.access(program, os.X_OK):
-        raise EngineError(f"expected Apalache at {program}, but it is not executable: correct or unset VSYNC_APALACHE")
+        raise EngineError(f"cannot run Apalache, {program} is not executable: correct or unset VSYNC_APALACHE")
     return (str(program),)
 
 
@@ -115,7 +115,7 @@ def ask(
     `stop`; and EngineError if Apalache came to no verdict, or contradicts itself.
     """
     if not module.is_file():
-        raise InputError(f"expected a TLA+ module at {module}, but there is no such file: correct the name")
+        raise InputError(f"{module}: no such file: name an existing TLA+ module")
     started = time.monotonic()
     run = EngineRun(
         engine="Apalache",
@@ -135,7 +135,7 @@ def ask(
             f"--length={question.length}",
             f"--run-dir={output}",
             f"--out-dir={scratch / 'out'}",
-            str(_gathered(module, scratch, (constants, step, question.init, question.invariant))),
+            str(_copied_with_modules(module, scratch, (constants, step, question.init, question.invariant))),
         )
         path = os.pathsep.join((str(find_java().parent), os.environ.get("PATH", os.defpath)))
         environment = {"TMPDIR": str(scratch), "PATH": path}  # its launcher uses the first Java on the PATH
@@ -152,7 +152,7 @@ def ask(
     )
 
 
-def _gathered(module: Path, scratch: Path, asked: tuple[str, ...]) -> Path:
+def _copied_with_modules(module: Path, scratch: Path, asked: tuple[str, ...]) -> Path:
     """Returns a copy of the module with all others beside it, the only place where Apalache finds them."""
     beside = scratch / "spec"
     beside.mkdir()
@@ -186,15 +186,15 @@ def _verdict(subject: str, exit_code: int, stdout: str, stderr: str) -> Apalache
     if exit_code not in (_HOLDS, _VIOLATED):
         meaning = _FAILURES.get(exit_code, "that is no exit code that Apalache documents")
         raise EngineError(
-            f"{subject}: expected a verdict of Apalache, came exit code {exit_code}, {meaning}: "
+            f"{subject}: Apalache ended without a verdict, with exit code {exit_code} ({meaning}): "
             f"{_complaint(stdout, stderr)}; correct the module or the installation"
         )
-    said = "OK" if exit_code == _HOLDS else f"ERROR ({exit_code})"
+    output = "OK" if exit_code == _HOLDS else f"ERROR ({exit_code})"
     outcome = _first(r"The outcome is: *(\w+)", stdout)
     verdict = _OUTCOMES.get((exit_code, outcome or ""))
-    if _first(r"^EXITCODE: *(.*?) *$", stdout) != said or verdict is None:
+    if _first(r"^EXITCODE: *(.*?) *$", stdout) != output or verdict is None:
         raise EngineError(
-            f"{subject}: expected Apalache's exit code and output to agree, came exit code {exit_code} with "
+            f"{subject}: Apalache's exit code and output disagree, exit code {exit_code} with "
             f"outcome {outcome or 'none'}: {_complaint(stdout, stderr)}; run it by hand to see what is wrong"
         )
     return verdict
@@ -206,7 +206,7 @@ def _counterexample(subject: str, output: Path) -> bytes:
         return (output / COUNTEREXAMPLE).read_bytes()
     except OSError as error:
         raise EngineError(
-            f"{subject}: expected Apalache's counterexample in {COUNTEREXAMPLE}, came: {error.strerror}; "
+            f"{subject}: cannot read Apalache's counterexample {COUNTEREXAMPLE} ({error.strerror}): "
             "use a version that writes the Informal Trace Format (0.18 or later)"
         ) from error
 
@@ -221,8 +221,8 @@ _LOG_MARK = re.compile(r" +[EWI]@\d\d:\d\d:\d\d\.\d+")
 
 def _complaint(stdout: str, stderr: str) -> str:
     """Returns Apalache's last error message, without the marks of its log; E@ marks an error."""
-    said = f"{stdout}\n{stderr}".splitlines()
-    lines = [_LOG_MARK.sub("", line).strip() for line in [line for line in said if " E@" in line] or said]
-    telling = [line for line in lines if re.search(r"error|exception|cannot|unsupported", line, re.IGNORECASE)]
-    telling = [line for line in telling if not line.startswith("EXITCODE")] or [line for line in lines if line]
-    return telling[-1][:300] if telling else "it said nothing"
+    output = f"{stdout}\n{stderr}".splitlines()
+    lines = [_LOG_MARK.sub("", line).strip() for line in [line for line in output if " E@" in line] or output]
+    relevant = [line for line in lines if re.search(r"error|exception|cannot|unsupported", line, re.IGNORECASE)]
+    relevant = [line for line in relevant if not line.startswith("EXITCODE")] or [line for line in lines if line]
+    return relevant[-1][:300] if relevant else "it printed nothing"

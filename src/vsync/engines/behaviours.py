@@ -7,7 +7,7 @@ A run is a counterexample of TLC or Apalache. Its service events come from two v
 - `log` in modules that use VSGroups: the events of each process in all its groups.
 
 The events are written in the order of the run. If the first state already has the whole history, as in some
-counterexamples of Apalache, they are written process by process, and the judges put them in order.
+counterexamples of Apalache, they are written process by process, and the checkers put them in order.
 
 A message may be for only some members of the view. Histories lack its destinations, so they are taken from the messages
 in other variables.
@@ -37,9 +37,9 @@ class Behaviour:
     states: tuple[Mapping[str, Any], ...]
 
     @property
-    def tells_what_processes_see(self) -> bool:
+    def has_histories(self) -> bool:
         """Whether the run can be converted to a trace."""
-        return _seen(self.states[-1]) is not None
+        return _histories(self.states[-1]) is not None
 
 
 def write_trace(behaviour: Behaviour, path: Path, *, source: str) -> None:
@@ -55,7 +55,7 @@ def write_drawing(behaviour: Behaviour, path: Path, *, source: str) -> None:
 
     A variable that is a function of names has a column for each name; the others share one.
     """
-    if behaviour.tells_what_processes_see:
+    if behaviour.has_histories:
         return write_trace(behaviour, path, source=source)
     before: dict[str, list[str]] = {}
     with TraceWriter(path, Header(source=source)) as writer:
@@ -81,7 +81,7 @@ def _written(value: Any) -> str:
 
 def trace_header(behaviour: Behaviour, *, source: str) -> Header:
     """Returns the header of the trace."""
-    seen = _seen(behaviour.states[-1])
+    seen = _histories(behaviour.states[-1])
     return Header(source=source, processes=None if seen is None else tuple(sorted(map(named, seen))))
 
 
@@ -90,23 +90,23 @@ def service_events(behaviour: Behaviour, *, name: str) -> Iterator[dict[str, Any
 
     Raises InputError if the run has no variable `history` or `log`.
     """
-    if not behaviour.tells_what_processes_see:
+    if not behaviour.has_histories:
         raise InputError(
-            f"{name}: expected the variable history or log, which tells what processes see, came "
-            f"{', '.join(behaviour.variables) or 'no variables'}: no trace can be made of this model"
+            f"{name}: cannot be converted to a trace, because it has no variable history or log "
+            f"(it has {', '.join(behaviour.variables) or 'no variables'})"
         )
-    told: Counter[Any] = Counter()
+    written: Counter[Any] = Counter()
     to = _destinations(behaviour)
     for state in behaviour.states:
-        seen = _seen(state) or {}
+        seen = _histories(state) or {}
         for process in sorted(seen, key=named):
             events = seen[process]
             if not isinstance(events, tuple):
                 _refuse(f"{name}: history of {named(process)}", "a sequence", events)
-            for place in range(told[process], len(events)):
+            for place in range(written[process], len(events)):
                 where = f"{name}: history of {named(process)}, event {place + 1}"
                 yield _service_event(where, process, events[place], to)
-            told[process] = len(events)
+            written[process] = len(events)
 
 
 def named(value: Any) -> str:
@@ -114,7 +114,7 @@ def named(value: Any) -> str:
     return re.sub(r"_OF_[A-Z_0-9]+$", "", str(value))
 
 
-def _seen(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
+def _histories(state: Mapping[str, Any]) -> Mapping[Any, Any] | None:
     """Returns the events of each process so far, if the state has them."""
     for variable in ("log", "history"):
         if isinstance(state.get(variable), Function):
@@ -153,14 +153,14 @@ def _service_event(where: str, process: Any, event: Any, to: Mapping[Any, frozen
     if isinstance(event, Function) and {"entry", "group", "to"} <= event.keys():
         return _of_log(where, fields, event)
     _check(where, event)
-    return fields | _told(where, event) | _listed(event, to)
+    return fields | _event_fields(where, event) | _listed(event, to)
 
 
 def _of_log(where: str, fields: dict[str, Any], entry: Function) -> dict[str, Any]:
     """Returns the fields of a log entry: its event, with its group or its list of destinations."""
     event = entry["entry"]
     _check(where, event)
-    fields |= _told(where, event)
+    fields |= _event_fields(where, event)
     if entry["group"]:
         fields["group"] = named(entry["group"])
     elif event["event"] == "multicast":
@@ -184,7 +184,7 @@ def _check(where: str, event: Any) -> None:
         _refuse(where, f"a record of VSProperties, with {', '.join(sorted(missing))}", event)
 
 
-def _told(where: str, event: Function) -> dict[str, Any]:
+def _event_fields(where: str, event: Function) -> dict[str, Any]:
     """Returns the fields of an event without its process and group."""
     fields = {"event": event["event"]}
     match event["event"]:
@@ -194,8 +194,12 @@ def _told(where: str, event: Function) -> dict[str, Any]:
             extra = {} if event["primitive"] == CBCAST else {"primitive": event["primitive"]}
             return {**fields, "message": _message(where, event["message"]), **extra}
         case "deliver":
-            told = [named(sender) for sender in event["sender"]]
-            return {**fields, "message": _message(where, event["message"]), **({"sender": told[0]} if told else {})}
+            senders = [named(sender) for sender in event["sender"]]
+            return {
+                **fields,
+                "message": _message(where, event["message"]),
+                **({"sender": senders[0]} if senders else {}),
+            }
         case "safe":
             return {**fields, "message": _message(where, event["message"])}
         case "state":
@@ -220,5 +224,5 @@ def _view(where: str, view: Any) -> dict[str, Any]:
     return {"id": view["id"], "members": [named(member) for member in view["members"]]}
 
 
-def _refuse(where: str, expected: str, came: object) -> NoReturn:
-    raise InputError(f"{where}: expected {expected}, came {repr(came)[:100]}; use a module over VSProperties")
+def _refuse(where: str, expected: str, found: object) -> NoReturn:
+    raise InputError(f"{where}: {repr(found)[:100]} is not {expected}: use a module that extends VSProperties")

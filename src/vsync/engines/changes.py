@@ -23,25 +23,25 @@ BOUNDS: Final = "spent"
 """The variable with which some models limit their environment. It is not part of the system, and is left out."""
 
 
-def changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
+def describe_changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> list[str]:
     """Returns a phrase for each change from `before` to `after`, events of processes first."""
     differing = [name for name in after if before.get(name) != after[name] and name != BOUNDS]
     seen = [name for name in ("log", "history") if name in differing][:1]
-    phrases = [phrase for name in seen for phrase in _changed(name, before[name], after[name])]
-    told = {"log", "history", "net", *(["crashed"] if any(each.endswith(" crashes") for each in phrases) else [])}
-    for name in (*(name for name in differing if name not in told), *({"net"} & set(differing))):
-        phrases += _changed(name, before[name], after[name])
+    phrases = [phrase for name in seen for phrase in _changes(name, before[name], after[name])]
+    described = {"log", "history", "net", *(["crashed"] if any(each.endswith(" crashes") for each in phrases) else [])}
+    for name in (*(name for name in differing if name not in described), *({"net"} & set(differing))):
+        phrases += _changes(name, before[name], after[name])
     return phrases
 
 
-def at_first(state: Mapping[str, Any]) -> list[str]:
+def describe_initial(state: Mapping[str, Any]) -> list[str]:
     """Returns a phrase for each variable of an initial state that is not empty."""
     phrases = []
     for name, value in state.items():
         if name == "history" and "log" in state:
             continue
         if name in ("history", "log") and isinstance(value, Function):
-            phrases += [phrase for process in value for phrase in _seen(process, (), value[process])]
+            phrases += [phrase for process in value for phrase in _new_events(process, (), value[process])]
         elif not _is_empty(value):
             phrases.append(f"{name} = {_of_all(value)}")
     return phrases
@@ -50,25 +50,25 @@ def at_first(state: Mapping[str, Any]) -> list[str]:
 # ------------------------------------------------------------------------------------------------- one variable
 
 
-def _changed(name: str, before: Any, after: Any) -> Iterator[str]:
+def _changes(name: str, before: Any, after: Any) -> Iterator[str]:
     """Yields the changes of one variable, or of one part of it."""
     if _same_function(before, after):
         for key in after:
             if before[key] == after[key]:
                 continue
             if name in ("history", "log"):
-                yield from _seen(key, before[key], after[key])
+                yield from _new_events(key, before[key], after[key])
             elif name == "net" and isinstance(after[key], Function):
                 for to in after[key]:
-                    yield from _sent(key, to, before[key][to], after[key][to])
+                    yield from _packet_changes(key, to, before[key][to], after[key][to])
             else:
-                yield from _changed(f"{name}[{said(key)}]", before[key], after[key])
+                yield from _changes(f"{name}[{describe(key)}]", before[key], after[key])
     elif isinstance(before, frozenset) and isinstance(after, frozenset) and before and after:
         yield from _more_and_less(name, _sorted(after - before), _sorted(before - after))
     elif isinstance(before, tuple) and isinstance(after, tuple) and before and after[: len(before)] == before:
         yield from _more_and_less(name, after[len(before) :], ())
     else:
-        yield f"{name} = {said(after)}"
+        yield f"{name} = {describe(after)}"
 
 
 def _same_function(before: Any, after: Any) -> bool:
@@ -79,7 +79,7 @@ def _same_function(before: Any, after: Any) -> bool:
 
 def _more_and_less(name: str, more: Sequence[Any], less: Sequence[Any]) -> Iterator[str]:
     """Yields the elements that a collection gains, loses and updates. Updated ones keep their description."""
-    new, old = ([said(each) for each in values] for values in (more, less))
+    new, old = ([describe(each) for each in values] for values in (more, less))
     for verb, words in (
         ("gains", [word for word in new if word not in old]),
         ("loses", [word for word in old if word not in new]),
@@ -89,41 +89,41 @@ def _more_and_less(name: str, more: Sequence[Any], less: Sequence[Any]) -> Itera
             yield f"{name} {verb} {', '.join(words)}"
 
 
-def _seen(process: Any, before: Any, after: Any) -> Iterator[str]:
+def _new_events(process: Any, before: Any, after: Any) -> Iterator[str]:
     """Yields the new events in the history of a process."""
     for event in after[len(before) :]:
         entry = event["entry"] if isinstance(event, Function) and "entry" in event else event
-        group = f" of {said(event['group'])}" if entry is not event and event["group"] else ""
+        group = f" of {describe(event['group'])}" if entry is not event and event["group"] else ""
         match entry["event"]:
             case "install":
-                what = f"installs {said(entry['view'])}{group}"
+                what = f"installs {describe(entry['view'])}{group}"
             case "multicast" | "deliver" | "safe" as kind:
-                verb = {"multicast": "multicasts", "deliver": "delivers", "safe": "is told to be safe:"}[kind]
+                verb = {"multicast": "multicasts", "deliver": "delivers", "safe": "is told that this is stable:"}[kind]
                 what = f"{verb} {_message(entry['message'])}"
             case "crash":
                 what = "crashes"
             case "leave":
                 what = f"leaves{group}"
             case other:
-                what = f"sees {other}: {said(entry['state'])}"
-        yield f"{said(process)} {what}"
+                what = f"sees {other}: {describe(entry['state'])}"
+        yield f"{describe(process)} {what}"
 
 
-def _sent(sender: Any, to: Any, before: Any, after: Any) -> Iterator[str]:
+def _packet_changes(sender: Any, to: Any, before: Any, after: Any) -> Iterator[str]:
     """Yields the packets that are new in a channel, and those that are gone."""
     if not isinstance(before, tuple | frozenset) or not isinstance(after, tuple | frozenset):
-        yield from _changed(f"net[{said(sender)}][{said(to)}]", before, after)
+        yield from _changes(f"net[{describe(sender)}][{describe(to)}]", before, after)
         return
     more, less = Counter(after), Counter(before)
     for packets, gone in ((more - less, ""), (less - more, " gone")):
         for packet in packets.elements():
-            yield f"{said(sender)} -> {said(to)}: {said(packet)}{gone}"
+            yield f"{describe(sender)} -> {describe(to)}: {describe(packet)}{gone}"
 
 
 # ------------------------------------------------------------------------------------------------------- values
 
 
-def said(value: Any) -> str:
+def describe(value: Any) -> str:
     """Returns a short description of a value."""
     if isinstance(value, bool):
         return "true" if value else "false"
@@ -140,33 +140,35 @@ def _record(value: Function) -> str:
     """Returns a description of a record or function: as a view, message or packet if it is one, else by its fields."""
     people = value.get("sites") or value.get("members")
     if "id" in value and "members" in value and isinstance(value["id"], int):
-        return f"view {value['id']} ({' '.join(map(said, people or ()))})" if value["id"] else "no view"
+        return f"view {value['id']} ({' '.join(map(describe, people or ()))})" if value["id"] else "no view"
     if isinstance(value.get("id"), tuple) and len(value["id"]) == 2:
         return _message(value["id"])
-    fields = {key: said(part) for key, part in value.items() if not _is_empty(part)}
+    fields = {key: describe(part) for key, part in value.items() if not _is_empty(part)}
     kind = fields.pop("type", "")
-    inside = ", ".join(part if part.startswith(f"{key} ") else f"{said(key)} {part}" for key, part in fields.items())
+    inside = ", ".join(
+        part if part.startswith(f"{key} ") else f"{describe(key)} {part}" for key, part in fields.items()
+    )
     return " ".join(filter(None, (kind, f"[{inside}]" if inside or not kind else "")))
 
 
 def _message(message: Any) -> str:
     """Returns the name of a message as in a trace."""
-    return "-".join(map(said, message)) if isinstance(message, tuple) else said(message)
+    return "-".join(map(describe, message)) if isinstance(message, tuple) else describe(message)
 
 
 def _listed(values: Sequence[Any]) -> str:
-    return ", ".join(map(said, values))
+    return ", ".join(map(describe, values))
 
 
 def _sorted(values: frozenset[Any]) -> list[Any]:
-    return sorted(values, key=said)
+    return sorted(values, key=describe)
 
 
 def _of_all(value: Any) -> str:
     """Returns a description of a value; if a function has the same value everywhere, that is written once."""
     if isinstance(value, Function) and len(set(value.values())) == 1 and len(value) > 1:
         return f"{_of_all(next(iter(value.values()))).removesuffix(' for each')} for each"
-    return said(value)
+    return describe(value)
 
 
 def _is_empty(value: Any) -> bool:

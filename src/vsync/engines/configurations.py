@@ -52,7 +52,7 @@ def specified_by(config: Path) -> str:
     for section in ("SPECIFICATION", "NEXT"):
         if section in named:
             return named[section]
-    raise InputError(f"expected SPECIFICATION, or INIT and NEXT, in {config.name}, came neither: add it")
+    raise InputError(f"{config.name} names no specification: add SPECIFICATION, or INIT and NEXT")
 
 
 def constants_of(config: Path) -> str:
@@ -77,9 +77,7 @@ def _text(config: Path) -> str:
     try:
         return config.read_text(encoding="utf-8", errors="replace")
     except OSError as error:
-        raise InputError(
-            f"expected a TLC configuration at {config}, came: {error.strerror}: correct the name"
-        ) from error
+        raise InputError(f"cannot read the TLC configuration {config} ({error.strerror}): correct the name") from error
 
 
 def _words(text: str) -> Iterator[tuple[str, str | None, tuple[int, int]]]:

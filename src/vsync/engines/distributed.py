@@ -29,7 +29,7 @@ import attrs
 
 from vsync.engines.configurations import read_config
 from vsync.engines.tlc import Progress, TlcResult, TlcRun, run_class, run_tlc, scratch_for
-from vsync.engines.tlc_output import Done, judge, not_understood, progress_in
+from vsync.engines.tlc_output import Done, not_understood, progress_in, result_of
 from vsync.errors import EngineError
 from vsync.jobs.interrupts import ended_by_signals
 
@@ -87,7 +87,7 @@ def run_distributed(
         if _NULL_POINTER not in done.stdout + done.stderr:
             break
     if _BEHAVIOUR not in done.stdout:
-        return judge(done, listed, workers, time.monotonic() - began)
+        return result_of(done, listed, workers, time.monotonic() - began)
     named = run_tlc(
         module,
         config,
@@ -100,7 +100,7 @@ def run_distributed(
     )
     if not named.verdict.violated:
         raise EngineError(
-            f"expected both modes of TLC to agree on {module.stem}, but the distributed one finds a violation, and the "
+            f"the two modes of TLC disagree on {module.stem}: the distributed one finds a violation, and the "
             f"ordinary one says: {named.verdict}; report this"
         )
     return attrs.evolve(named, workers=workers, seconds=time.monotonic() - began)
@@ -117,9 +117,9 @@ class _Cluster:
         self.workers = workers
         self.on_progress = on_progress
         self.began = time.monotonic()
-        self.over = threading.Event()
+        self.finished = threading.Event()
         self.working: list[Future[Done]] = []
-        self.decided = False  # whether the server has told its verdict: then it turns away workers that come late
+        self.decided = False  # whether the server has printed its verdict; then it rejects late workers
         self.lost: Future[Done] | None = None
         self.properties = {
             "java.rmi.server.hostname": ADDRESS,
@@ -144,7 +144,7 @@ class _Cluster:
                 if _READY in text:
                     self.working = [pool.submit(self._work, number) for number in range(1, self.workers + 1)]
                 self.decided = self.decided or _BEHAVIOUR in text or _SUCCESS in text
-                self._look_after()
+                self._check_workers()
                 if self.on_progress is not None:
                     for progress in progress_in(text, time.monotonic() - self.began):
                         self.on_progress(progress)
@@ -152,19 +152,21 @@ class _Cluster:
             try:
                 return run_class(self.run, self.scratch, arguments, read, properties=self.properties)
             finally:
-                self.over.set()
+                self.finished.set()
 
     def _work(self, number: int) -> Done:
         """Run one worker until the server stops it or ends."""
         directory = self.scratch / f"worker{number}"
         directory.mkdir()
-        worker = attrs.evolve(self.run, stop=self.over)
+        worker = attrs.evolve(self.run, stop=self.finished)
         return run_class(worker, directory, (WORKER, ADDRESS), properties=self.properties)
 
-    def _look_after(self) -> None:
+    def _check_workers(self) -> None:
         """Raise EngineError if a worker had ended before this output of the server, and that has no verdict."""
         if self.lost is not None and not self.decided:
-            raise EngineError(not_understood("a worker of TLC", self.lost.result(), "its end before the work was done"))
+            raise EngineError(
+                not_understood("a worker of TLC", self.lost.result(), "it ended before the work was done")
+            )
         ended = (worker for worker in self.working if worker.done())
         self.lost = next((worker for worker in ended if "work completed" not in worker.result().stdout), None)
 

@@ -59,8 +59,7 @@ def disk_needed() -> Iterator[None]:
         yield
     except OSError as error:
         raise EngineError(
-            f"expected a temporary directory that can be written to, came: {error}; "
-            "free some space there, or point TMPDIR to another disk"
+            f"cannot write to the temporary directory ({error}): free some space there, or point TMPDIR to another disk"
         ) from error
 
 
@@ -117,7 +116,7 @@ def _start(
             creationflags=_OWN_GROUP,
         )
     except OSError as error:
-        raise EngineError(f"expected {run.program} at {command[0]}, came: {error}; install another one") from error
+        raise EngineError(f"cannot start {run.program} at {command[0]} ({error}): install another one") from error
 
 
 def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read: Callable[[str], None]) -> int:
@@ -134,7 +133,7 @@ def _wait(process: "subprocess.Popen[bytes]", run: EngineRun, stdout: Path, read
                 raise EngineStopped(f"{run.engine} was stopped while it checked {run.subject}")
             if run.deadline is not None and time.monotonic() > run.deadline:
                 raise EngineTimeout(
-                    f"expected {run.subject} to be done in time, but it was still running: "
+                    f"the check of {run.subject} was still running at its time limit: "
                     "allow more time, or check a smaller model"
                 )
             with contextlib.suppress(subprocess.TimeoutExpired):

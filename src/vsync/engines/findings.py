@@ -2,8 +2,6 @@
 
 Each state is described by the action that led to it, with its arguments, and by what changed. `vsync.engines.steps`
 finds the actions, and `vsync.engines.changes` describes the changes.
-
-Spec: any.
 """
 
 from collections.abc import Iterator, Sequence
@@ -13,7 +11,7 @@ from typing import Any
 import attrs
 
 from vsync.engines.behaviours import Behaviour, write_trace
-from vsync.engines.changes import at_first, changed
+from vsync.engines.changes import describe_changes, describe_initial
 from vsync.engines.models import ModelResult
 from vsync.engines.steps import steps_taken
 from vsync.engines.values import read_state
@@ -37,16 +35,16 @@ def found(result: ModelResult) -> bool:
     return result.tlc is not None and bool(result.tlc.counterexample)
 
 
-def retold(result: ModelResult, *, library: Sequence[Path] = ()) -> tuple[Step, ...]:
+def described_steps(result: ModelResult, *, library: Sequence[Path] = ()) -> tuple[Step, ...]:
     """Returns the counterexample of a model, state by state.
 
     `library` names directories of modules, as for `run_models`. Raises InputError for a state that cannot be read.
     """
-    assert result.tlc is not None, "only what has been judged has a counterexample"
+    assert result.tlc is not None, "only a finished run has a counterexample"
     states = [read_state(state.text) for state in result.tlc.counterexample]
     actions = steps_taken(result.model.module, result.model.config, result.tlc.counterexample, library=library)
-    first = Step(state=1, action=FIRST, changes=tuple(at_first(states[0])))
-    return (first, *_steps(states, actions), *_at_last(result.tlc.loops_to, len(states)))
+    first = Step(state=1, action=FIRST, changes=tuple(describe_initial(states[0])))
+    return (first, *_steps(states, actions), *_loop_step(result.tlc.loops_to, len(states)))
 
 
 def write_counterexample(result: ModelResult, directory: Path, *, library: Sequence[Path] = ()) -> tuple[Path, ...]:
@@ -55,38 +53,41 @@ def write_counterexample(result: ModelResult, directory: Path, *, library: Seque
     The `.txt` file describes it state by state. The `.jsonl` file is a trace of the processes' events for `vsync show`;
     it is left out if the model has no histories. Raises InputError if the directory cannot be written.
     """
-    assert result.tlc is not None, "only what has been judged has a counterexample"
-    told = directory / f"{result.model.name}.txt"
+    assert result.tlc is not None, "only a finished run has a counterexample"
+    description = directory / f"{result.model.name}.txt"
     states = tuple(read_state(state.text) for state in result.tlc.counterexample)
     behaviour = Behaviour(variables=tuple(states[0]), states=states)
-    steps = retold(result, library=library)
+    steps = described_steps(result, library=library)
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        told.write_text("".join(_written(result, steps)), encoding="utf-8")
-        if not behaviour.tells_what_processes_see:
-            return (told,)
-        trace = told.with_suffix(".jsonl")
+        description.write_text("".join(_written(result, steps)), encoding="utf-8")
+        if not behaviour.has_histories:
+            return (description,)
+        trace = description.with_suffix(".jsonl")
         write_trace(behaviour, trace, source=f"TLC, {result.model.name}, {result.tlc.violated}")
     except OSError as error:
-        raise InputError(f"expected to write counterexamples into {directory}, came: {error}; name another") from error
-    return (told, trace)
+        raise InputError(f"cannot write counterexamples into {directory} ({error}): name another directory") from error
+    return (description, trace)
 
 
 def _steps(states: Sequence[dict[str, Any]], actions: Sequence[str]) -> Iterator[Step]:
     for place, action in enumerate(actions, 1):
-        changes = changed(states[place - 1], states[place])
+        changes = describe_changes(states[place - 1], states[place])
         yield Step(state=place + 1, action=action, changes=tuple(changes) or ("nothing changes",))
 
 
-def _at_last(loops_to: int | None, states: int) -> Iterator[Step]:
-    """Yields the last step of an infinite counterexample: how it goes on for ever."""
+def _loop_step(loops_to: int | None, states: int) -> Iterator[Step]:
+    """Yields the last step of an infinite counterexample: how it continues forever."""
     if loops_to is not None:
         how = "nothing happens any more" if loops_to == states else f"the same again from state {loops_to} on"
         yield Step(state=states + 1, action="for ever", changes=(how,))
 
 
 def _written(result: ModelResult, steps: Sequence[Step]) -> Iterator[str]:
-    assert result.tlc is not None, "only what has been judged has a counterexample"
+    assert result.tlc is not None, "only a finished run has a counterexample"
     yield f"{result.model.name} violates {result.tlc.violated}: {result.model.note}\n"
     for step in steps:
         yield f"\n{step.state}  {step.action}\n" + "".join(f"     {change}\n" for change in step.changes)
+
+
+retold = described_steps  # TEMPORARY

@@ -34,7 +34,7 @@ def read_itf(content: bytes, *, name: str) -> Behaviour:
     try:
         trace = json.loads(content, parse_constant=_no_number, object_pairs_hook=_object)
     except (ValueError, RecursionError) as error:
-        raise InputError(f"{name}: expected JSON, came: {error}; use a file that Apalache wrote") from error
+        raise InputError(f"{name}: not valid JSON ({error}): use a file that Apalache wrote") from error
     if not isinstance(trace, dict):
         _refuse(name, "an object", trace)
     variables, constants = _names(trace, "vars", name), _names({"params": []} | trace, "params", name)
@@ -60,13 +60,13 @@ def _names(trace: dict[str, Any], key: str, where: str) -> list[str]:
 # ---------------------------------------------------------------------------------------------------- values
 
 
-def _state(where: str, variables: list[str], passed_over: set[str], state: object) -> dict[str, Any]:
+def _state(where: str, variables: list[str], ignored: set[str], state: object) -> dict[str, Any]:
     if not isinstance(state, dict):
         _refuse(where, "an object", state)
-    given = state.keys() - passed_over
+    given = state.keys() - ignored
     if given != set(variables):
-        odd = sorted(given ^ set(variables))
-        raise InputError(f"{where}: expected a value for each of vars and for nothing else; look at {', '.join(odd)}")
+        differing = sorted(given ^ set(variables))
+        raise InputError(f"{where}: the state and the list vars disagree about {', '.join(differing)}")
     return {variable: _value(f"{where}: {variable}", state[variable]) for variable in variables}
 
 
@@ -123,8 +123,10 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _no_number(word: str) -> NoReturn:
-    raise ValueError(f"{word}, which is no number of JSON")
+    raise ValueError(f"{word}, which is not a JSON number")
 
 
-def _refuse(where: str, expected: str, came: object) -> NoReturn:
-    raise InputError(f"{where}: expected {expected}, came {repr(came)[:100]}; use a file that Apalache wrote")
+def _refuse(where: str, expected: str, found: object) -> NoReturn:
+    raise InputError(
+        f"{where}: the format requires {expected} here, not {repr(found)[:100]}: use a file that Apalache wrote"
+    )

@@ -10,7 +10,7 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     verdict = "holds"                # holds, violated
     states = 12345                   # distinct states, pinned; only where the verdict is "holds"
     depth = 23                       # depth of the state graph, pinned likewise
-    reaches = ["SometimesJoinedInv"] # what must come about in some run: see `vsync.engines.reached`
+    reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.engines.reached`
     verify = true                    # whether `vsync verify` runs it; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
     note = "3 processes, 1 crash"    # the bounds, in words
@@ -173,11 +173,11 @@ def load_models(path: Path) -> tuple[Model, ...]:
         return _load(path, path.parent)
     lists = sorted(path.rglob(LIST), key=lambda file: (file.parent.name, file))
     if not lists:
-        raise InputError(f"expected a {LIST} in {path}, or in a folder of it, came none; name another directory")
+        raise InputError(f"there is no {LIST} in {path} or below it: name another directory")
     models = tuple(model for file in lists for model in _load(file, path))
     twice = [name for name, count in Counter(model.name for model in models).items() if count > 1]
     if twice:
-        raise InputError(f"expected each model once in {path}, came {twice[0]} twice; rename one of them")
+        raise InputError(f"the model {twice[0]} appears twice in {path}: rename one of them")
     return models
 
 
@@ -186,9 +186,9 @@ def _load(path: Path, directory: Path) -> tuple[Model, ...]:
     try:
         tables = tomllib.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
-        raise InputError(f"expected the list of models at {path}, came: {error}; correct the name") from error
+        raise InputError(f"cannot read the list of models {path} ({error}): correct the name") from error
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise InputError(f"expected TOML in {path}, came: {error}; correct the file") from error
+        raise InputError(f"{path} is not valid TOML: {error}") from error
     return tuple(_model(path.parent, directory, name, table) for name, table in tables.items())
 
 
@@ -205,19 +205,19 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
         if name not in known:
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5)
             hint = f"did you mean {' or '.join(near)}?" if near else f"there are {', '.join(known)}"
-            raise InputError(f"expected the name of a model or of a module it checks, came {name!r}; {hint}")
+            raise InputError(f"unknown model or module {name!r}: {hint}")
     if tier is not None and tier not in TIERS:
-        raise InputError(f"expected a tier, {_one_of(TIERS)}, came {tier!r}")
-    in_time = [model for model in models if tier != "quick" or model.tier == "quick"]
+        raise InputError(f"unknown tier {tier!r}: choose {_one_of(TIERS)}")
+    in_tier = [model for model in models if tier != "quick" or model.tier == "quick"]
     if not wanted:
-        return tuple(in_time)
+        return tuple(in_tier)
     for name in wanted:
-        if not any(name in (model.name, model.checks) for model in in_time) and name not in {m.name for m in models}:
-            raise InputError(f"expected quick models of {name}, came longer ones only: type vsync models {name} --full")
-    return tuple(model for model in models if model.name in wanted or (model in in_time and model.checks in wanted))
+        if not any(name in (model.name, model.checks) for model in in_tier) and name not in {m.name for m in models}:
+            raise InputError(f"{name} has no quick models: run vsync models {name} --full")
+    return tuple(model for model in models if model.name in wanted or (model in in_tier and model.checks in wanted))
 
 
-def most_telling(models: Sequence[Model]) -> tuple[Model, ...]:
+def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
     """Returns the models that `vsync verify` runs; if no model has the key `verify`, the quick ones."""
     return tuple(model for model in models if model.verify) or select(models, tier="quick")
 
@@ -235,11 +235,11 @@ _REQUIRED = ("checks", "kind", "tier", "verdict", "note")
 def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
     """Returns the model of one table, or raises InputError."""
     if not isinstance(table, dict):
-        raise InputError(f"expected only tables in models.toml, came the key {name}; put it into a table")
+        raise InputError(f"the key {name} is outside the tables of models.toml: put it into a table")
     _check_keys(name, table)
     for key, allowed in (("kind", KINDS), ("tier", TIERS), ("verdict", VERDICTS)):
         if table[key] not in allowed:
-            raise InputError(f"{name}: expected {key} to be {_one_of(allowed)}, came {table[key]!r}; correct it")
+            raise InputError(f"{name}: unknown {key} {table[key]!r}: choose {_one_of(allowed)}")
     model = Model(
         name=name,
         module=_module(f"{table.get('module', name)}.tla", beside, directory),
@@ -275,15 +275,15 @@ def _check_keys(name: str, table: dict[str, Any]) -> None:
     for key, value in table.items():
         if key not in _TYPES:
             near = difflib.get_close_matches(key, _TYPES, n=1) or sorted(_TYPES)
-            raise InputError(f"{name}: expected no key {key!r}; did you mean {_one_of(near)}?")
+            raise InputError(f"{name}: unknown key {key!r}: did you mean {_one_of(near)}?")
         if not isinstance(value, _TYPES[key]) or (isinstance(value, bool) and _TYPES[key] != (bool,)):
             wanted = _one_of([kind.__name__ for kind in _TYPES[key]])
-            raise InputError(f"{name}: expected {key} to be of type {wanted}, came {value!r}; correct it")
+            raise InputError(f"{name}: {key} is {value!r}, but must be of type {wanted}")
         if isinstance(value, int | float) and not isinstance(value, bool) and value <= 0:
-            raise InputError(f"{name}: expected {key} above 0, came {value!r}; correct it or leave it out")
+            raise InputError(f"{name}: {key} is {value!r}, but must be above 0: correct it or leave it out")
     for key in _REQUIRED:
         if table.get(key, "") == "":
-            raise InputError(f"{name}: expected the key {key}, but it is missing or empty; add it")
+            raise InputError(f"{name}: the key {key} is missing or empty: add it")
 
 
 def _check_files(model: Model) -> None:
@@ -293,35 +293,35 @@ def _check_files(model: Model) -> None:
         (model.module, "add it or set `module`"),
     ):
         if not path.is_file():
-            raise InputError(f"{model.name}: expected {path.name} beside models.toml, but it is missing; {remedy}")
+            raise InputError(f"{model.name}: there is no {path.name} beside models.toml: {remedy}")
 
 
 def _check_reaches(model: Model) -> None:
     """Raises InputError if `reaches` lists anything but names of formulas, or stands where TLC stops early."""
     for name in model.reaches:
         if not isinstance(name, str) or kind_of(name) is None:
-            raise InputError(f"{model.name}: expected names in `reaches` that end with Inv or Step, came {name!r}")
+            raise InputError(f"{model.name}: {name!r} in `reaches` must end with Inv or Step")
     if model.reaches and model.verdict != "holds":
-        raise InputError(f"{model.name}: expected `reaches` only where the verdict is 'holds'; remove it")
+        raise InputError(f"{model.name}: `reaches` is allowed only where the verdict is 'holds': remove it")
 
 
 def _check_verdict(model: Model) -> None:
     """Raises InputError if kind, verdict, `by` and the pinned counts contradict each other."""
     must_fail = model.kind in ("planted bug", "reached")
     if must_fail and model.verdict != "violated":
-        raise InputError(f"{model.name}: expected a {model.kind} to have the verdict 'violated'; correct one of them")
+        raise InputError(f"{model.name}: a model of the kind {model.kind} must have the verdict 'violated'")
     if model.verdict == "holds":
         if model.by is not None:
-            raise InputError(f"{model.name}: expected no `by` where the verdict is 'holds'; remove one of them")
+            raise InputError(f"{model.name}: `by` is not allowed where the verdict is 'holds': remove one of them")
         return
     if model.states is not None or model.depth is not None:
-        raise InputError(f"{model.name}: expected states and depth only where the verdict is 'holds'; remove them")
+        raise InputError(f"{model.name}: states and depth are allowed only where the verdict is 'holds'")
     listed = read_config(model.config)
     nameable = (*listed.invariants, *listed.properties, *([DEADLOCK] if model.deadlock else []))
     if model.by not in nameable:
         raise InputError(
-            f"{model.name}: expected `by` to name what {model.config.name} checks, "
-            f"which is {', '.join(nameable) or 'nothing'}, came {model.by!r}; correct one of them"
+            f"{model.name}: `by` is {model.by!r}, but {model.config.name} checks "
+            f"{', '.join(nameable) or 'nothing'}: correct one of them"
         )
 
 
@@ -352,12 +352,12 @@ def run_models(
     find_jar()
     cores = max(1, cores or os.cpu_count() or 1)
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library))
-    far = {model.name for model in models if distributed and can_be_distributed(model.config)}
+    remote = {model.name for model in models if distributed and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: -(model.seconds or 0))
     results: dict[str, ModelResult] = {}
     with ended_by_signals():
         for model in longest_first:
-            if model.name in far:
+            if model.name in remote:
                 results[model.name] = runner.run(model, max(cores, WORKERS_MIN), distributed=True)
             elif model.runs_alone:
                 results[model.name] = runner.run(model, cores)
@@ -374,32 +374,32 @@ def run_models(
     return [results[model.name] for model in models]
 
 
-def judge_model(model: Model, tlc: TlcResult) -> tuple[str, ...]:
+def differences_from(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from what `model` expects; empty if it does not."""
     if model.verdict == "violated":
-        return _judge_violation(model, tlc)
+        return _violation_differences(model, tlc)
     if tlc.verdict is not Verdict.HOLDS:
         found = f" ({_names(tlc)})" if tlc.verdict.violated and tlc.verdict is not Verdict.DEADLOCK else ""
-        return (f"expected holds, came {tlc.verdict.value}{found}: {tlc.message}",)
+        return (f"it should hold, but TLC reports {tlc.verdict.value}{found}: {tlc.message}",)
     reasons = []
     if model.states is not None and tlc.distinct != model.states:
-        reasons.append(f"expected {model.states} distinct states, came {tlc.distinct}")
+        reasons.append(f"TLC found {tlc.distinct} distinct states, but {model.states} are pinned")
     if model.depth is not None and tlc.workers == 1 and tlc.depth != model.depth:
-        reasons.append(f"expected depth {model.depth}, came {tlc.depth}")
+        reasons.append(f"TLC reached depth {tlc.depth}, but {model.depth} is pinned")
     missed = [name for name in model.reaches if name not in reached_in(tlc.printed)]
-    reasons += [f"expected a case in which {name} is false, came none: the model does not reach it" for name in missed]
+    reasons += [f"{name} is never false: the model does not reach that case" for name in missed]
     return tuple(reasons)
 
 
-def _judge_violation(model: Model, tlc: TlcResult) -> tuple[str, ...]:
+def _violation_differences(model: Model, tlc: TlcResult) -> tuple[str, ...]:
     """Returns how `tlc` differs from the violation that `model` expects."""
     if tlc.verdict is Verdict.HOLDS:
         what = {"planted bug": "the planted bug was not found", "reached": "the case was not reached"}
-        return (f"expected a violation of {model.by}, came holds: {what.get(model.kind, 'nothing was violated')}",)
+        return (f"{model.by} should be violated, but holds: {what.get(model.kind, 'nothing was violated')}",)
     if not tlc.verdict.violated:
-        return (f"expected a violation of {model.by}, came {tlc.verdict.value}: {tlc.message}",)
+        return (f"{model.by} should be violated, but TLC reports {tlc.verdict.value}: {tlc.message}",)
     if tlc.violated != model.by:
-        return (f"expected a violation of {model.by}, came one of {_names(tlc)}",)
+        return (f"{model.by} should be violated, but TLC reports a violation of {_names(tlc)}",)
     return ()
 
 
@@ -416,13 +416,13 @@ class _Runner:
     stop: threading.Event = attrs.field(factory=threading.Event)
     lock: threading.Lock = attrs.field(factory=threading.Lock)
 
-    def tell(self, event: ModelEvent) -> None:
+    def report(self, event: ModelEvent) -> None:
         with self.lock:
             self.on_event(event)
 
     def run(self, model: Model, workers: int, *, distributed: bool = False) -> ModelResult:
         """Checks one model. If TLC fails, the result has the reason, unless TLC was stopped on purpose."""
-        self.tell(ModelStarted(model=model, workers=workers))
+        self.report(ModelStarted(model=model, workers=workers))
         tlc: TlcResult | None = None
         try:
             alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches)
@@ -433,23 +433,23 @@ class _Runner:
                 workers=workers,
                 deadlock=model.deadlock,
                 heap_mb=model.heap_mb,
-                on_progress=lambda progress: self.tell(ModelProgressed(model=model, progress=progress)),
+                on_progress=lambda progress: self.report(ModelProgressed(model=model, progress=progress)),
                 library=self.library,
                 stop=self.stop,
                 brief=model.brief,
             )
             # what a distributed run prints stays with its workers
-            reasons = judge_model(attrs.evolve(model, reaches=()) if distributed else model, tlc)
+            reasons = differences_from(attrs.evolve(model, reaches=()) if distributed else model, tlc)
         except (EngineError, InputError) as error:
             if self.stop.is_set():
                 raise
             reasons = (str(error),)
         result = ModelResult(model=model, tlc=tlc, reasons=reasons, distributed=distributed)
-        self.tell(ModelFinished(result=result))
+        self.report(ModelFinished(result=result))
         return result
 
 
-# ---------------------------------------------------------------------------------------- telling the results
+# ---------------------------------------------------------------------------------------reporting the results
 
 
 def results_table(results: Sequence[ModelResult]) -> Table:
@@ -464,7 +464,7 @@ def results_table(results: Sequence[ModelResult]) -> Table:
             model.name,
             model.checks,
             model.kind,
-            _said(result),
+            _summary(result),
             model.note,
             "" if tlc is None or tlc.distinct is None else f"{tlc.distinct}",
             "" if tlc is None or tlc.depth is None else f"{tlc.depth}",
@@ -504,10 +504,13 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
     ]
 
 
-def _said(result: ModelResult) -> str:
+def _summary(result: ModelResult) -> str:
     """Returns TLC's verdict in a few words."""
     if result.tlc is None:
         return "failed"
     if result.tlc.violated:
         return f"violates {escape(result.tlc.violated)}"
     return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")
+
+
+most_telling = models_to_verify  # TEMPORARY

@@ -49,7 +49,7 @@ def _update(path: Path, results: Sequence[ModelResult]) -> list[str]:
             lines = _with_pins(lines, result.model.name, pins)
     new = "".join(lines)
     if _read(new) != expected:
-        raise EngineError(f"expected plain `key = value` lines in {path.name}, came others; pin by hand")
+        raise EngineError(f"{path.name} has lines that are not plain `key = value`: pin the counts by hand")
     if changed:
         _replace(path, new)
     return changed
@@ -134,17 +134,17 @@ def _replace(path: Path, text: str) -> None:
     try:
         with tempfile.NamedTemporaryFile(
             "w", encoding="utf-8", newline="", dir=path.parent, prefix=f".{path.name}.", delete=False
-        ) as aside:
+        ) as partial:
             try:
-                aside.write(text)
-                aside.flush()
-                os.fsync(aside.fileno())
-                os.chmod(aside.name, path.stat().st_mode & 0o7777)
-                aside.close()  # on Windows, an open file cannot replace another one
-                os.replace(aside.name, path)
+                partial.write(text)
+                partial.flush()
+                os.fsync(partial.fileno())
+                os.chmod(partial.name, path.stat().st_mode & 0o7777)
+                partial.close()  # on Windows, an open file cannot replace another one
+                os.replace(partial.name, path)
             except BaseException:
-                aside.close()
-                os.unlink(aside.name)
+                partial.close()
+                os.unlink(partial.name)
                 raise
     except OSError as error:
-        raise EngineError(f"expected to write {path}, came: {error}; make its directory writable") from error
+        raise EngineError(f"cannot write {path} ({error}): make its directory writable") from error

@@ -1,11 +1,11 @@
-"""Judges the protocol events of traces: TLC replays the recorded steps on the specification.
+"""Checks the protocol events of traces: TLC replays the recorded steps on the specification.
 
-Each Trace module of the specification judges the steps of one protocol: ``TraceSiteViews`` agreement on views,
+Each Trace module of the specification checks the steps of one protocol: ``TraceSiteViews`` agreement on views,
 ``TraceGbcast`` multicasts of sites, ``TraceCbcast`` multicasts of processes, ``TraceGroups`` process groups,
 ``TraceStateTransfer`` state transfer, ``TraceLink`` links, and ``TraceFailureDetector`` failure detectors. The package
-``recorded`` has a writer for each, which turns steps into TLA+. One run of TLC judges many traces. A trace is accepted
-if the specification allows each step with its arguments, and the step gives the variables their recorded values. For
-rejected traces, a second run of TLC finds the first forbidden line and the variables that differ.
+``recorded`` has a writer for each, which turns steps into TLA+. One run of TLC checkers many traces. A trace is
+accepted if the specification allows each step with its arguments, and the step gives the variables their recorded
+values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ.
 
 Spec: TraceCbcast, TraceFailureDetector, TraceGbcast, TraceGroups, TraceLink, TraceSiteViews, TraceStateTransfer.
 """
@@ -47,25 +47,29 @@ WRITERS: Final = (
 )  # fmt: skip
 BATCH_LINES_MAX: Final = 40_000
 COUNTED_LINES_MAX: Final = 1_000
-"""The same for runs that count what is evaluated: these keep more in memory for each line."""
+"""The batch size for runs with coverage, which need more memory for each line."""
 HEAP_MB: Final = 3072
 _PRINTED = re.compile(r'<<\s*"(accepted|passed|differs)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>')
 
 
 @frozen(kw_only=True)
-class ProtocolJudgement:
+class ProtocolResult:
     """TLC's verdict on the protocol events of one trace.
 
-    ``line`` is the line of the file (the header is line 1) that ``module`` rejects. ``steps`` counts the judged
-    protocol events, and ``unjudged`` those that no Trace module knows.
+    ``line`` is the line of the file (the header is line 1) that ``module`` rejects. ``steps`` counts the checked
+    protocol events, and ``unchecked`` those that no Trace module knows.
     """
 
     accepted: bool
     steps: int
-    unjudged: int = 0
+    unchecked: int = 0
     module: str | None = None
     line: int | None = None
     reason: str = ""
+
+    @property
+    def unjudged(self) -> int:  # TEMPORARY
+        return self.unchecked
 
 
 def check_protocol_with_tlc(
@@ -75,13 +79,19 @@ def check_protocol_with_tlc(
     stop: threading.Event | None = None,
     on_evaluated: OnEvaluated | None = None,
     cores: int = 1,
-) -> list[ProtocolJudgement]:
-    """Judge the protocol events of traces, and return a verdict for each, in their order.
+) -> list[ProtocolResult]:
+    """Checks the protocol events of traces, and returns a result for each, in their order.
 
-    Arguments: the traces, each as the JSON objects of the lines after its header; ``stop``, which ends the judging when
-    another thread sets it; ``on_evaluated``, which gets the evaluated expressions of each run of TLC (this makes TLC
-    slower); ``cores``, the number of modules that may judge at the same time.
-    Errors: ``InputError`` if a line cannot be read, ``EngineError`` if TLC gives no complete verdict.
+    Args:
+        traces: The traces, each as the JSON objects of the lines after its header.
+        timeout_seconds: The time limit for each run of TLC.
+        stop: Ends the check when another thread sets it.
+        on_evaluated: Called with the expressions that each run of TLC evaluated. This makes TLC slower.
+        cores: How many modules may be checked in parallel.
+
+    Raises:
+        InputError: If a line cannot be read.
+        EngineError: If TLC gives no complete verdict.
     """
     writers = (*WRITERS, TRACE_TOOLS)
     written = [(_actions(trace), [part for writer in writers for part in _parts(writer, trace)]) for trace in traces]
@@ -89,21 +99,18 @@ def check_protocol_with_tlc(
         [part for _, parts in written for part in parts if part.writer is writer and part.lines] for writer in writers
     ]
     with ThreadPoolExecutor(max_workers=cores) as pool:
-        running = [pool.submit(_judge_in_batches, parts, timeout_seconds, stop, on_evaluated) for parts in of_writers]
+        running = [pool.submit(_check_in_batches, parts, timeout_seconds, stop, on_evaluated) for parts in of_writers]
         try:
             for each in as_completed(running):
                 each.result()
         except BaseException:
             pool.shutdown(cancel_futures=True)
             raise
-    return [_judgement(actions, parts) for actions, parts in written]
+    return [_result(actions, parts) for actions, parts in written]
 
 
 class Recorded:
-    """The steps of one trace, or of a part of it, that one module judges, with the result.
-
-    Arguments: the writer of the module, and the steps as it has written them.
-    """
+    """The steps of one trace, or of a part of it, that one module checks; and the line that it rejects, if any."""
 
     def __init__(self, writer: Writer, steps: Steps) -> None:
         self.writer = writer
@@ -118,7 +125,7 @@ class Recorded:
 
 
 def _parts(writer: Writer, trace: Sequence[Line]) -> list[Recorded]:
-    """Split a trace into the parts that a module judges separately; for most modules that is one."""
+    """Split a trace into the parts that a module checks separately; for most modules that is one."""
     steps = writer.steps(trace)
     return [Recorded(writer, part) for part in ([steps] if isinstance(steps, Steps) else steps)]
 
@@ -128,26 +135,26 @@ def _actions(trace: Sequence[Line]) -> frozenset[int]:
     return frozenset(number for number, line in enumerate(trace, start=2) if "action" in line)
 
 
-def _judgement(actions: frozenset[int], parts: Sequence[Recorded]) -> ProtocolJudgement:
-    judged = {line for part in parts for line in part.lines}
-    steps, unjudged = len(actions & judged), len(actions - judged)
+def _result(actions: frozenset[int], parts: Sequence[Recorded]) -> ProtocolResult:
+    checked = {line for part in parts for line in part.lines}
+    steps, unchecked = len(actions & checked), len(actions - checked)
     rejected = [(part.rejected, part.module) for part in parts if part.rejected is not None]
     if not rejected:
-        return ProtocolJudgement(accepted=True, steps=steps, unjudged=unjudged)
+        return ProtocolResult(accepted=True, steps=steps, unchecked=unchecked)
     (line, reason), module = min(rejected)
-    return ProtocolJudgement(accepted=False, steps=steps, unjudged=unjudged, module=module, line=line, reason=reason)
+    return ProtocolResult(accepted=False, steps=steps, unchecked=unchecked, module=module, line=line, reason=reason)
 
 
 # -- Running TLC ------------------------------------------------------------------------------------
 
 
-def _judge_in_batches(
+def _check_in_batches(
     pending: list[Recorded],
     timeout_seconds: float | None,
     stop: threading.Event | None,
     on_evaluated: OnEvaluated | None,
 ) -> None:
-    """Judge the steps of one module, with as many traces in each run of TLC as fit into its heap."""
+    """Check the steps of one module, with as many traces in each run of TLC as fit into its heap."""
     lines_max = COUNTED_LINES_MAX if on_evaluated else BATCH_LINES_MAX
     while pending:
         batch: list[Recorded] = []
@@ -155,10 +162,10 @@ def _judge_in_batches(
         while pending and (not batch or size + len(pending[0].lines) <= lines_max):
             size += len(pending[0].lines)
             batch.append(pending.pop(0))
-        _judge(batch, timeout_seconds, stop, on_evaluated)
+        _check_batch(batch, timeout_seconds, stop, on_evaluated)
 
 
-def _judge(
+def _check_batch(
     batch: list[Recorded],
     timeout_seconds: float | None,
     stop: threading.Event | None,
@@ -176,9 +183,9 @@ def _explain(batch: list[Recorded], timeout_seconds: float | None, stop: threadi
     if any(what == "accepted" for what, *_ in printed):
         raise EngineError("TLC accepts a trace that it did not accept before: report this")
     for trace, recorded in enumerate(batch, start=1):
-        told = [(what, number, names) for what, index, number, names in printed if index == trace]
-        line = recorded.lines[max((number for what, number, _ in told if what == "passed"), default=0)]
-        differing = sorted({name for what, _, names in told if what == "differs" for name in names})
+        of_trace = [(what, number, names) for what, index, number, names in printed if index == trace]
+        line = recorded.lines[max((number for what, number, _ in of_trace if what == "passed"), default=0)]
+        differing = sorted({name for what, _, names in of_trace if what == "differs" for name in names})
         if differing:
             recorded.rejected = line, f"the step is possible, but leaves other values in: {', '.join(differing)}"
         else:
@@ -187,7 +194,7 @@ def _explain(batch: list[Recorded], timeout_seconds: float | None, stop: threadi
 
 def _run(
     batch: list[Recorded],
-    telling: bool,
+    verbose: bool,
     timeout_seconds: float | None,
     stop: threading.Event | None,
     on_evaluated: OnEvaluated | None = None,
@@ -198,10 +205,10 @@ def _run(
         written = Path(scratch) / "RecordedTraces.tla"
         written.write_text(_recorded_traces(batch), encoding="utf-8")
         config = Path(scratch) / f"{module}.cfg"
-        config.write_text(_configuration(batch[0].writer, telling), encoding="utf-8")
-        judge = shutil.copy(spec_file(f"{module}.tla"), scratch)  # so TLC finds the traces beside it
+        config.write_text(_configuration(batch[0].writer, verbose), encoding="utf-8")
+        copy = shutil.copy(spec_file(f"{module}.tla"), scratch)  # so TLC finds the traces beside it
         result = run_tlc(
-            Path(judge),
+            Path(copy),
             config,
             heap_mb=HEAP_MB,
             timeout_seconds=timeout_seconds,
@@ -212,13 +219,11 @@ def _run(
         )
     if result.verdict is Verdict.EVALUATION_ERROR:
         raise InputError(
-            f"expected steps with the arguments and variables of {module.removeprefix('Trace')}, but one is missing or "
-            f"of another type: {reason_of_failure(result.message)}"
+            f"a step of {module.removeprefix('Trace')} has an argument or variable that is missing or "
+            f"of the wrong type: {reason_of_failure(result.message)}"
         )
     if result.verdict is not Verdict.HOLDS:
-        raise EngineError(
-            f"expected TLC to replay {len(batch)} traces on {module}, but it says: {result.verdict}: {result.message}"
-        )
+        raise EngineError(f"TLC could not replay {len(batch)} traces on {module}: {result.verdict}: {result.message}")
     if on_evaluated is not None:
         on_evaluated(result.evaluated)
     return [
@@ -241,11 +246,11 @@ def _recorded_traces(batch: list[Recorded]) -> str:
     )
 
 
-def _configuration(writer: Writer, telling: bool) -> str:
+def _configuration(writer: Writer, verbose: bool) -> str:
     assigned = {**writer.constants, **writer.replaced}
     replaced = "".join(f"    {name} <- {by}\n" for name, by in assigned.items())
     values = "".join(f"    {name} = {json.dumps(value)}\n" for name, value in writer.values.items())
     view = f"VIEW {writer.view}\n" if writer.view else ""
     return (
-        f"CONSTANTS\n{replaced}{values}    Telling = {'TRUE' if telling else 'FALSE'}\nSPECIFICATION TraceSpec\n{view}"
+        f"CONSTANTS\n{replaced}{values}    Telling = {'TRUE' if verbose else 'FALSE'}\nSPECIFICATION TraceSpec\n{view}"
     )

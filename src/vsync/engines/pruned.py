@@ -1,7 +1,7 @@
-"""The modules as Apalache gets them: only the definitions that a model uses, with its replacements put in.
+"""Prunes the modules for Apalache: keeps only the definitions that a model uses, with its overrides substituted.
 
-Apalache checks the types of every definition that it sees, and it replaces `X` by `OVERRIDE_X` only after that. So a
-definition that only TLC needs, or one like `NoMessage == <<>>`, would make it refuse the whole model.
+Apalache type-checks every definition that it sees, and replaces `X` by `OVERRIDE_X` only after that. So a definition
+that only TLC needs, or one like `NoMessage == <<>>`, would make it reject the whole model.
 
 Spec: `spec/apalache/`.
 """

@@ -1,9 +1,9 @@
-"""Watches whether a run of TLC reaches the cases that a model is there for.
+"""Watches whether a run of TLC reaches the cases that a model is meant to cover.
 
-A model that holds says little if nothing happens in it. So `models.toml` names, for each, formulas that say "this never
-happens"; the run has to come upon a state, or a step, in which each is false. TLC would stop there if they were
-invariants. Instead, it runs a module that extends the model, and prints the name of each formula when it is false for
-the first time.
+A model that holds proves little if nothing happens in it. So `models.toml` lists, for each model, formulas that say
+"this never happens", and the run must reach a state or a step in which each is false. TLC would stop there if they were
+invariants. Instead, it runs a module that extends the model, and prints the name of each formula when it is first
+false.
 
 A name that ends with `Inv` is a formula about a state, one that ends with `Step` about a step. They are defined in the
 module of the model, in one that it extends, or in one whose name ends with `_Reached`.
@@ -20,11 +20,11 @@ WATCH: Final = "VsyncWatches"
 """The name of the module that TLC runs."""
 
 _SECTIONS: Final = {"Inv": "INVARIANT", "Step": "ACTION_CONSTRAINT"}
-_SAYS: Final = "vsync: reached "
+_PREFIX: Final = "vsync: reached "
 
 
 def kind_of(name: str) -> str | None:
-    """Returns the section of a configuration in which TLC looks at this formula; None if its name tells none."""
+    """Returns the section of a configuration for this formula; None if its name has neither ending."""
     return next((section for ending, section in _SECTIONS.items() if name.endswith(ending)), None)
 
 
@@ -39,17 +39,17 @@ def watching(module: Path, reaches: Sequence[str], library: Sequence[Path] = ())
     lines += [f"ASSUME \\A i \\in 1..{len(reaches)} : VsyncTLC!TLCSet(i, FALSE)"]
     config = []
     for number, name in enumerate(reaches, 1):
-        told = f'VsyncTLC!PrintT("{_SAYS}{name}") /\\ VsyncTLC!TLCSet({number}, TRUE)'
-        lines.append(f"VsyncWatch{number} == VsyncTLC!TLCGet({number}) \\/ {name} \\/ ({told})")
+        report = f'VsyncTLC!PrintT("{_PREFIX}{name}") /\\ VsyncTLC!TLCSet({number}, TRUE)'
+        lines.append(f"VsyncWatch{number} == VsyncTLC!TLCGet({number}) \\/ {name} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
 
 
 def reached_in(printed: Sequence[str]) -> Iterator[str]:
-    """Yields the formulas that a run has told to be false somewhere."""
+    """Yields the formulas that a run has reported as false somewhere."""
     for value in printed:
-        if value.strip('"').startswith(_SAYS):
-            yield value.strip('"').removeprefix(_SAYS)
+        if value.strip('"').startswith(_PREFIX):
+            yield value.strip('"').removeprefix(_PREFIX)
 
 
 def _defining(name: str, module: Path, folders: Sequence[Path]) -> Path:

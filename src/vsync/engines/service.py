@@ -1,6 +1,6 @@
-"""Judges the service events of traces with TLC, which evaluates the formulas of VSProperties.
+"""Checks the service events of traces with TLC, which evaluates the formulas of VSProperties.
 
-`vsync.traces.merge` merges the traces as for the streaming judge, so both judge the same sequences. A generated TLA+
+`vsync.traces.merge` merges the traces as for the Python checker, so both check the same sequences. A generated TLA+
 module has one sequence of events for each trace, with numbers for processes, groups and messages. From that,
 TraceService.tla builds the history of each group, and prints which formulas are false, and from which event on. TLC
 must print exactly one verdict for each group and one for all groups together; otherwise an `EngineError` is raised.
@@ -20,9 +20,8 @@ from typing import Final
 
 import attrs
 
-import vsync.check.guarantees  # noqa: F401 (registers the checkers)
-from vsync.check.examination import Examination
-from vsync.check.profiles import Terms
+from vsync.check.examination import FileCheck
+from vsync.check.profiles import CheckOptions
 from vsync.check.properties import GUARANTEES
 from vsync.check.results import TlcCheckResult, lacking, selected
 from vsync.engines.parts import Parts, whole_of
@@ -50,11 +49,11 @@ BATCH_EVENTS_MAX: Final = 120_000
 """The largest number of sequences, and of their events in total, that fit into the heap of one run of TLC."""
 BRIEF_EVENTS_MAX: Final = 10_000
 """TLC evaluates up to so many events in a few seconds."""
-UNTOLD: Final = 0
+NO_SENDER: Final = 0
 HEAP_MB: Final = 2048
 
 _FALSE = pattern(r'<<"false", (\d+), (\d+), "(\w+)", (\d+)>>')
-_JUDGED = pattern(r'<<"judged", (\d+), (\d+), (\d+)>>')
+_CHECKED = pattern(r'<<"judged", (\d+), (\d+), (\d+)>>')
 _EVENTS_OF_HISTORIES = (Installed, Multicasted, Delivered, Left, Crashed, Stated, ToldSafe)
 
 
@@ -106,27 +105,29 @@ class _Numbers:
         return self.addresses.setdefault(written, len(self.addresses) + 1)
 
 
-def judge_files_with_tlc(
+def check_files_with_tlc(
     paths: Sequence[Path | str],
     guarantees: Iterable[str] | None = None,
     *,
     stop: threading.Event | None = None,
     parts: Mapping[Path | str, Parts] | None = None,
 ) -> list[TlcCheckResult]:
-    """Judges the traces in files with TLC, and returns one verdict for each, in their order.
+    """Checks the traces in files with TLC, and returns one verdict for each, in their order.
 
-    `parts` says what is judged of each file, if not all of it.
+    `parts` says what is checked of each file, if not all of it.
     Raises InputError if a trace cannot be used, and EngineError if TLC gives no complete verdicts.
     """
-    terms = Terms(guarantees=None if guarantees is None else tuple(guarantees))
+    options = CheckOptions(guarantees=None if guarantees is None else tuple(guarantees))
 
     def whole(path: Path | str) -> Parts:
         with rereadable(path) as file:
-            return whole_of(Examination(file, terms))
+            return whole_of(FileCheck(file, options))
 
     traces = [parts[path] if parts else whole(path) for path in paths]
-    said = iter(check_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES))
-    return [trace.together([next(said).first_events for _ in trace.sequences]) for trace in traces]
+    results = iter(
+        check_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES)
+    )
+    return [trace.together([next(results).first_events for _ in trace.sequences]) for trace in traces]
 
 
 def check_with_tlc(
@@ -136,18 +137,18 @@ def check_with_tlc(
     stop: threading.Event | None = None,
     promised: Iterable[str] | None = None,
 ) -> list[TlcCheckResult]:
-    """Judges merged traces with TLC, and returns one verdict for each, in their order.
+    """Checks merged traces with TLC, and returns one verdict for each, in their order.
 
-    As with the streaming judge, a guarantee is left out if the trace lacks the events that it needs, or if it is judged
-    only where it is `promised`. Setting `stop` from another thread ends the judging. Raises EngineError if TLC gives no
-    complete verdicts.
+    As with the Python checker, a guarantee is left out if the trace lacks the events that it needs, or if it is checked
+    only where it is `promised`. Setting `stop` from another thread ends the checking. Raises EngineError if TLC gives
+    no complete verdicts.
     """
-    judgements, left_out = [], selected(None, None, promised)
+    results, left_out = [], selected(None, None, promised)
     for batch in _batches([_sequence(trace) for trace in traces]):
-        for sequence, first_false in zip(batch, _judge(batch, timeout_seconds, stop), strict=True):
+        for sequence, first_false in zip(batch, _check_batch(batch, timeout_seconds, stop), strict=True):
             lines = {key: line for key, line in _lines(sequence, first_false).items() if key[1] not in left_out}
-            judgements.append(TlcCheckResult(first_events=lines))
-    return judgements
+            results.append(TlcCheckResult(first_events=lines))
+    return results
 
 
 # ---------------------------------------------------------------------------------------------------- helpers
@@ -182,7 +183,7 @@ def _lines(sequence: _Sequence, first_false: Mapping[tuple[str, str], int]) -> d
     return lines
 
 
-def _judge(
+def _check_batch(
     batch: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None
 ) -> list[dict[tuple[str, str], int]]:
     """Returns for each sequence the number of the event at which each formula becomes false in each group."""
@@ -203,9 +204,7 @@ def _judge(
             brief=sum(len(sequence.events) for sequence in batch) <= BRIEF_EVENTS_MAX,
         )
     if result.verdict is not Verdict.HOLDS:
-        raise EngineError(
-            f"expected TLC to evaluate {len(batch)} traces, but it says: {result.verdict}: {result.message}"
-        )
+        raise EngineError(f"TLC could not evaluate {len(batch)} traces: {result.verdict}: {result.message}")
     return _verdicts("\n".join(result.printed), batch)
 
 
@@ -213,18 +212,18 @@ def _verdicts(printed: str, batch: Sequence[_Sequence]) -> list[dict[tuple[str, 
     first_false: dict[tuple[int, int], dict[str, int]] = defaultdict(dict)
     for trace, scope, name, index in _FALSE.findall(printed):
         first_false[int(trace), int(scope)][name] = int(index)
-    judged = [(int(trace), int(scope), int(count)) for trace, scope, count in _JUDGED.findall(printed)]
-    complete = all(len(first_false[trace, scope]) == count for trace, scope, count in judged)
-    strange = {name for names in first_false.values() for name in names} - GUARANTEES.keys()
+    checked = [(int(trace), int(scope), int(count)) for trace, scope, count in _CHECKED.findall(printed)]
+    complete = all(len(first_false[trace, scope]) == count for trace, scope, count in checked)
+    unknown = {name for names in first_false.values() for name in names} - GUARANTEES.keys()
     beyond = _processes_max(batch)
     names = {
         (trace, scope): group
         for trace, sequence in enumerate(batch, start=1)
         for scope, group in [(0, DEFAULT_GROUP), *enumerate(sequence.groups, start=beyond + 1)]
     }
-    if sorted((trace, scope) for trace, scope, _ in judged) != sorted(names) or not complete or strange:
+    if sorted((trace, scope) for trace, scope, _ in checked) != sorted(names) or not complete or unknown:
         raise EngineError(
-            f"expected one complete verdict for each of {len(names)} groups, but TLC printed {len(judged)}: "
+            f"TLC printed {len(checked)} verdicts for {len(names)} groups, or an incomplete one: "
             "run it again, and report it if it happens again"
         )
     found: list[dict[tuple[str, str], int]] = [{} for _ in batch]
@@ -293,12 +292,16 @@ def _written(placed: Placed, numbers: _Numbers) -> str:
         case Installed():
             members = ", ".join(str(numbers.process(member)) for member in event.view.members)
             view = numbers.view(f"[id |-> {numbers.view_numbers[event.view.id]}, members |-> <<{members}>>]")
-            told = () if event.came_with is None else (event.process, *event.came_with)
-            arguments = [numbers.group(event.group), view, f"{{{', '.join(str(numbers.process(p)) for p in told)}}}"]
+            came_with = () if event.came_with is None else (event.process, *event.came_with)
+            arguments = [
+                numbers.group(event.group),
+                view,
+                f"{{{', '.join(str(numbers.process(p)) for p in came_with)}}}",
+            ]
         case Multicasted() | Delivered() | ToldSafe():
             arguments = [numbers.address(_written_address(placed, event.group, numbers)), numbers.message(event)]
             if isinstance(event, Delivered):
-                arguments.append(UNTOLD if event.sender is None else numbers.process(event.sender))
+                arguments.append(NO_SENDER if event.sender is None else numbers.process(event.sender))
         case Stated():
             arguments = [numbers.group(event.group), numbers.view_numbers[event.view], numbers.state(event.state)]
         case Crashed(leaving=leaving):

@@ -9,8 +9,6 @@ of another one (`SendTo`).
 
 The result is only used in descriptions. If an action cannot be found, for example in a module with unusual syntax, its
 step keeps TLC's name.
-
-Spec: any.
 """
 
 import re
@@ -20,7 +18,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.engines.changes import said
+from vsync.engines.changes import describe
 from vsync.engines.configurations import constants_of, specified_by
 from vsync.engines.engine_process import scratch_directory
 from vsync.engines.tlc import run_tlc
@@ -77,7 +75,7 @@ def steps_taken(
         return []
     plain = [state.action for state in counterexample[1:]]
     try:
-        taken = _Retold(module, config, counterexample, (module.parent, *library)).steps()
+        taken = _ActionFinder(module, config, counterexample, (module.parent, *library)).steps()
     except EngineStopped:
         raise
     except (EngineError, InputError, OSError, RecursionError):
@@ -85,8 +83,8 @@ def steps_taken(
     return [taken.get(number, name) for number, name in enumerate(plain, 1)]
 
 
-class _Retold:
-    """One counterexample, which TLC goes through again."""
+class _ActionFinder:
+    """Runs TLC over the states of one counterexample again, to find its actions."""
 
     def __init__(self, module: Path, config: Path, states: Sequence[State], library: Sequence[Path]) -> None:
         self._module = module
@@ -106,7 +104,7 @@ class _Retold:
             path.with_suffix(".cfg").write_text(self._configured(), encoding="utf-8")
             result = run_tlc(path, path.with_suffix(".cfg"), library=self._library, brief=True)
         calls = _calls(map(read_value, result.printed), self._actions)
-        return {number: told for number, inner in calls.items() if (told := self._told(inner))}
+        return {number: action for number, inner in calls.items() if (action := self._best_action(inner))}
 
     # -- reading the specification
 
@@ -199,16 +197,16 @@ class _Retold:
         declared = "".join(f"    {name} = {name}\n" for name in self._undeclared())
         return f"{constants_of(self._config)}\nCONSTANTS\n{declared}{replaced}INIT {MODULE}Init\nNEXT {MODULE}Next\n"
 
-    # -- telling
+    # -- choosing the action to show
 
-    def _told(self, calls: Sequence[_Call]) -> str:
+    def _best_action(self, calls: Sequence[_Call]) -> str:
         """Returns the most helpful of the actions that are true of a step."""
         true = [call for call in calls if call.arguments is not None]
         own = [call for call in true if not self._of_models(call.action)] or true
         if not own:
             return ""
         chosen = own[0]
-        inner = self._told(chosen.within) if self._definitions[chosen.action].chooses else ""
+        inner = self._best_action(chosen.within) if self._definitions[chosen.action].chooses else ""
         return inner or f"{chosen.action}{_given(chosen.arguments or ())}"
 
     def _of_models(self, action: str) -> bool:
@@ -257,7 +255,7 @@ def _calls(printed: Iterable[Any], actions: Mapping[str, _Definition]) -> dict[i
 def _given(arguments: Sequence[Any]) -> str:
     """Returns arguments in parentheses, up to the length limit."""
     words: list[str] = []
-    for argument in map(said, arguments):
+    for argument in map(describe, arguments):
         if len(", ".join([*words, argument])) > ARGUMENTS_MAX:
             words.append("...")
             break

@@ -87,9 +87,11 @@ class SymbolicResult:
         return self.not_run is None and not self.reasons
 
     @property
-    def judged(self) -> bool:
+    def has_verdict(self) -> bool:
         """Whether Apalache reached a verdict: a violation, or no violation for every question."""
         return self.refuted is not None or len(self.answers) == len(self.model.questions)
+
+    judged = has_verdict  # TEMPORARY
 
     @property
     def refuted(self) -> ApalacheResult | None:
@@ -112,9 +114,9 @@ def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
     try:
         tables = tomllib.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
-        raise InputError(f"expected the list of models for Apalache at {path}, came: {error}") from error
+        raise InputError(f"cannot read the list of models for Apalache, {path}: {error}") from error
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise InputError(f"expected TOML in {path}, came: {error}; correct the file") from error
+        raise InputError(f"{path} is not valid TOML: {error}") from error
     return tuple(_model(path.parent, name, table) for name, table in tables.items())
 
 
@@ -123,11 +125,11 @@ def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
     _check_keys(name, table)
     module = directory / f"{table.get('module', name)}.tla"
     if not module.is_file():
-        raise InputError(f"{name}: expected {module.name} beside apalache.toml, but it is missing; set `module`")
+        raise InputError(f"{name}: there is no {module.name} beside apalache.toml: set `module`")
     questions = _questions(table)
     fails = table.get("fails", questions[-1].name if len(questions) == 1 else STEP)
     if fails not in {question.name for question in questions}:
-        raise InputError(f"{name}: expected fails to be one of its questions, came {fails!r}; correct it")
+        raise InputError(f"{name}: `fails` is {fails!r}, which is not one of its questions: correct it")
     return SymbolicModel(
         name=name,
         module=module,
@@ -155,24 +157,24 @@ def _questions(table: dict[str, Any]) -> tuple[Question, ...]:
 def _check_keys(name: str, table: object) -> None:
     """Raises InputError for a key that is unknown or missing, or has an invalid value."""
     if not isinstance(table, dict):
-        raise InputError(f"expected only tables in apalache.toml, came the key {name}; put it into a table")
+        raise InputError(f"the key {name} is outside the tables of apalache.toml: put it into a table")
     for key, allowed in (("kind", KINDS), ("verdict", VERDICTS)):
         if table.get(key) not in allowed:
-            raise InputError(f"{name}: expected {key} to be {' or '.join(allowed)}, came {table.get(key)!r}")
+            raise InputError(f"{name}: {key} is {table.get(key)!r}, but must be {' or '.join(allowed)}")
     required = (*_COMMON, *_OF_KIND[table["kind"]])
     for key in required:
         if key not in table:
-            raise InputError(f"{name}: expected the key {key}, but it is missing; add it")
+            raise InputError(f"{name}: the key {key} is missing: add it")
     for key, value in table.items():
         if key not in (*required, *_OPTIONAL[table["kind"]]):
-            raise InputError(f"{name}: expected no key {key!r} in a {table['kind']} model; remove it")
+            raise InputError(f"{name}: a {table['kind']} model has no key {key!r}: remove it")
         if key == "length":
             if type(value) is not int or value < 1:
-                raise InputError(f"{name}: expected length to be a number of steps above 0, came {value!r}")
+                raise InputError(f"{name}: length is {value!r}, but must be a number of steps above 0")
         elif not isinstance(value, str) or not value:
-            raise InputError(f"{name}: expected {key} to be a text, came {value!r}; correct it")
+            raise InputError(f"{name}: {key} is {value!r}, but must be a non-empty string")
     if table["verdict"] == "holds" and "fails" in table:
-        raise InputError(f"{name}: expected no key 'fails' where the verdict is holds; remove it")
+        raise InputError(f"{name}: `fails` is not allowed where the verdict is 'holds': remove it")
 
 
 # ------------------------------------------------------------------------------------------------ running them
@@ -234,12 +236,12 @@ def _run(
 
 def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
     """Returns how the last answer differs from the expected one."""
-    came = "holds" if last.verdict is ApalacheVerdict.HOLDS else f"{last.verdict.value} ({last.question.name})"
+    actual = "holds" if last.verdict is ApalacheVerdict.HOLDS else f"{last.verdict.value} ({last.question.name})"
     expected = "holds" if model.fails is None else f"violated ({model.fails})"
-    return () if came == expected else (f"expected {expected}, came {came}",)
+    return () if actual == expected else (f"Apalache reports {actual}, but apalache.toml says {expected}",)
 
 
-# ---------------------------------------------------------------------------------------- telling the results
+# ---------------------------------------------------------------------------------------reporting the results
 
 
 def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None:
@@ -257,8 +259,8 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
         itf = directory / f"{result.model.name}.itf.json"
         itf.write_bytes(refuted.itf)
     except OSError as error:
-        raise InputError(f"{directory}: expected a place to write counterexamples to, came: {error}") from error
-    if not refuted.counterexample.tells_what_processes_see:
+        raise InputError(f"{directory}: cannot write counterexamples there: {error}") from error
+    if not refuted.counterexample.has_histories:
         return itf
     source = f"Apalache, {result.model.module.stem}, {refuted.question.invariant}"
     write_trace(refuted.counterexample, path, source=source)
@@ -276,7 +278,7 @@ def symbolic_table(results: Sequence[SymbolicResult]) -> Table:
             model.name,
             model.checks,
             model.kind,
-            said(result),
+            summary(result),
             escape(model.note),
             f"{sum(answer.seconds for answer in result.answers):.1f}" if result.answers else "",
         )
@@ -291,11 +293,11 @@ def _mark(result: SymbolicResult) -> str:
     return "[green]ok[/]" if result.as_expected else "[red]NOT OK[/]"
 
 
-def said(result: SymbolicResult) -> str:
+def summary(result: SymbolicResult) -> str:
     """Returns Apalache's verdict in a few words."""
     if result.not_run is not None:
         return "not run"
-    if not result.judged:
+    if not result.has_verdict:
         return "failed"
     if result.refuted is not None:
         return f"violates {result.refuted.question.invariant} ({result.refuted.question.name})"
@@ -312,7 +314,7 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
             "as_expected": result.as_expected,
             "reasons": list(result.reasons),
             "not_run": result.not_run,
-            "verdict": None if not result.judged else "holds" if result.refuted is None else "violated",
+            "verdict": None if not result.has_verdict else "holds" if result.refuted is None else "violated",
             "answers": [
                 {
                     "question": answer.question.name,
@@ -339,3 +341,6 @@ def expected_json(model: SymbolicModel) -> dict[str, Any]:
         "fails": model.fails,
         "tlc": model.tlc,
     }
+
+
+said = summary  # TEMPORARY

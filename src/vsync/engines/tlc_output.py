@@ -17,7 +17,7 @@ import attrs
 from vsync.engines.configurations import Listed
 from vsync.errors import EngineError
 
-# ------------------------------------------------------------------------------------------- what a run tells
+# ------------------------------------------------------------------------------------------- the result of a run
 
 
 class Verdict(enum.StrEnum):
@@ -90,7 +90,7 @@ class TlcResult:
 
     `violated` is the name of the violated invariant or property in the configuration. It is None if there is no
     violation, or if it may be any of `candidates`. `loops_to` is the number of the state to which the counterexample of
-    a temporal property returns; if it stutters for ever, that is its last state. Counts that TLC did not report are
+    a temporal property returns; if it stutters forever, that is its last state. Counts that TLC did not report are
     None.
     """
 
@@ -148,7 +148,7 @@ _JAVA_ERROR = re.compile(r"(?:Terminating due to )?java\.lang\.\w*Error|Exceptio
 _CRASH_IN_MESSAGE = re.compile(
     r"java\.io\.|java\.lang\.(?!StackOverflow|RuntimeException\s*: Attempted)|No space left on device|OutOfMemory"
 )
-"""What is no fault of the specification. "Attempted to ..." is one: a value is not of the type that it has to be."""
+"""Errors that are not the specification's fault. "Attempted to ..." is its fault: a value has the wrong type."""
 _NOT_PRINTED = ("LazyValue is disabled.",)
 
 _SANY_ENDS, _FINISHED, _SUCCESS, _STATISTICS, _DEPTH, _VERSION = 2219, 2186, 2193, 2199, 2194, 2262
@@ -217,24 +217,24 @@ def reason_of_failure(message: str) -> str:
     return f"{reason[1]}, in {places[-1][0].lower()}{places[-1][1:]}" if places else reason[1]
 
 
-def judge(done: Done, listed: Listed, workers: int, seconds: float) -> TlcResult:
+def result_of(done: Done, listed: Listed, workers: int, seconds: float) -> TlcResult:
     """Returns the result of a run. Raises EngineError if output and exit code contradict each other."""
     messages, parsing, printed = _unframe(done.stdout)
-    verdict, telling = _verdict(done, messages, printed)
+    verdict, decisive = _verdict(done, messages, printed)
     if done.exit_code not in _EXIT_CODES[verdict]:
-        raise EngineError(not_understood("TLC", done, f"{verdict.value!r}, which is not what the exit code says"))
-    violated, candidates = _violated(verdict, telling, listed)
-    counterexample, loops_to = _behaviour(messages, telling)
+        raise EngineError(not_understood("TLC", done, f"its output says {verdict.value!r}, but its exit code does not"))
+    violated, candidates = _violated(verdict, decisive, listed)
+    counterexample, loops_to = _behaviour(messages, decisive)
     statistics = _STATS.search(_last(messages, _STATISTICS, _PROGRESS_STATISTICS))
     generated, distinct, queue = map(_count, statistics.groups()) if statistics else (None, None, None)
     if verdict is Verdict.HOLDS and queue != 0:
-        raise EngineError(not_understood("TLC", done, "success before every state was explored"))
+        raise EngineError(not_understood("TLC", done, "it reported success before every state was explored"))
     depth = re.search(r"(\d+)\.?\s*$", _last(messages, _DEPTH))
     return TlcResult(
         verdict=verdict,
         violated=violated,
         candidates=candidates,
-        message=_explanation(verdict, telling, messages, parsing),
+        message=_explanation(verdict, decisive, messages, parsing),
         distinct=distinct,
         generated=generated,
         depth=int(depth[1]) if depth else None,
@@ -280,7 +280,7 @@ def _unframe(text: str) -> tuple[list[_Message], str, tuple[str, ...]]:
 
 
 def _printed_values(text: str) -> tuple[str, ...]:
-    """Splits the output of PrintT and Print into values. A value goes on while one of its brackets is open."""
+    """Splits the output of PrintT and Print into values. A value continues while one of its brackets is open."""
     values: list[str] = []
     open_brackets = 0
     for line in text.splitlines():
@@ -301,20 +301,20 @@ def _verdict(done: Done, messages: Sequence[_Message], printed: Sequence[str]) -
     crash = _CRASH.search(done.stderr) or next(filter(None, map(_JAVA_ERROR.match, printed)), None)
     failed = next((m for m in messages if m.code in _TLC_ITSELF_FAILED or m.severity == 2), None)
     if crash or failed or not any(message.code == _FINISHED for message in messages):
-        raise EngineError(not_understood("TLC", done, "no verdict: it failed before the end"))
+        raise EngineError(not_understood("TLC", done, "it failed before the end"))
     errors = [message for message in messages if message.severity == 1 or message.code in _VERDICT_OF_CODE]
     if not errors:
         success = next((message for message in messages if message.code == _SUCCESS), None)
         if success is None or "No error has been found" not in success.text:
-            raise EngineError(not_understood("TLC", done, "neither an error nor success"))
+            raise EngineError(not_understood("TLC", done, "it reported neither an error nor success"))
         return Verdict.HOLDS, success
-    telling = next((message for message in errors if message.code in _VERDICT_OF_CODE), errors[0])
-    if telling.code not in _VERDICT_OF_CODE and _CRASH_IN_MESSAGE.search(telling.text):
-        raise EngineError(not_understood("TLC", done, "a failure of TLC itself"))
-    return _VERDICT_OF_CODE.get(telling.code, Verdict.EVALUATION_ERROR), telling
+    decisive = next((message for message in errors if message.code in _VERDICT_OF_CODE), errors[0])
+    if decisive.code not in _VERDICT_OF_CODE and _CRASH_IN_MESSAGE.search(decisive.text):
+        raise EngineError(not_understood("TLC", done, "it had an internal error"))
+    return _VERDICT_OF_CODE.get(decisive.code, Verdict.EVALUATION_ERROR), decisive
 
 
-def _violated(verdict: Verdict, telling: _Message, listed: Listed) -> tuple[str | None, tuple[str, ...]]:
+def _violated(verdict: Verdict, decisive: _Message, listed: Listed) -> tuple[str | None, tuple[str, ...]]:
     """Returns the name of the violated property, or None and the possible names.
 
     TLC names a property only if the whole formula is violated. For a conjunct of a refinement, it gives a place in a
@@ -324,13 +324,13 @@ def _violated(verdict: Verdict, telling: _Message, listed: Listed) -> tuple[str 
         return "Deadlock", ("Deadlock",)
     if not verdict.violated:
         return None, ()
-    named = re.search(r"(?:Invariant|[Pp]ropert(?:y|ies)) (\S+) (?:is|was|were) violated", telling.text)
+    named = re.search(r"(?:Invariant|[Pp]ropert(?:y|ies)) (\S+) (?:is|was|were) violated", decisive.text)
     if named and named[1] in (*listed.invariants, *listed.properties):
         return named[1], (named[1],)
     return (listed.properties[0] if len(listed.properties) == 1 else None), listed.properties
 
 
-def _behaviour(messages: Sequence[_Message], telling: _Message) -> tuple[tuple[State, ...], int | None]:
+def _behaviour(messages: Sequence[_Message], decisive: _Message) -> tuple[tuple[State, ...], int | None]:
     """Returns the states of the counterexample and, if it is infinite, the state to which it returns."""
     states: list[State] = []
     loops_to: int | None = None
@@ -343,8 +343,8 @@ def _behaviour(messages: Sequence[_Message], telling: _Message) -> tuple[tuple[S
             loops_to = int(number) - 1
         elif message.code == _BACK_TO_STATE:
             loops_to = int(number)
-    if not states and telling.code in (2107, 2108):
-        states = [State(number=1, action="Initial predicate", text=telling.text.partition("\n")[2].strip())]
+    if not states and decisive.code in (2107, 2108):
+        states = [State(number=1, action="Initial predicate", text=decisive.text.partition("\n")[2].strip())]
     return tuple(states), loops_to
 
 
@@ -383,7 +383,7 @@ def _evaluated(messages: Sequence[_Message]) -> tuple[Evaluated, ...]:
     )
 
 
-def _explanation(verdict: Verdict, telling: _Message, messages: Sequence[_Message], parsing: str) -> str:
+def _explanation(verdict: Verdict, decisive: _Message, messages: Sequence[_Message], parsing: str) -> str:
     """Returns the text for the user: one line for a verdict, and all messages for an error."""
     if verdict is Verdict.PARSE_ERROR:
         return sany_complaint(parsing) or parsing.strip()
@@ -391,7 +391,7 @@ def _explanation(verdict: Verdict, telling: _Message, messages: Sequence[_Messag
         errors = [m for m in messages if m.severity == 1 and m.code not in _BEHAVIOUR_FOLLOWS]
         texts = dict.fromkeys(message.text.strip() for message in errors)
         return "\n".join(texts)
-    return telling.text.strip().partition("\n")[0]
+    return decisive.text.strip().partition("\n")[0]
 
 
 def _count(number: str) -> int:
@@ -408,11 +408,12 @@ def _last(messages: Sequence[_Message], *codes: int) -> str:
     return ""
 
 
-def not_understood(engine: str, done: Done, came: str) -> str:
+def not_understood(engine: str, done: Done, problem: str) -> str:
     """Composes the text of an EngineError, with the last lines that the engine wrote."""
     text = _FRAME.sub("", done.stdout.rstrip() + "\n" + done.stderr)
     lines = [line for line in text.splitlines() if line.strip()][-12:]
     return (
-        f"expected a verdict of {engine}, came {came} (exit code {done.exit_code}); if memory or disk "
-        "ran out, give it more, else look at the last lines:\n" + "\n".join(f"    {line}" for line in lines)
+        f"{engine} gave no verdict: {problem} (exit code {done.exit_code}). If memory or disk space "
+        "ran out, give it more; otherwise see the last lines of its output:\n"
+        + "\n".join(f"    {line}" for line in lines)
     )

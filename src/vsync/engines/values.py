@@ -137,7 +137,7 @@ class _Reader:
             self._refuse()
 
     def _refuse(self) -> NoReturn:
-        raise InputError(f"expected a value as TLC writes it, came {self._text[:100]!r}; report this with the model")
+        raise InputError(f"cannot parse TLC's value {self._text[:100]!r}: report this with the model")
 
 
 def _function(pairs: dict[Hashable, Any]) -> Any:

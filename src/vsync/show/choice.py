@@ -27,7 +27,7 @@ EVENTS_MAX: Final = 600
 
 @attrs.frozen(kw_only=True)
 class Part:
-    """The part to draw: a range of lines, or the events around one line."""
+    """The part of a trace to draw: a range of lines, or the events around one line."""
 
     first: int | None = None
     last: int | None = None
@@ -80,7 +80,7 @@ def rows_of(
         chosen = [e.line for e in events if (part.first or 0) <= e.line and (part.last is None or e.line <= part.last)]
         if not chosen:
             raise InputError(
-                f"expected events from line {part.first or 1} to {part.last or 'the end'}, but there are none: "
+                f"there are no events from line {part.first or 1} to {part.last or 'the end'}: "
                 f"choose lines from {events[0].line} to {events[-1].line}"
             )
         return {row[line] for line in chosen}, f"lines {chosen[0]} to {chosen[-1]}"

@@ -1,4 +1,4 @@
-"""Packets under way, below the last events of a diagram: each is a label on a dashed arrow.
+"""Draws packets in flight below the last events of a diagram, each as a label on a dashed arrow.
 
 Spec: Network.
 """
@@ -15,7 +15,10 @@ LETTERS_MAX: Final = 20
 
 
 def with_packets(diagram: Diagram, packets: Sequence[tuple[str, str, str, bool]]) -> Diagram:
-    """The diagram with packets: from whom, to whom, a text, and whether it is held. Lines that go on get longer."""
+    """Returns the diagram with packets added, each given as source, destination, label and whether it is held.
+
+    The lines of running processes are extended to make space for them.
+    """
     x = {line.process: line.x for line in diagram.lines}
     bottom, drawn = diagram.height - LEFT, list[Packet]()
     for number, (source, to, text, is_held) in enumerate(packets):

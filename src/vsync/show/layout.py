@@ -7,7 +7,7 @@ high as its highest label. Rows outside the chosen part are left out, with a not
 
 import textwrap
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 import attrs
@@ -27,6 +27,7 @@ from vsync.traces.format import (
     ServiceEvent,
     Stated,
     ToldSafe,
+    View,
 )
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
@@ -51,7 +52,7 @@ BAND_COLOURS: Final = 6
 
 @attrs.frozen(kw_only=True)
 class Spot:
-    """An event with its position, its label and its description."""
+    """An event with its position, its label and its description (`told`)."""
 
     event: ServiceEvent
     x: int
@@ -100,6 +101,8 @@ class Line:
     bottom: int
     ends: bool
     flushes: tuple[tuple[int, int], ...]
+    excluded_by: int = 0
+    """The view at which the line ends, if the process recorded no crash but that view excludes it; else 0."""
 
 
 @attrs.frozen(kw_only=True)
@@ -112,7 +115,7 @@ class Gap:
 
 @attrs.frozen(kw_only=True)
 class Packet:
-    """A packet under way, between the lines of two processes."""
+    """A packet in flight between the lines of two processes."""
 
     number: int
     start: int
@@ -153,10 +156,11 @@ def laid_out(
 
     The views of `group` are drawn as bands. `rows` limits the diagram to some moments. `marked` lists the lines of
     events to mark, and `flushes` the processes that flushed, each with the line after which it began. With `in_time`,
-    the events are in the order in which they have happened, and are drawn so.
+    the events are those of a run in progress, and are drawn in the order in which they happened.
     """
     row = moments_in_time(events) if in_time else moments(record, events)
-    return _Layout(record, events, group, rows, marked, flushes, column_width, row).diagram()
+    exclusions = {} if in_time else _exclusions(events, group)  # a live run records its crashes, and is not over
+    return _Layout(record, events, group, rows, marked, flushes, column_width, row, exclusions).diagram()
 
 
 class _Layout:
@@ -172,6 +176,7 @@ class _Layout:
         flushes: Sequence[tuple[str, int]],
         column_width: int,
         row: dict[int, int],
+        exclusions: Mapping[str, Installed],
     ) -> None:
         self._width = column_width
         self._record, self._group, self._flushes = record, group, flushes
@@ -184,6 +189,13 @@ class _Layout:
         for event in events:
             self._of[event.process].append(event)
         self._labels = {e.line: _label(e, self._first_install(e), group) for e in self._shown}
+        ends = {
+            name: (max(row[install.line], row[self._of[name][-1].line] + 1), install.view.id)
+            for name, install in exclusions.items()
+            if name in self._columns
+        }
+        self._excluded = {name: end for name, end in ends.items() if rows is None or end[0] in rows}
+        """By process: the row in which its line ends without a crash, and the view that excludes it."""
         self._y, self._gaps, self._bottom = self._rows()
 
     def diagram(self) -> Diagram:
@@ -207,6 +219,8 @@ class _Layout:
         for event in self._shown:
             row = self._row[event.line]
             tall[row] = max(tall[row], ROW_HEIGHT + LINE_HEIGHT * len(self._labels[event.line][1]))
+        for row, _ in self._excluded.values():
+            tall[row] = max(tall[row], ROW_HEIGHT)
         left_out: defaultdict[int, int] = defaultdict(int)
         ordered = sorted(tall)
         for event in self._all:
@@ -216,8 +230,8 @@ class _Layout:
         gaps, y = [], TOP
         for place in range(len(ordered) + 1):
             if left_out[place]:
-                many = left_out[place]
-                gaps.append(Gap(y=y + BREAK_HEIGHT // 2, sentence=f"{many} event{'s' * (many > 1)} left out"))
+                count = left_out[place]
+                gaps.append(Gap(y=y + BREAK_HEIGHT // 2, sentence=f"{count} event{'s' * (count > 1)} left out"))
                 y += BREAK_HEIGHT
             if place < len(ordered):
                 heights[ordered[place]] = y + ROW_HEIGHT // 2
@@ -279,10 +293,15 @@ class _Layout:
             name=_cut(name),
             x=self._x(name) + LINE_INSET,
             top=self._y_of(shown[0]) if begins_here else TOP,
-            bottom=self._y_of(shown[-1]) if ends else self._bottom,
-            ends=ends,
+            bottom=self._y_of(shown[-1]) if ends else self._end_of(name),
+            ends=ends or name in self._excluded,
+            excluded_by=self._excluded[name][1] if name in self._excluded else 0,
             flushes=tuple(self._flushes_of(name, shown)),
         )
+
+    def _end_of(self, name: str) -> int:
+        """Returns the y position at which the line of a process ends if no crash is drawn."""
+        return self._y[self._excluded[name][0]] if name in self._excluded else self._bottom
 
     def _flushes_of(self, name: str, shown: Sequence[ServiceEvent]) -> list[tuple[int, int]]:
         """Returns the parts of a line in which the process flushes; each ends with the install of the next view."""
@@ -307,7 +326,7 @@ class _Layout:
             ends = ends or (isinstance(event, Installed | Left) and event.group == self._group)
             if not ends:
                 continue
-            bottom = self._bottom if event is None else self._below(event)
+            bottom = self._end_of(name) if event is None else self._below(event)
             if view is not None and bottom > top:
                 band_note = note if top == TOP else ""
                 colour = view.view.id % BAND_COLOURS
@@ -324,6 +343,30 @@ class _Layout:
         if row in self._y:
             return self._y[row] - (BAND_RISE if isinstance(event, Installed) else 0)
         return min((y - ROW_HEIGHT // 2 for each, y in self._y.items() if each > row), default=self._bottom)
+
+
+def _exclusions(events: Sequence[ServiceEvent], group: str | None) -> dict[str, Installed]:
+    """Returns, for each process that stops without a crash or a leave, the first install of a view that excludes it.
+
+    That is how a killed process appears in a trace. One that has installed a later view on the other side of a
+    partition is still running.
+    """
+    current: dict[tuple[str, str], View] = {}
+    dropped: list[tuple[str, View, Installed]] = []
+    for event in events:
+        if isinstance(event, Installed) and group in (None, event.group):
+            if before := current.get((event.process, event.group)):
+                dropped += [(name, before, event) for name in before.members if name not in event.view.members]
+            current[event.process, event.group] = event.view
+        elif isinstance(event, Left):
+            current.pop((event.process, event.group), None)
+    crashed = {event.process for event in events if isinstance(event, Crashed)}
+    found: dict[str, Installed] = {}
+    for name, before, install in dropped:
+        last = current.get((name, install.group))
+        if last is not None and last.id <= before.id and name not in crashed:
+            found.setdefault(name, install)
+    return found
 
 
 def _group_of(event: ServiceEvent) -> str:

@@ -23,12 +23,12 @@ _Node = tuple[str, int]
 
 def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
     """Returns the moment of each event, from 0, by the line of the event."""
-    apart: set[tuple[str, int]] = set()
-    waiting_for_nothing: set[int] = set()
+    separate: set[tuple[str, int]] = set()
+    unconstrained: set[int] = set()
     in_succession = True
     while True:
-        nodes = _nodes(events, apart)
-        before = _before(record, events, nodes, waiting_for_nothing)
+        nodes = _nodes(events, separate)
+        before = _before(record, events, nodes, unconstrained)
         if in_succession:
             _succeed(before, events, nodes)
         found, left = _levels(before)
@@ -39,15 +39,15 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
             in_succession = False
             continue
         blocked = [event for event in events if nodes[event.line] in left]
-        views = {_view(event) for event in blocked if isinstance(event, Installed)} - apart
+        views = {_view(event) for event in blocked if isinstance(event, Installed)} - separate
         if views:
-            apart |= views
+            separate |= views
         else:
-            waiting_for_nothing |= {event.line for event in blocked if isinstance(event, Delivered | ToldSafe)}
+            unconstrained |= {event.line for event in blocked if isinstance(event, Delivered | ToldSafe)}
 
 
 def moments_in_time(events: Sequence[ServiceEvent]) -> dict[int, int]:
-    """The same for events in their true order. Only installs of one view, one right after the other, share a moment."""
+    """Returns the moments of events in their real order. Only consecutive installs of a view share one."""
     alike = groupby(events, lambda event: _view(event) if isinstance(event, Installed) else event.line)
     return {event.line: moment for moment, (_, some) in enumerate(alike) for event in some}
 
@@ -56,21 +56,21 @@ def _view(event: Installed) -> tuple[str, int]:
     return event.group, event.view.id
 
 
-def _nodes(events: Sequence[ServiceEvent], apart: set[tuple[str, int]]) -> dict[int, _Node]:
+def _nodes(events: Sequence[ServiceEvent], separate: set[tuple[str, int]]) -> dict[int, _Node]:
     """Returns the node of each event, by its line: the event alone, or all installs of its view."""
     first: dict[tuple[str, int], int] = {}
     nodes: dict[int, _Node] = {}
     seen: set[tuple[str, tuple[str, int]]] = set()
     for event in events:
         nodes[event.line] = ("event", event.line)
-        if isinstance(event, Installed) and _view(event) not in apart and (event.process, _view(event)) not in seen:
+        if isinstance(event, Installed) and _view(event) not in separate and (event.process, _view(event)) not in seen:
             seen.add((event.process, _view(event)))
             nodes[event.line] = ("view", first.setdefault(_view(event), event.line))
     return nodes
 
 
 def _before(
-    record: Record, events: Sequence[ServiceEvent], nodes: dict[int, _Node], waiting_for_nothing: set[int]
+    record: Record, events: Sequence[ServiceEvent], nodes: dict[int, _Node], unconstrained: set[int]
 ) -> dict[_Node, set[_Node]]:
     """Returns for each node its direct predecessors."""
     before: dict[_Node, set[_Node]] = {node: set() for node in nodes.values()}
@@ -80,7 +80,7 @@ def _before(
         if event.process in last:
             before[node].add(nodes[last[event.process].line])
         last[event.process] = event
-        if isinstance(event, Delivered | ToldSafe) and event.line not in waiting_for_nothing:
+        if isinstance(event, Delivered | ToldSafe) and event.line not in unconstrained:
             causes = record.multicasts.get(key_of(event), ())[:1]
             before[node] |= {nodes[cause.line] for cause in causes if cause.line in nodes}
     for node, earlier in before.items():

@@ -12,7 +12,7 @@ import attrs
 from vsync.check.explain import Explanation
 from vsync.show.layout import Diagram
 from vsync.show.markup import escape, quoteattr
-from vsync.show.svg import STYLE, drawn
+from vsync.show.svg import STYLE, drawn, excluded_mark
 from vsync.traces.format import Failure
 from vsync.traces.record import Record
 
@@ -171,7 +171,7 @@ def _failure(failure: Failure) -> str:
     rows = (
         f"<tr><{tag}>{escape(one)}<{tag}>{escape(other)}" for tag, (one, other) in zip(tags, failure.table, strict=True)
     )
-    table = f"<div><h2>Where the states part</h2><table>{''.join(rows)}</table></div>" if failure.table else ""
+    table = f"<div><h2>Where the states diverge</h2><table>{''.join(rows)}</table></div>" if failure.table else ""
     return f'<section class="failure contradiction"><div><h2>The run</h2><ol>{steps}</ol></div>{table}</section>'
 
 
@@ -210,6 +210,7 @@ _LEGEND: Final = (
         "<span>install a view: a band begins</span>",
     )
     + _key('<path class="crash" d="M10 3 L24 17 M24 3 L10 17"/>', "<span>crash</span>")
+    + _key(excluded_mark(17, 10), "<span>no crash was recorded, but a view excludes the process</span>")
     + _key('<rect class="other" x="12" y="5" width="10" height="10"/>', "<span>leave</span>")
     + _key('<path class="other" d="M17 4 L23 15 L11 15 z"/>', "<span>ask to join</span>")
     + _key(
@@ -219,6 +220,6 @@ _LEGEND: Final = (
     + _key('<rect class="flush" x="13" y="1" width="8" height="18"/>', "<span>flush, until the next view</span>")
     + _key('<circle class="ring" cx="17" cy="10" r="8"/>', "<span>an event that contradicts the guarantee</span>")
     + '</div><p class="keys"><kbd>Tab</kbd> to an event; <kbd>↑</kbd> <kbd>↓</kbd> along its process, <kbd>←</kbd> '
-    "<kbd>→</kbd> along its message; <kbd>Enter</kbd> keeps it. Time runs downwards. It is logical time: each "
+    "<kbd>→</kbd> along its message; <kbd>Enter</kbd> pins it. Time runs downwards. It is logical time: each "
     "event stands below the events that precede it.</p></section>"
 )

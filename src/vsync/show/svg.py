@@ -135,11 +135,23 @@ def _line(line: Line) -> str:
     ]
     if line.top > TOP + 20:
         parts.append(f'<line class="lifeline gone" x1="{line.x}" y1="{TOP - 14}" x2="{line.x}" y2="{line.top}"/>')
+    if line.excluded_by:
+        x, y = line.x, line.bottom
+        parts.append(
+            f'<g class="excluded"><title>{escape(line.process)} recorded no crash, but view {line.excluded_by} '
+            f"excludes it</title>{excluded_mark(x, y)}"
+            f"{_label(f'excluded by view {line.excluded_by}', x - LINE_INSET + LABEL_INSET, y + 4)}</g>"
+        )
     parts += [
         f'<rect class="flush" x="{line.x - 4}" y="{top}" width="8" height="{bottom - top}"><title>flush</title></rect>'
         for top, bottom in line.flushes
     ]
     return "".join(parts)
+
+
+def excluded_mark(x: int, y: int) -> str:
+    """Returns the mark at which the line of an excluded process ends: a crash, but fainter."""
+    return f'<path class="crash" opacity=".5" d="M{x - 7} {y - 7} L{x + 7} {y + 7} M{x + 7} {y - 7} L{x - 7} {y + 7}"/>'
 
 
 def _gap(gap: Gap, width: int) -> str:
@@ -186,14 +198,14 @@ def _spot(spot: Spot, record: Record) -> str:
         if spot.mark
         else ""
     )
-    spoken = f"line {event.line}: {spot.told}"
+    description = f"line {event.line}: {spot.told}"
     message = getattr(event, "message", None)
     return (
         f'<g class="event{" marked" if spot.mark else ""}" id="line-{event.line}" tabindex="0" role="img" '
-        f'aria-label={quoteattr(spoken)} data-line="{event.line}" data-told={quoteattr(spot.told)} '
+        f'aria-label={quoteattr(description)} data-line="{event.line}" data-told={quoteattr(spot.told)} '
         f"data-process={quoteattr(event.process)} data-source={quoteattr(source)}"
         + (f" data-message={quoteattr(message)}" if message else "")
-        + f"><title>{escape(spoken)}</title>{_shape(spot)}{mark}"
+        + f"><title>{escape(description)}</title>{_shape(spot)}{mark}"
         f"{_label(spot.label, label_x, y)}{small}</g>"
     )
 

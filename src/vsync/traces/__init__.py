@@ -1,1 +1,1 @@
-"""Traces: the format, a streaming reader, a writer, and a merger for the logs of many processes."""
+"""The trace format with its reader and writer, and the in-memory forms of a trace that the checkers use."""

@@ -4,13 +4,13 @@ The first line is a header. Every other line is an event. One of three keys says
 
 - `event`: a *service event*, seen by a process that uses virtual synchrony (the classes `Installed`, `Multicasted`,
   `Delivered`, `Crashed`, `Left`, `JoinAsked`, `Marked`, `Stated`, `ToldSafe`). The guarantees concern only these, so a
-  log of service events from any system can be judged.
-- `action`: a *protocol event*, a step of a machine under its TLA+ name (`Stepped`).
+  log of service events from any system can be checked.
+- `action`: a *protocol event*, a step of a state machine under its TLA+ name (`Stepped`).
 - `move`: a step of the environment, recorded so that the run can be replayed (`Moved`).
 
 The reader keeps one line at a time in memory. It skips unknown fields, and skips and counts unknown events, because
 later versions may add some. For anything else that it cannot use, it raises an `InputError` that names the line.
-`traces/README.md` specifies the format for people, `traces/schema.json` for programs.
+docs/reference/trace-format.md specifies the format for people, `traces/schema.json` for programs.
 
 Spec: the operators Installed, MulticastedAs, DeliveredAs, Crashed, Left, Stated and ToldSafe of VSProperties.
 Paper: 2.4.
@@ -18,39 +18,36 @@ Paper: 2.4.
 
 import contextlib
 import functools
-import io
 import json
 import sys
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping
-from itertools import islice
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO, ClassVar, Final, NoReturn
 
 import attrs
 import msgspec
 
+from vsync import __version__
 from vsync.errors import InputError
 from vsync.locate import remedy_for
-from vsync.traces.rows import Row, Rows
-from vsync.traces.saved import MARK, as_utf8, meant_by, mistyped, plain, unreadable
+from vsync.traces.json_lines import SHOWN_MAX, JsonLines, quoted
+from vsync.traces.saved import as_utf8, meant_by, mistyped, plain
 
 FORMAT: Final = "vsync-trace"
 VERSION: Final = 1
+_SHORTEST_HEADER: Final = f'{{"format":"{FORMAT}","version":{VERSION}}}'
 PROTOCOLS: Final = 2
-"""The version of the protocols: their steps in traces of other versions cannot be judged or compared."""
+"""The version of the protocols: their steps in traces of other versions cannot be checked or compared."""
 PROMISED: Final = ("CausalAcrossPrimitives",)
 """What this project's own sites promise beyond the usual guarantees."""
 DEFAULT_GROUP: Final = ""
 """The group of events that do not name their group."""
 STANDARD_STREAM: Final = "-"
-LINE_BYTES_MAX: Final = 16 * 1024 * 1024
-CHUNK_BYTES: Final = 1 << 14
 GAP: Final = "gap"
 """The label of a mark that says that events of its process are missing here."""
 FAILURE: Final = "failure of the application"
 """In the configuration of a trace of `vsync.testing`: its `error`, its `steps`, and a `table` of two states."""
-SHOWN_MAX: Final = 60
 CBCAST: Final = "cbcast"
 ABCAST: Final = "abcast"
 UNIFORM: Final = "uniform"
@@ -78,14 +75,22 @@ NO_VIEW: Final = View(id=0, members=())
 
 @attrs.frozen(kw_only=True)
 class Header:
-    """The first line of a trace: the system that wrote it, its configuration and its seed.
+    """The first line of a trace.
 
-    `processes`, if given, lists all processes that may have events. `guarantees`, if given, lists the guarantees that
-    the system claims; only these are judged. `promises` lists guarantees that it gives beyond the usual ones, which are
-    judged then, too. `protocols` is the version of the protocols whose steps the trace records (`PROTOCOLS`). `run`
-    names the run, if each node writes a log of its own: logs of one run have the same. `profile` says what
-    the system promises, and `without` what it does not. `incomplete` names the processes whose logs may be missing,
-    begin late or end early; True stands for all.
+    Attributes:
+        source: The system that wrote the trace.
+        configuration: Its configuration, in any form.
+        seed: The seed of a simulated run.
+        processes: If given, all processes that may have events.
+        guarantees: If given, the guarantees that the system claims; only these are checked.
+        promises: Optional guarantees that the system gives, which are then checked, too.
+        version: The version of the trace format.
+        protocols: The version of the protocols whose steps the trace records.
+        run: The name of the run, if each node writes its own log. All logs of a run have the same.
+        profile: The profile of guarantees that the system promises.
+        without: Guarantees of that profile that it does not promise.
+        incomplete: The processes whose logs may be missing, begin late or end early; True stands for all.
+        release: The version of vsync that wrote the trace; None before 0.2.0 and if another program wrote it.
     """
 
     source: str = ""
@@ -100,11 +105,12 @@ class Header:
     profile: str | None = None
     without: tuple[str, ...] | None = None
     incomplete: tuple[str, ...] | bool | None = None
+    release: str | None = __version__
 
 
 @attrs.frozen(kw_only=True)
 class Installed:
-    """A process installs a view. `came_with` are those that it is told have come there from the same view."""
+    """A process installs a view. `came_with` are the members that, it is told, come from the same view as it does."""
 
     kind: ClassVar[str] = "install"
     line: int
@@ -145,7 +151,7 @@ class Delivered:
 
 
 class Queued(Multicasted):
-    """A multicast that belongs to no view: its system may keep it until a later one, and has done so."""
+    """A multicast that belongs to no view, because its system held it back until a later one, as its profile allows."""
 
     __slots__ = ()
 
@@ -228,7 +234,7 @@ class ToldSafe:
 
 @attrs.frozen(kw_only=True)
 class Stepped:
-    """A machine took an action; `variables` are those of its process or site afterwards."""
+    """A state machine took an action; `variables` are those of its process or site afterwards."""
 
     line: int
     action: str
@@ -251,7 +257,7 @@ KINDS: Final = frozenset(
     kind.kind for kind in (Installed, Multicasted, Delivered, Left, Crashed, JoinAsked, Marked, Stated, ToldSafe)
 )
 """The kinds of service events."""
-JUDGED: Final = tuple(sorted(KINDS - {JoinAsked.kind, Marked.kind}))
+CHECKED_KINDS: Final = tuple(sorted(KINDS - {JoinAsked.kind, Marked.kind}))
 """The kinds of service events that guarantees speak of."""
 ServiceEvent = Installed | Multicasted | Delivered | Left | Crashed | JoinAsked | Marked | Stated | ToldSafe
 Event = ServiceEvent | Stepped | Moved
@@ -268,7 +274,7 @@ def failure_of(header: Header) -> "Failure | None":
 
 
 class Failure(msgspec.Struct):
-    """What `FAILURE` holds."""
+    """How an application failed in a simulated run: the error, the steps, and a table of two differing states."""
 
     error: str
     steps: list[str]
@@ -276,12 +282,12 @@ class Failure(msgspec.Struct):
 
 
 def of_other_protocols(header: Header) -> str:
-    """Returns why the protocol events of a trace cannot be judged or compared; empty if they can."""
+    """Returns why the protocol events of a trace cannot be checked or compared; empty if they can."""
     if header.protocols == PROTOCOLS:
         return ""
     return (
-        f"Version {header.protocols} of the protocols recorded the protocol events; this is version {PROTOCOLS}. "
-        "So they are not judged; the events that processes saw are."
+        f"The protocol events were recorded by version {header.protocols} of the protocols, and this is version "
+        f"{PROTOCOLS}. So they are not checked, but the service events are."
     )
 
 
@@ -291,16 +297,23 @@ class AnotherTrace(InputError):
     def __init__(self, name: str, line: int) -> None:
         self.line = line
         super().__init__(
-            f"{name}: line {line}: expected an event, but another trace begins here: vsync check judges each trace "
-            "of a file by itself; for anything else, put it into a file of its own"
+            f"{name}: line {line}: another trace begins here: only vsync check accepts several traces in one file, "
+            "so put each into a file of its own"
         )
 
 
 @contextlib.contextmanager
 def open_trace(path: Path | str) -> Iterator["TraceReader"]:
-    """Opens the trace in the file `path`; "-" is standard input. It may be packed with gzip or Zstandard.
+    """Opens a trace for reading, as a context manager.
 
-    Raises InputError if the file cannot be opened or has no valid header. Iteration raises it for bad lines.
+    Args:
+        path: The file, which may be compressed with gzip or Zstandard; `"-"` is standard input.
+
+    Yields:
+        A reader with the `header`. Iterate over it to get the events.
+
+    Raises:
+        InputError: If the file cannot be opened or has no valid header, and during iteration for an invalid line.
     """
     if str(path) == STANDARD_STREAM:
         yield TraceReader(as_utf8(sys.stdin.buffer, "standard input"), "standard input")
@@ -309,19 +322,17 @@ def open_trace(path: Path | str) -> Iterator["TraceReader"]:
         stream = open(path, "rb")  # noqa: SIM115 (closed below; the except clause must not cover the caller)
     except FileNotFoundError as missing:
         remedy = remedy_for(path)
-        raise InputError(f"{path}: expected a trace file, but there is no such file: {remedy}") from missing
+        raise InputError(f"{path}: no such file: {remedy}") from missing
     except IsADirectoryError as directory:
-        raise InputError(
-            f"{path}: expected a trace file, but it is a directory: name a .jsonl file in it"
-        ) from directory
+        raise InputError(f"{path}: this is a directory, not a trace: name a .jsonl file in it") from directory
     except (OSError, ValueError) as problem:
         reason = getattr(problem, "strerror", None) or str(problem)
-        raise InputError(f"{path}: expected a readable trace file, but: {reason}") from problem
+        raise InputError(f"{path}: cannot read the file: {reason}") from problem
     with stream:
         yield TraceReader(as_utf8(stream, str(path)), str(path))
 
 
-class TraceReader:
+class TraceReader(JsonLines):
     """Reads a trace line by line: the header at once, the events by iterating over the reader, once.
 
     After the iteration, `truncated` says whether the last line was incomplete, as after a crash of the writer (such a
@@ -330,28 +341,18 @@ class TraceReader:
     """
 
     def __init__(self, stream: BinaryIO, name: str) -> None:
-        self.name = name
-        self.truncated = False
+        super().__init__(stream, name)
         self.unknown: Counter[str] = Counter()
-        self._stream = stream
-        self._line = 0
+
         self._crashed: dict[str, int] = {}
         self._who: dict[str, set[str]] = {kind: set() for kind in KINDS}
         self._mistaken: dict[tuple[str, str], tuple[int, str]] = {}  # by kind and process: the first line and its name
         first = self._next_object()
         if first is None:
-            found = "only the beginning of a line" if self.truncated else "nothing"
-            raise InputError(
-                f"{name}: expected a trace, whose first line is a header, but there is {found}: "
-                f'begin with {{"format":"{FORMAT}","version":{VERSION}}}'
-            )
+            problem = "the file ends in the middle of its first line" if self.truncated else "the file is empty"
+            raise InputError(f"{name}: {problem}: a trace begins with the header {_SHORTEST_HEADER}")
         self.header = self._header(first)
         self._known = None if self.header.processes is None else frozenset(self.header.processes)
-
-    @property
-    def lines(self) -> int:
-        """How many lines have been read."""
-        return self._line
 
     def __iter__(self) -> Iterator[Event]:
         """Yields the events in the order of the file. Raises InputError at the first bad line."""
@@ -362,42 +363,15 @@ class TraceReader:
         self.finish()
 
     def has_had(self, kind: str, process: str) -> None:
-        """Notes an event that the caller has taken from `chunks` without calling `event`."""
+        """Records that the caller took an event of this kind from `rows` without calling `event`."""
         self._who[kind].add(process)
 
     def finish(self) -> None:
-        """Raises InputError for what only the whole trace shows: an event under another form of its name."""
+        """Raises InputError if a process used only an inflected name of an event, such as `delivered`."""
         for (kind, process), (line, name) in self._mistaken.items():
             if process not in self._who[kind]:
                 self._line = line
-                self._refuse(f"one of the events {', '.join(sorted(KINDS))}", _shown(name), f"did you mean {kind}?")
-
-    def objects(self) -> Iterator[tuple[int, dict[str, Any]]]:
-        """Yields the number and the JSON object of each further line, without checking its fields."""
-        while (fields := self._next_object()) is not None:
-            yield self._line, fields
-
-    def chunks(self) -> Iterator[tuple[int, list[dict[str, Any]]]]:
-        """Yields the same as `objects`, but faster: the objects of many lines in a row, and the number of the first."""
-        for done, data in self._blocks():
-            yield from self._chunks_of(done, data)
-
-    def rows(self, maker: Rows) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
-        """Yields the same as rows. The objects come, too, unless the rows have all their fields."""
-        for done, data in self._blocks():
-            if len(data) <= LINE_BYTES_MAX and (rows := maker.of_lines(data)):
-                yield done + 1, rows, []
-                self._line = done + len(rows)
-            else:
-                for first, objects in self._chunks_of(done, data):
-                    yield first, maker.of_objects(objects), objects
-
-    def on_lines(self, lines: Collection[int]) -> Iterator[tuple[int, dict[str, Any]]]:
-        """Yields the objects on these further lines, which have been found right before."""
-        for line in sorted(lines):
-            raw = next(islice(self._stream, line - self._line - 1, None), b"")
-            self._line = line
-            yield line, self._object(raw) or {}
+                self._refuse(f"unknown event {quoted(name)}", f"did you mean {kind}?")
 
     def event(self, line: int, fields: dict[str, Any]) -> Event | None:
         """Returns the event described by `fields`, the JSON object on line `line`, or None if its name is unknown.
@@ -407,108 +381,15 @@ class TraceReader:
         self._line = line
         return self._event(fields)
 
-    # -- lines
-
-    def _blocks(self) -> Iterator[tuple[int, bytes]]:
-        """Yields how many lines have been read, and some more whole lines."""
-        while data := self._read(self._stream.read, CHUNK_BYTES):
-            yield self._line, data + self._read(self._stream.readline, LINE_BYTES_MAX + 1)
-
-    def _chunks_of(self, done: int, data: bytes) -> Iterator[tuple[int, list[dict[str, Any]]]]:
-        if objects := self._at_once(data):
-            yield done + 1, objects
-            self._line = done + len(objects)
-            return
-        for self._line, raw in enumerate(io.BytesIO(data), start=done + 1):
-            if (fields := self._object(raw)) is not None:
-                yield self._line, [fields]
-
-    def _next_object(self) -> dict[str, Any] | None:
-        """Returns the JSON object on the next line that is not blank, or None at the end of the trace."""
-        while raw := self._read(self._stream.readline, LINE_BYTES_MAX + 1):
-            self._line += 1
-            if (fields := self._object(raw)) is not None:
-                return fields
-        return None
-
-    def _object(self, raw: bytes) -> dict[str, Any] | None:
-        if len(raw) > LINE_BYTES_MAX:
-            self._refuse(f"a line of at most {LINE_BYTES_MAX} bytes", "a longer one", "write one event a line")
-        try:
-            return self._parse(raw) if raw.strip() else None
-        except _NotJson as problem:
-            if raw.endswith(b"\n"):
-                self._refuse("a JSON object", str(problem), "write one event a line, as JSON in UTF-8")
-            self.truncated = True
-            return None
-
-    def _at_once(self, data: bytes) -> list[dict[str, Any]]:
-        """Returns the objects on these lines; none if a line is blank or wrong, or if a key may be there twice."""
-        try:
-            objects = [*map(_OBJECTS.decode, io.BytesIO(data))]
-            colons = data.count(b":")
-            has_all = colons == sum(map(len, objects)) or colons == msgspec.json.encode(objects).count(b":")
-        except (msgspec.DecodeError, ValueError, RecursionError):
-            return []
-        return objects if has_all and len(data) <= LINE_BYTES_MAX else []
-
-    def _read(self, read: Callable[[int], bytes], most: int) -> bytes:
-        try:
-            return read(most)
-        except unreadable() as problem:
-            reason = getattr(problem, "strerror", None) or str(problem)
-            raise InputError(f"{self.name}: expected a readable trace, but: {reason}") from problem
-
-    def _parse(self, raw: bytes) -> dict[str, Any]:
-        try:
-            text = raw.decode("utf-8")
-        except UnicodeDecodeError as problem:
-            raise _NotJson(f"bytes that are not UTF-8 (byte {problem.start + 1} of the line)") from problem
-        try:
-            fields = _decoded(text)
-            if "\\u" in text:
-                json.dumps(fields, ensure_ascii=False).encode("utf-8")
-        except UnicodeEncodeError:
-            self._refuse("text", "half of a surrogate pair", "write characters outside the BMP as UTF-8")
-        except (ValueError, RecursionError) as problem:
-            if raw.startswith(MARK):
-                return self._parse(raw.removeprefix(MARK))
-            place = getattr(problem, "pos", 0)
-            where = f", which is wrong from character {place + 1} on" if place >= SHOWN_MAX else ""
-            raise _NotJson(_shown(text.strip()) + where) from problem
-        if not isinstance(fields, dict):
-            self._refuse("a JSON object", _shown(text.strip()), "write one event a line, as an object")
-        if text.count('":') > len(fields) and "event" in fields:
-            self._refuse_doubles(text, fields)
-        return fields
-
-    def _refuse_doubles(self, text: str, fields: dict[str, Any]) -> None:
-        """Refuses a service event that has a key twice: which of the two counts, nobody could say."""
-        view = fields.get("view") or fields.get("payload")
-        if isinstance(view, dict) and text.count('":') == len(fields) + len(view):
-            return
-
-        def checked(pairs: list[tuple[str, Any]]) -> None:
-            keys = [key for key, _ in pairs]
-            if len(set(keys)) < len(keys):
-                twice = next(key for key in keys if keys.count(key) > 1)
-                self._refuse("each key once", f'"{twice}" twice', "leave one of the two out")
-
-        json.loads(text, object_pairs_hook=checked)
-
     # -- header and events
 
     def _header(self, fields: dict[str, Any]) -> Header:
         fields = _without_null(fields)
         if fields.get("format") != FORMAT:
-            self._refuse(
-                f'a header, {{"format":"{FORMAT}","version":{VERSION}}}',
-                _json(fields),
-                "put a header before the first event",
-            )
+            self._refuse(f"{_json(fields)} is not a header", f"put {_SHORTEST_HEADER} before the first event")
         version = self._take(fields, "version", int, "an integer")
         if not 1 <= version <= VERSION:
-            self._refuse(f"a version from 1 to {VERSION}", f"version {version}", "install a later version of vsync")
+            self._refuse(f"unsupported format version {version}", f"use 1 to {VERSION}, or upgrade vsync")
         seed = None if fields.get("seed") is None else self._take(fields, "seed", int, "an integer")
         return Header(
             source=self._take(fields, "source", str, "a string", default=""),
@@ -525,6 +406,7 @@ class TraceReader:
             incomplete=all_logs
             if isinstance(all_logs := fields.get("incomplete"), bool)
             else self._names(fields, "incomplete", None),
+            release=self._text(fields, "release") if isinstance(fields.get("release"), str) else None,
         )
 
     def _event(self, fields: dict[str, Any]) -> Event | None:
@@ -537,9 +419,10 @@ class TraceReader:
                 raise AnotherTrace(self.name, self._line)
             kinds = [key for key in ("event", "action", "move") if key in fields]
             self._refuse(
-                'one of the keys "event", "action" and "move"',
-                " and ".join(f'"{kind}"' for kind in kinds) or "none of them",
-                'put "event" and its name into each line',
+                "the line has the keys " + " and ".join(f'"{kind}"' for kind in kinds)
+                if kinds
+                else 'the line has no key "event"',
+                'give each line exactly one of "event", "action" and "move"',
             )
         if "action" in fields:
             return self._stepped(fields)
@@ -550,21 +433,17 @@ class TraceReader:
         if kind not in KINDS:
             kind = plain(kind, KINDS)
         if kind not in KINDS:
-            if slip := mistyped(kind, JUDGED):
-                self._refuse(f"one of the events {', '.join(sorted(KINDS))}", _shown(kind), f"did you mean {slip}?")
+            if slip := mistyped(kind, CHECKED_KINDS):
+                self._refuse(f"unknown event {quoted(kind)}", f"did you mean {slip}?")
             self.unknown[kind] += 1
-            if meant := meant_by(kind, JUDGED):
+            if meant := meant_by(kind, CHECKED_KINDS):
                 self._mistaken.setdefault((meant, str(fields.get("process"))), (self._line, kind))
             return None
         return self._service_event(kind, fields)
 
     def _stepped(self, fields: dict[str, Any]) -> Stepped:
         if ("process" in fields) == ("site" in fields):
-            self._refuse(
-                'either a "process" or a "site"',
-                "both" if "site" in fields else "neither",
-                "say whose step it is",
-            )
+            self._refuse('a step needs exactly one of "process" and "site"', "say whose step it is")
         return Stepped(
             line=self._line,
             action=self._name(fields, "action"),
@@ -580,14 +459,12 @@ class TraceReader:
         process = self._name(fields, "process")
         if self._known is not None and process not in self._known:
             self._refuse(
-                'a process from the header\'s list "processes"',
-                _shown(process),
+                f'the process {quoted(process)} is not in the header\'s list "processes"',
                 "add it to the list, or leave the list out",
             )
         if process in self._crashed:
             self._refuse(
-                f"no event of {process} after its crash at line {self._crashed[process]}",
-                f"the event {kind}",
+                f"{process} has the event {kind} after its crash at line {self._crashed[process]}",
                 "give a process that recovers a new name: it is a new incarnation",
             )
         self._who[kind].add(process)
@@ -622,12 +499,12 @@ class TraceReader:
         primitive = self._take(fields, "primitive", str, "a string", default=CBCAST)
         primitive = primitive if primitive in PRIMITIVES else plain(primitive, PRIMITIVES)
         if primitive not in PRIMITIVES:
-            self._refuse(f'one of {", ".join(PRIMITIVES)} for "primitive"', _shown(primitive), "correct it")
+            self._refuse(f"unknown primitive {quoted(primitive)}", f"choose from {', '.join(PRIMITIVES)}")
         to = self._names(fields, "to", None)
         if to is not None and (not to or len(set(to)) < len(to)):
-            self._refuse('at least one name, and each once, in "to"', _json(to), "correct the list")
+            self._refuse(f'"to" is {_json(to)}', "list at least one destination, and each only once")
         if to is not None and "group" in fields:
-            self._refuse('either a "group" or a list "to"', "both", 'put the group into "to"')
+            self._refuse('the multicast has both a "group" and a list "to"', 'put the group into "to"')
         return Multicasted(
             line=self._line,
             process=process,
@@ -642,11 +519,7 @@ class TraceReader:
         """Returns the number of a view."""
         number: int = self._take(fields, key, int, "an integer")
         if number < 1:
-            self._refuse(
-                f'{"an" if key == "id" else "a"} "{key}" of at least 1',
-                str(number),
-                "number the views 1, 2, 3, ... (add one if yours begin with 0)",
-            )
+            self._refuse(f'"{key}" is {number}, but must be at least 1', "if your views begin with 0, add 1 to each")
         return number
 
     def _view(self, fields: dict[str, Any]) -> View:
@@ -654,10 +527,10 @@ class TraceReader:
         number = 0 if inside.get("id") is None else self._number(inside, "id")
         members = self._names(inside, "members", ())
         if not members:
-            self._refuse('at least one name in "members"', "none", "list the members of the view, oldest first")
+            self._refuse("the view has no members", 'list them in "members", oldest first')
         if len(set(members)) < len(members):
             twice = next(name for name in members if members.count(name) > 1)
-            self._refuse('each name once in "members"', f"{_shown(twice)} twice", "list each member once")
+            self._refuse(f'{quoted(twice)} appears twice in "members"', "list each member once")
         return _view_of(number, members)
 
     # -- fields
@@ -668,15 +541,15 @@ class TraceReader:
         if type(value) is kind:
             return value
         if kind is int and isinstance(value, float) and value.is_integer():
-            return int(value)  # so some programs write whole numbers
+            return int(value)  # some programs write integers as 1.0
         if not isinstance(value, kind) or isinstance(value, bool):
-            self._refuse(f'{expected} for "{key}"', *_as_it_came(fields, key))
+            self._refuse_value(fields, key, expected)
         return value
 
     def _name(self, fields: dict[str, Any], key: str) -> str:
         value = fields.get(key)
         if (not isinstance(value, str) or not value) and not (value := _numbered(value)):
-            self._refuse(f'a string, not empty, for "{key}"', *_as_it_came(fields, key))
+            self._refuse_value(fields, key, "a non-empty string")
         return sys.intern(value)
 
     def _text(self, fields: dict[str, Any], key: str) -> str:
@@ -693,36 +566,22 @@ class TraceReader:
             [name if isinstance(name, str) else _numbered(name) for name in value] if isinstance(value, list) else []
         )
         if not names or not all(names):
-            self._refuse(f'a list of strings for "{key}"', *_as_it_came(fields, key))
+            self._refuse_value(fields, key, "a list of strings")
         return tuple(names)
 
-    def _refuse(self, expected: str, came: str, remedy: str) -> NoReturn:
-        raise InputError(f"{self.name}: line {self._line}: expected {expected}, but came {came}: {remedy}")
+    def _refuse_value(self, fields: Mapping[str, Any], key: str, expected: str) -> NoReturn:
+        if key not in fields:
+            self._refuse(f'"{key}" is missing', f"add it, as {expected}")
+        self._refuse(f'"{key}" is {_json(fields[key])}', f"it must be {expected}")
 
 
 # ---------------------------------------------------------------------------------------------------- helpers
-
-_DECODER: Final = json.JSONDecoder(parse_constant=lambda word: _reject_constant(word))
-
-_OBJECTS: Final = msgspec.json.Decoder(dict)
-
-
-def _decoded(text: str) -> Any:
-    """Decodes JSON; the slower decoder says where it is wrong."""
-    try:
-        return _OBJECTS.decode(text)
-    except msgspec.DecodeError:
-        return _DECODER.decode(text)
 
 
 @functools.lru_cache(maxsize=1024)
 def _view_of(number: int, members: tuple[str, ...]) -> View:
     """Returns a view, which all who install it share."""
     return View(id=number, members=tuple(map(sys.intern, members)))
-
-
-class _NotJson(Exception):
-    """A line is not JSON: it is wrong or incomplete."""
 
 
 def _without_null(fields: dict[str, Any]) -> dict[str, Any]:
@@ -735,21 +594,7 @@ def _numbered(value: Any) -> str:
     return str(value) if isinstance(value, int) and not isinstance(value, bool) else ""
 
 
-def _reject_constant(word: str) -> NoReturn:
-    raise ValueError(f"{word} is not JSON")
-
-
-def _as_it_came(fields: Mapping[str, Any], key: str) -> tuple[str, str]:
-    """Returns the value of a key as the trace has it, and what to do about it."""
-    return (_json(fields[key]), "correct it") if key in fields else ("none", "add it")
-
-
 def _json(value: Any) -> str:
     """Returns a value as JSON, shortened if it is long: a number has no quotes, and a string has."""
     text = json.dumps(value)
     return text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "..."
-
-
-def _shown(text: str) -> str:
-    """Returns `text` on one line, shortened if it is long."""
-    return ascii(text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "...")

@@ -1,7 +1,7 @@
 """Decides which groups an event belongs to.
 
-A process may be in several groups, each with its own views. A guarantee about views concerns one group, and is judged
-on the events of that group. A guarantee about messages alone is judged on all groups together.
+A process may be in several groups, each with its own views. A guarantee about views concerns one group, and is checked
+on the events of that group. A guarantee about messages alone is checked on all groups together.
 
 Normally a message is addressed to one group, and identified by that group and its name. A message with a list of
 destinations is identified by its name alone. Its sender may be a client, a process outside these groups: then the
@@ -10,10 +10,10 @@ moment. If there are none, and the list does not name the process itself, the de
 delivery outside any view, in all groups of the list.
 
 A name in a list is that of a group if any event of the trace names the group, be it a later one. So the verdict does
-not depend on the order of the logs. A judge that sees the events as they happen knows only the groups so far.
+not depend on the order of the logs. A checker that sees the events as they happen knows only the groups so far.
 
-The Python judges use this module, and so does the TLC judge when it writes a trace as TLA+. The specification has its
-own definition of the same rules.
+The Python checker uses this module, and so does the code that writes a trace as TLA+ for TLC. The specification has
+its own definition of the same rules.
 
 Spec: VSGroups. Paper: Birman and Joseph 1987, sections 3.1 and 4 (destination lists).
 """

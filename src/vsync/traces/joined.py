@@ -1,7 +1,6 @@
-"""The logs of several nodes as one trace: each node writes a file of its own, and each file has a header.
+"""Joins the logs of several nodes, each a file with its own header, into one trace.
 
-The lines of the trace are those of all files, one after the other. So the n-th line of the trace is the n-th of what
-`cat` gives. Lines that belong to no event, such as the further headers, are blank.
+Line n of the trace is line n of the concatenated files. Lines without an event, such as the further headers, are blank.
 """
 
 import contextlib
@@ -20,7 +19,7 @@ from vsync.traces.format import FORMAT, GAP, Crashed, Header, ServiceEvent, Trac
 from vsync.traces.writer import encoded, header_fields
 
 JOINED: Final = "logs joined"
-"""In the configuration of a trace made of several logs: how many."""
+"""The key in the configuration of a joined trace that holds the number of logs."""
 
 
 @attrs.frozen(kw_only=True)
@@ -36,10 +35,18 @@ class Joined:
 
 
 def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = False) -> Joined:
-    """Writes the logs of several nodes, each with its name for people, as one trace into the file `target`.
+    """Writes the logs of several nodes as one trace.
 
-    It reads each file once, for some may be pipes. Raises InputError if one of them is no trace, or if the headers do
-    not fit together. With `origins`, each event names its file and line. A line that is cut off becomes a gap.
+    Args:
+        files: The logs, each with the name by which messages call it. Each is read once, so it may be a pipe.
+        target: The file to write.
+        origins: Whether each event gets a field with its original file and line.
+
+    Returns:
+        Where each log begins, and which ones end in the middle of a line. Such a line becomes a gap.
+
+    Raises:
+        InputError: If a file is not a valid trace, or the headers do not fit together.
     """
     headers: list[Header] = []
     first_lines: dict[str, int] = {}
@@ -92,25 +99,25 @@ def _opened(name: str, path: Path) -> Iterator[TraceReader]:
 def _of_a_node(name: str, header: Header) -> Header:
     """Returns the header of a log. Raises InputError if it is that of a trace made by `join`."""
     if JOINED in header.configuration:
-        raise InputError(f"{name}: expected the log of a node, but it is a trace made of several: leave it out")
+        raise InputError(f"{name}: this is a merged trace, not the log of a node: leave it out")
     return header
 
 
 def _common(headers: Sequence[Header]) -> Header:
     """Returns one header for all: with what they have in common, and the guarantees that each of them claims.
 
-    It does not name the run, for the whole trace is none of its logs.
+    It names no run, because the joined trace is not one of that run's logs.
     """
     first = headers[0]
     runs = {header.run for header in headers if header.run is not None}
     if len(runs) > 1:
         raise InputError(
-            f"expected the logs of one run, but their headers name {len(runs)}: {', '.join(sorted(runs))}: "
+            f"the logs are from {len(runs)} different runs ({', '.join(sorted(runs))}): "
             "leave out the files of the other runs"
         )
     profiles = sorted({header.profile for header in headers if header.profile})
     if profiles[1:]:
-        raise InputError(f"expected logs of one profile, but their headers name {' and '.join(profiles)}: correct them")
+        raise InputError(f"the logs have different profiles ({' and '.join(profiles)}): correct their headers")
     cut = [name for header in headers if isinstance(header.incomplete, tuple) for name in header.incomplete]
     claims = [header.guarantees for header in headers if header.guarantees is not None]
     promises = [header.promises or () for header in headers]
@@ -129,4 +136,5 @@ def _common(headers: Sequence[Header]) -> Header:
         without=tuple(dict.fromkeys(name for header in headers for name in header.without or ())) or None,
         incomplete=any(header.incomplete is True for header in headers) or tuple(dict.fromkeys(cut)) or None,
         protocols=min(header.protocols for header in headers),
+        release=first.release if all(header.release == first.release for header in headers) else None,
     )

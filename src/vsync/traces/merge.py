@@ -2,13 +2,13 @@
 
 In a trace, only the order of each process's own events has a meaning; the logs may even be concatenated process by
 process. The merged sequence keeps the order of each process and puts each multicast before its deliveries. Otherwise it
-follows the file. Both judges read this sequence, so they agree on the first event that breaks a guarantee.
+follows the file. Both checkers read this sequence, so they agree on the first event that breaks a guarantee.
 
 The merger works on a stream. A delivery (or an event that calls a message stable) waits until the multicast has come,
 and later events of the same process wait behind it. In a trace that is already in causal order, no event waits. At the
 end of the input, some events may still wait, for a multicast that is missing or for each other. Then one of them is let
 through, and merging continues: first an event about a message that nobody multicasts; then one that calls a message
-stable; last a delivery that waits in a circle. So an innocent delivery, which only waits behind such an event, does not
+stable; last a delivery that waits in a cycle. So a correct delivery, which only waits behind such an event, does not
 break Delivery Integrity. The choice does not depend on the order of the logs.
 
 Spec: VSProperties, "there is no order between the histories of two processes but the one that their messages
@@ -18,67 +18,28 @@ make". Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
-from typing import Protocol
 
 from vsync.traces.format import Delivered, Event, Moved, Multicasted, ServiceEvent, Stepped, ToldSafe, Unsent
 from vsync.traces.groups import MessageKey, key_of
 
 
-class Multicasts(Protocol):
-    """The messages that have been multicast, by group and name."""
-
-    def add(self, element: MessageKey, /) -> None:
-        """Adds a message."""
-
-    def __contains__(self, element: MessageKey, /) -> bool: ...
-
-
-def merge(events: Iterable[Event], multicast: Multicasts | None = None) -> Iterator[ServiceEvent]:
-    """Yields the service events among `events` in causal order; other events are left out.
-
-    `multicast` stores which messages have been multicast; the default is a set.
-    """
-    merger = Merger(multicast)
-    yield from merger.take(events)
+def merge(events: Iterable[Event]) -> Iterator[ServiceEvent]:
+    """Yields the service events among `events` in causal order; other events are left out."""
+    merger = _Merger()
+    for event in events:
+        if not isinstance(event, (Stepped, Moved)):
+            yield from merger.feed(event)
     yield from merger.finish()
 
 
-class Merger:
+class _Merger:
     """Merges a stream of events, and keeps those that wait for their causes."""
 
-    def __init__(self, multicast: Multicasts | None = None) -> None:
-        self._multicast: Multicasts = set() if multicast is None else multicast
+    def __init__(self) -> None:
+        self._multicast: set[MessageKey] = set()
         self._queues: dict[str, deque[ServiceEvent]] = {}
         self._waiting: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
         self._ready: list[tuple[int, str]] = []
-
-    @property
-    def waiting(self) -> int:
-        """How many events are waiting."""
-        return sum(map(len, self._queues.values()))
-
-    def take(self, events: Iterable[Event]) -> Iterator[ServiceEvent]:
-        """Takes the next events, and yields the service events that need not wait any more."""
-        for event in events:
-            if isinstance(event, (Stepped, Moved)):
-                continue
-            if self.passes(event):
-                yield event
-            else:
-                yield from self.feed(event)
-
-    def passes(self, event: ServiceEvent) -> bool:
-        """Takes the next event if it need not wait and no event waits; returns whether it did so.
-
-        If not, pass the event to `feed`.
-        """
-        if self._queues:
-            return False
-        if isinstance(event, (Delivered, ToldSafe)):
-            return (event.group, event.message) in self._multicast
-        if isinstance(event, Multicasted):
-            self._multicast.add((event.group, event.message))
-        return True
 
     def feed(self, event: ServiceEvent) -> Iterator[ServiceEvent]:
         """Takes the next event, and yields the events that need not wait any more."""

@@ -1,6 +1,6 @@
-"""A whole trace in memory, with an index: for each event its view, the multicasts of its message and its causal past.
+"""A whole trace in memory, indexed so that the view, the multicast and the causal past of each event can be looked up.
 
-The judges read a trace once and forget most of it. Explaining, minimising and drawing a trace need a `Record`.
+Explaining, minimising and drawing a trace need a `Record`.
 
 Spec: VSProperties, "Histories". Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 """
@@ -42,7 +42,7 @@ class Record:
         self.multicasts: defaultdict[MessageKey, list[Multicasted]] = defaultdict(list)
         self.deliveries: defaultdict[MessageKey, list[Delivered]] = defaultdict(list)
         self._place: dict[int, int] = {}
-        self._turns: defaultdict[tuple[str, str], list[Installed | Left]] = defaultdict(list)
+        self._view_changes: defaultdict[tuple[str, str], list[Installed | Left]] = defaultdict(list)
         for event in self.events:
             self._place[event.line] = len(self.of_process[event.process])
             self.of_process[event.process].append(event)
@@ -51,17 +51,17 @@ class Record:
             elif isinstance(event, Delivered):
                 self.deliveries[key_of(event)].append(event)
             elif isinstance(event, Installed | Left):
-                self._turns[event.process, event.group].append(event)
+                self._view_changes[event.process, event.group].append(event)
 
     def place(self, event: ServiceEvent) -> int:
-        """Returns the number of earlier events of the same process."""
+        """Returns the position of an event among those of its process, from 0."""
         return self._place[event.line]
 
-    def turn(self, event: ServiceEvent, group: str) -> Installed | Left | None:
+    def last_view_change(self, event: ServiceEvent, group: str) -> Installed | Left | None:
         """Returns the last install or leave in a group by the event's process before this event, if there is one."""
-        turns = self._turns.get((event.process, group), [])
-        place = bisect_left(turns, event.line, key=lambda turn: turn.line)
-        return turns[place - 1] if place else None
+        changes = self._view_changes.get((event.process, group), [])
+        place = bisect_left(changes, event.line, key=lambda change: change.line)
+        return changes[place - 1] if place else None
 
     def only(self, lines: Collection[int]) -> list[ServiceEvent]:
         """Returns the events on these lines, in the order of the file."""
@@ -97,8 +97,8 @@ class Record:
         kept = {event.line for event in given}
         for name in processes:
             for event in self.of_process[name]:
-                turns = isinstance(event, Installed | Left | Crashed)
-                if turns or (isinstance(event, Delivered | ToldSafe) and key_of(event) in keys):
+                is_membership = isinstance(event, Installed | Left | Crashed)
+                if is_membership or (isinstance(event, Delivered | ToldSafe) and key_of(event) in keys):
                     kept.add(event.line)
         for multicast in (each for key in keys for each in self.multicasts.get(key, ())):
             kept.add(multicast.line)
@@ -126,5 +126,5 @@ def record_of(path: Path | str) -> tuple[Header, Record]:
 
 
 def causally_sorted(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
-    """Returns the events in the order in which the judges read them: merged by causality."""
+    """Returns the events in the order in which the checkers read them: merged by causality."""
     return list(merge(events))

@@ -1,6 +1,6 @@
-"""A recorder for programs in Python: one call for each event that a process sees.
+"""Records the events of a process of any group communication system written in Python, one call for each event.
 
-The format: traces/README.md.
+The format is specified in docs/reference/trace-format.md.
 """
 
 from __future__ import annotations
@@ -21,11 +21,19 @@ Name = str | int
 
 
 class Recorder:
-    """Writes the log of one process into a new file. Each line is written at once, so a crash loses none.
+    """Writes the log of one process to a new file, for `vsync check`.
 
-    Arguments: the ``process`` is named after the file, unless given; ``header`` has further fields, such as
-    ``profile``. Each call takes further fields of its event, such as ``group``. Threads may share a recorder.
-    Errors: ``InputError`` if the file is there already, or if the format does not allow an event.
+    Each line is flushed at once, so a crash of the process loses none. Threads may share a recorder. Use it as a
+    context manager, or call `close`. Every recording method takes further fields of its event as keywords, such as
+    `group="orders"`, and raises `InputError` if the trace format does not allow the event.
+
+    Args:
+        path: The file to create. Missing directories are created.
+        process: The name of the process; by default the file name without its suffix.
+        **header: Further fields of the header, such as `profile="partitionable"`.
+
+    Raises:
+        InputError: If the file exists already or cannot be created.
     """
 
     def __init__(self, path: Path | str, process: Name | None = None, **header: Any) -> None:
@@ -38,46 +46,79 @@ class Recorder:
             self._file = open(path, "xb")  # noqa: SIM115
         except OSError as problem:
             raise InputError(
-                f"{path}: expected a new file, but: {problem.strerror}: give each start of a process a name of its own"
+                f"{path}: cannot create the log ({problem.strerror}): use a new name for each start of a process"
             ) from problem
         self._file.write(first)
         self._file.flush()
 
     def install(self, view: int | None, members: Iterable[Name], **fields: Any) -> None:
-        """The process is told of a view: its number from 1, or None; and its members, oldest first."""
+        """Records that the process installs a view.
+
+        Args:
+            view: The number of the view, from 1; None if the system does not number its views.
+            members: The members, oldest first.
+            **fields: Further fields of the event.
+        """
         listed = members if isinstance(members, str) else list(members)
         self._write("install", view={"members": listed} | ({} if view is None else {"id": view}), **fields)
 
     def multicast(self, message: Name, **fields: Any) -> None:
-        """It is about to multicast a message. Give ``primitive="abcast"`` if all are to deliver in one order."""
+        """Records that the process is about to multicast a message.
+
+        Args:
+            message: A name that no other message has.
+            **fields: Further fields of the event. Pass `primitive="abcast"` if the message is totally ordered.
+        """
         self._write("multicast", message=message, **fields)
 
     def deliver(self, message: Name, sender: Name | None = None, **fields: Any) -> None:
-        """The application gets a message."""
+        """Records that a message is delivered to the application.
+
+        Args:
+            message: The name of the message.
+            sender: The sender that the system reports, if any.
+            **fields: Further fields of the event.
+        """
         self._write("deliver", message=message, sender=sender, **fields)
 
     def safe(self, message: Name, **fields: Any) -> None:
-        """It is told that all members have a message."""
+        """Records that the system reports a message as stable: all members have it.
+
+        Args:
+            message: The name of the message.
+            **fields: Further fields of the event.
+        """
         self._write("safe", message=message, **fields)
 
     def state(self, view: int, state: str, **fields: Any) -> None:
-        """Its state, or a digest of it, when it installs this view."""
+        """Records the application's state at the beginning of a view.
+
+        Args:
+            view: The number of the view.
+            state: The state or a digest of it. It is only compared with that of other members.
+            **fields: Further fields of the event.
+        """
         self._write("state", view=view, state=state, **fields)
 
     def leave(self, **fields: Any) -> None:
-        """It has left the group."""
+        """Records that the process has left the group. `fields` are further fields of the event."""
         self._write("leave", **fields)
 
     def crash(self, **fields: Any) -> None:
-        """It has failed for the others, and does nothing more."""
+        """Records that the process has failed. No event may follow. `fields` are further fields of the event."""
         self._write("crash", **fields)
 
     def mark(self, label: object, **fields: Any) -> None:
-        """Anything else, for people."""
+        """Records a note for people or custom guarantees.
+
+        Args:
+            label: Any JSON value.
+            **fields: Further fields of the event.
+        """
         self._write("mark", label=label, **fields)
 
     def gap(self) -> None:
-        """Some of its events are not recorded here."""
+        """Records that events of the process are missing here, so that their absence is not reported as a violation."""
         self.mark(GAP)
 
     def close(self) -> None:
@@ -96,7 +137,7 @@ class Recorder:
         try:
             line = encoded(fields)
         except (TypeError, ValueError) as problem:
-            raise InputError(f"expected values of JSON for the event {event}, but: {problem}: give texts") from None
+            raise InputError(f"a field of the event {event} is not JSON ({problem}): pass a string") from None
         with self._lock:
             self._reader.event(self._lines + 1, json.loads(line))
             self._file.write(line)

@@ -1,8 +1,8 @@
-"""Lines of a trace as structs, which msgspec makes and Python reads faster than dicts.
+"""Decodes lines of a trace into structs, which msgspec creates and Python reads faster than dicts.
 
-Each kind of event has a struct of its own, with a field for each key that the file has had so far in such an event. So
-a row has all that its line says, and the proof is cheap: written out again, it has as many keys. The fields are in the
-order of the file, so most often the very same bytes come out.
+Each kind of event has its own struct, with a field for each key that the file has so far used in such an event. That a
+row has lost nothing of its line is cheap to verify: encoded again, it has as many keys. The fields are in the order of
+the file, so usually the very same bytes come out.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ import msgspec
 KINDS_MAX: Final = 24
 KEYS_MAX: Final = 48
 MISSES_MAX: Final = 50
-LOOKED_AT: Final = {
+NEEDED: Final = {
     "deliver": ("group", "message", "process", "sender"),
     "multicast": ("group", "message", "primitive", "process", "to"),
     "safe": ("group", "message", "process"),
     "mark": ("group", "label", "process"),
     "install": ("came_with", "group", "process", "view"),
 }
-"""The fields that a row of each kind has in any case. No value is checked; one that is missing is None."""
+"""The fields that a row of each kind always has. Values are not validated; a missing one is None."""
 
 Row = Any
 """A struct whose class is made while the file is read; or None, for a line that is no service event."""
@@ -33,8 +33,8 @@ Row = Any
 _ENCODER: Final = msgspec.json.Encoder()
 
 
-class Rows:
-    """Makes the rows of one file. ``classes`` has their present class for each kind of event."""
+class RowDecoder:
+    """Decodes the rows of one file. `classes` has the current struct for each kind of event."""
 
     def __init__(self) -> None:
         self.classes: dict[str, type[Row]] = {}
@@ -43,15 +43,15 @@ class Rows:
         self._decoder: msgspec.json.Decoder[Row] | None = None
         self._misses = 0
         self._is_verbatim = True  # whether the last lines came out as they went in
-        for kind, keys in LOOKED_AT.items():
+        for kind, keys in NEEDED.items():
             self._define(kind, [*keys])
 
     def of_lines(self, data: bytes) -> list[Row]:
-        """The rows of these lines; none if one is wrong, or if a key would be lost: a new one, or one that is twice."""
+        """Returns the rows of these lines; none if a line is invalid, or has a new or duplicate key."""
         if self._misses > MISSES_MAX or self._decoder is None:
             return []
         try:
-            if self._is_verbatim:  # this way of decoding does not mind where lines end, but the comparison does
+            if self._is_verbatim:  # decode_lines ignores line breaks, but the comparison catches that
                 rows = self._decoder.decode_lines(data)
                 has_all = self._is_verbatim = _ENCODER.encode_lines(rows) == data
             if not self._is_verbatim:
@@ -65,7 +65,7 @@ class Rows:
         return rows if has_all else []
 
     def of_objects(self, objects: list[dict[str, Any]]) -> list[Row]:
-        """The rows of lines that were read as dicts. Their keys are known from now on."""
+        """Returns the rows of lines that were decoded as dicts, and learns their keys."""
         kinds = [*map(_kind_of, objects)]
         for kind, fields in zip(kinds, objects, strict=True):
             if kind and (kind, *fields) not in self._shapes:
@@ -76,8 +76,8 @@ class Rows:
 
     def _of_object(self, kind: str, fields: dict[str, Any]) -> Row:
         try:
-            return msgspec.convert(fields, self.classes[kind]) if kind in LOOKED_AT else None
-        except ValueError:  # a key is no Unicode
+            return msgspec.convert(fields, self.classes[kind]) if kind in NEEDED else None
+        except ValueError:  # a key is not valid Unicode
             return None
 
     def _learn(self, kind: str, line: Iterable[str]) -> None:
@@ -95,7 +95,7 @@ class Rows:
     def _define(self, kind: str, keys: list[str]) -> None:
         fields: Any = [
             (key, Any, None)
-            if key in LOOKED_AT.get(kind, ())
+            if key in NEEDED.get(kind, ())
             else (f"k{number}", Any, msgspec.field(default=msgspec.UNSET, name=key))
             for number, key in enumerate(keys)
         ]
@@ -110,7 +110,7 @@ def _kind_of(fields: dict[str, Any]) -> str:
 
 
 def _merged(known: list[str], keys: list[str]) -> list[str]:
-    """All these keys, in the order of the latter; each of the others stays behind the key that it follows."""
+    """Returns the union of the keys in the order of `keys`; each of the others stays behind its predecessor."""
     if keys == sorted(keys):
         return sorted({*known, *keys})
     merged, place = [*keys], 0

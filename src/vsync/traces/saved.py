@@ -1,7 +1,4 @@
-"""Files as people save them: packed with gzip or Zstandard, in UTF-16, with a byte-order mark, in capitals.
-
-What a file says of itself is enough to read it: nobody is asked, and nothing is guessed.
-"""
+"""Reads files as people save them: compressed, in UTF-16, with a byte-order mark, or with misspelt event names."""
 
 import codecs
 import contextlib
@@ -20,20 +17,20 @@ from vsync.errors import InputError
 MARK: Final = codecs.BOM_UTF8
 GZIP: Final = b"\x1f\x8b"
 ZSTANDARD: Final = (b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18")
-"""A frame, and the skippable one with which pzstd begins."""
+"""The magic numbers of a frame, and of the skippable frame with which pzstd begins."""
 _ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 SUFFIXES: Final = (".jsonl", ".jsonl.gz", ".jsonl.zst")
-"""How the names of traces end, in small letters or capitals."""
+"""The suffixes of trace files, in lower case."""
 INFLECTED: Final = re.compile(r"s|es|d|ed|ing|y")
 IRREGULAR: Final = {"left": "leave"}
 LETTERS_MIN: Final = 6
-"""How long a word is at least of which another one may be a slip."""
+"""The minimum length of a word for which typos are detected."""
 
 
 def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
-    """Returns the stream, or if it is packed or in UTF-16, another with its text in UTF-8.
+    """Returns the stream; if it is compressed or in UTF-16, another one with its text in UTF-8.
 
-    Raises InputError for UTF-16 that is none.
+    Raises InputError if it cannot be decompressed or decoded.
     """
     reader = stream if hasattr(stream, "peek") else io.BufferedReader(stream)  # type: ignore[type-var]
     try:
@@ -42,13 +39,13 @@ def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
             reader = import_module("gzip" if start.startswith(GZIP) else _ZSTD).open(reader)
             start = reader.peek(2)
     except unreadable() as problem:
-        raise InputError(f"{name}: expected a readable trace, but: {problem}") from problem
+        raise InputError(f"{name}: cannot read the file: {problem}") from problem
     if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         try:
             return io.BytesIO(reader.read().decode("utf-16").encode())
         except unreadable() as problem:
             raise InputError(
-                f"{name}: expected UTF-16, as its first bytes say, but: {problem}: save it as UTF-8"
+                f"{name}: the file begins like UTF-16, but is not ({problem}): save it as UTF-8"
             ) from problem
     return reader
 
@@ -61,13 +58,13 @@ def opened(path: Path | str) -> Iterator[BinaryIO]:
 
 
 def unreadable() -> tuple[type[Exception], ...]:
-    """The errors of reading a file, packed or not."""
+    """Returns the exceptions that reading a file can raise, whether it is compressed or not."""
     return OSError, EOFError, UnicodeError, zlib.error, getattr(sys.modules.get(_ZSTD), "ZstdError", OSError)
 
 
 @contextlib.contextmanager
 def rereadable(path: Path | str) -> Iterator[Path]:
-    """Gives a file that can be read twice: this one, or a copy of what comes through a pipe; "-" is standard input."""
+    """Yields a file that can be read twice: this one, or a copy of a pipe's content; "-" is standard input."""
     name, path = str(path), Path(path)
     if name != "-" and (os.path.isfile(path) or os.path.isdir(path) or not os.path.exists(path)):
         yield path
@@ -95,25 +92,25 @@ def is_trace(path: Path) -> bool:
 
 
 def plain(word: str, known: Collection[str]) -> str:
-    """Returns the known word that is meant by one with capitals or spaces around it, or the word itself."""
-    small = word.strip().lower()
-    return small if small in known else word
+    """Returns the known word that differs from `word` only in case or surrounding spaces, else `word`."""
+    lower = word.strip().lower()
+    return lower if lower in known else word
 
 
 def mistyped(word: str, known: Iterable[str]) -> str:
-    """Returns the known word that this one is a slip of, as `multicats` is of `multicast`, or nothing.
+    """Returns the known word of which `word` is a typo, as `multicats` is of `multicast`, or "".
 
-    Short words are left alone, and those that contain a known one: they may well be other words.
+    Short words and words that contain a known one are ignored, since they may well be other words.
     """
     from difflib import get_close_matches
 
-    small = word.strip().lower()
-    alike = [each for each in known if len(each) >= LETTERS_MIN and each not in small]
-    return next(iter(get_close_matches(small, alike, 1, cutoff=0.85)), "")
+    lower = word.strip().lower()
+    alike = [each for each in known if len(each) >= LETTERS_MIN and each not in lower]
+    return next(iter(get_close_matches(lower, alike, 1, cutoff=0.85)), "")
 
 
 def meant_by(word: str, known: Collection[str]) -> str:
     """Returns the known word of which this one is another form, as `delivered` is of `deliver`, or nothing."""
-    small = word.strip().lower()
-    regular = next((each for each in known if small.startswith(each) and INFLECTED.fullmatch(small, len(each))), "")
-    return regular or IRREGULAR.get(small, "")
+    lower = word.strip().lower()
+    regular = next((each for each in known if lower.startswith(each) and INFLECTED.fullmatch(lower, len(each))), "")
+    return regular or IRREGULAR.get(lower, "")

@@ -1,4 +1,4 @@
-"""Files with several traces, one after the other, as `cat *.jsonl` makes them: each becomes a file of its own."""
+"""Splits a file with several concatenated traces, as `cat *.jsonl` makes it, into one file for each."""
 
 import contextlib
 import json
@@ -24,9 +24,7 @@ def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:
         for number, line in enumerate(lines, start=1):
             if _is_header(line):
                 if len(parts) == TRACES_MAX:
-                    raise InputError(
-                        f"{path}: expected at most {TRACES_MAX} traces, but there are more: split the file"
-                    )
+                    raise InputError(f"{path}: the file contains more than {TRACES_MAX} traces: split it")
                 stack.close()
                 parts.append((number, directory / f"{len(parts) + 1}.jsonl"))
                 part = stack.enter_context(parts[-1][1].open("wb"))

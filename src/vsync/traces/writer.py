@@ -1,6 +1,6 @@
 """Writes traces: equal events give equal bytes, and a file appears under its name only when it is complete.
 
-The format: traces/README.md.
+The format is specified in docs/reference/trace-format.md.
 """
 
 import contextlib
@@ -33,19 +33,17 @@ class TraceWriter:
         self._line = 0
 
     def __enter__(self) -> Self:
-        self._aside: Path | None = None
+        self._partial: Path | None = None
         if self._path is None:
             self._stream: BinaryIO = sys.stdout.buffer
         else:
             target = self._path
             if not target.exists() or target.is_file():
-                target = self._aside = target.with_name(f".{target.name}.{os.getpid()}.part")
+                target = self._partial = target.with_name(f".{target.name}.{os.getpid()}.part")
             try:
                 self._stream = open(target, "wb")
             except OSError as problem:
-                raise InputError(
-                    f"{self._path}: expected a place to write a trace to, but: {problem.strerror}"
-                ) from problem
+                raise InputError(f"{self._path}: cannot write the trace: {problem.strerror}") from problem
         try:
             self._write(header_fields(self._header))
         except BaseException:
@@ -77,11 +75,11 @@ class TraceWriter:
             return
         try:
             self._stream.close()
-            if keep and self._aside is not None:
-                os.replace(self._aside, self._path)
+            if keep and self._partial is not None:
+                os.replace(self._partial, self._path)
         finally:
-            if self._aside is not None:
-                self._aside.unlink(missing_ok=True)
+            if self._partial is not None:
+                self._partial.unlink(missing_ok=True)
 
 
 def write_whole(path: Path, text: str) -> None:
@@ -89,35 +87,34 @@ def write_whole(path: Path, text: str) -> None:
 
     Raises ``InputError`` if it cannot be written.
     """
-    with whole_file(path) as aside:
-        aside.write_text(text, encoding="utf-8", newline="\n")
+    with whole_file(path) as partial:
+        partial.write_text(text, encoding="utf-8", newline="\n")
 
 
 @contextlib.contextmanager
 def whole_file(path: Path) -> Iterator[Path]:
-    """Gives the path of another file, whose content `path` gets when the block ends without an exception.
+    """Yields a temporary path whose content replaces that of `path` when the block ends without an exception.
 
-    A file appears under its name only then; links are followed, and devices and pipes are written to. Raises
-    ``InputError`` if `path` cannot be written.
+    Links are followed, and devices and pipes are written to. Raises InputError if `path` cannot be written.
     """
     special = path.exists() and not path.is_file()
     target = path if special else path.resolve()
     if not path.name or target.is_dir():
-        raise InputError(f"{path}: expected a file to write to, but it is a directory: name a file in it")
-    aside = target.with_name(f".{target.name}.{os.getpid()}.part")
+        raise InputError(f"{path}: this is a directory: name a file in it")
+    partial = target.with_name(f".{target.name}.{os.getpid()}.part")
     if special:
-        aside = Path(tempfile.gettempdir()) / aside.name
+        partial = Path(tempfile.gettempdir()) / partial.name
     try:
-        yield aside
+        yield partial
         if special:
-            with aside.open("rb") as whole, target.open("wb") as place:
+            with partial.open("rb") as whole, target.open("wb") as place:
                 shutil.copyfileobj(whole, place)
         else:
-            os.replace(aside, target)
+            os.replace(partial, target)
     except OSError as problem:
-        raise InputError(f"{path}: expected a place to write to, but: {problem.strerror}: name another") from problem
+        raise InputError(f"{path}: cannot write the file ({problem.strerror}): name another") from problem
     finally:
-        aside.unlink(missing_ok=True)
+        partial.unlink(missing_ok=True)
 
 
 def encoded(fields: Mapping[str, Any]) -> bytes:

@@ -1,4 +1,4 @@
-"""Bugs planted in the judge, each of which must be found.
+"""Bugs planted in the checker, each of which must be found.
 
 A checker that agrees with its formula on some histories is only as good as these histories. So each mistake here
 makes a checker, or the sorting of events into groups, differ from the formulas, and one of the traces in the tree,
@@ -18,11 +18,12 @@ from hypothesis import strategies as st
 
 from support.formulas import first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
-from vsync.check import groups, membership, multicasts, no_loss, order, properties, seen_failures, total_order
+from support.sample_traces import read
+from vsync.check import failure_order, groups, membership, multicasts, no_loss, order, properties, total_order
 from vsync.check.checker import TraceChecker
 from vsync.check.histories import Delivery, Multicast
 from vsync.locate import traces_directory
-from vsync.traces.format import PROMISED, Multicasted, ServiceEvent, open_trace
+from vsync.traces.format import PROMISED, Multicasted, ServiceEvent
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 
@@ -37,20 +38,20 @@ SEARCH = settings(
     suppress_health_check=list(HealthCheck),
 )
 Plant = Callable[[pytest.MonkeyPatch], None]
-MISTAKES: dict[str, tuple[str, Plant]] = {}
+BUGS: dict[str, tuple[str, Plant]] = {}
 
 
-def mistake(guarantee: str) -> Callable[[Plant], Plant]:
-    """Registers a planted bug with its name and the guarantee that is judged wrongly."""
+def bug(guarantee: str) -> Callable[[Plant], Plant]:
+    """Registers a planted bug with its name and the guarantee that is checked wrongly."""
 
     def register(plant: Plant) -> Plant:
-        MISTAKES[plant.__name__] = (guarantee, plant)
+        BUGS[plant.__name__] = (guarantee, plant)
         return plant
 
     return register
 
 
-@mistake("WeakTotalOrder")
+@bug("WeakTotalOrder")
 def only_abcasts_of_the_group_itself(patch: pytest.MonkeyPatch) -> None:
     right = total_order.WeakTotalOrder.check
 
@@ -63,7 +64,7 @@ def only_abcasts_of_the_group_itself(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order.WeakTotalOrder, "check", check)
 
 
-@mistake("WeakTotalOrder")
+@bug("WeakTotalOrder")
 def neighbours_only(patch: pytest.MonkeyPatch) -> None:
     right = total_order._crossed
 
@@ -74,12 +75,12 @@ def neighbours_only(patch: pytest.MonkeyPatch) -> None:
     two_only(patch)
 
 
-@mistake("WeakTotalOrder")
+@bug("WeakTotalOrder")
 def two_only(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order._Order, "all_follow", lambda self, deliveries: None)
 
 
-@mistake("StrongTotalOrder")
+@bug("StrongTotalOrder")
 def first_seen_is_the_order(patch: pytest.MonkeyPatch) -> None:
     def follows(self: Any, earlier: Delivery, later: Delivery) -> Any:
         in_order = self._place[earlier.message.key] < self._place[later.message.key]
@@ -88,27 +89,27 @@ def first_seen_is_the_order(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order._Order, "follows", follows)
 
 
-@mistake("StrongTotalOrder")
+@bug("StrongTotalOrder")
 def never_rearranged(patch: pytest.MonkeyPatch) -> None:
     right = total_order._Order.follows
 
     def follows(self: Any, earlier: Delivery, later: Delivery) -> Any:
         places = dict(self._place)
-        circle = right(self, earlier, later)
+        cycle = right(self, earlier, later)
         self._place.update(places)
-        return circle
+        return cycle
 
     patch.setattr(total_order._Order, "follows", follows)
 
 
-@mistake("ReliableTotalOrder")
+@bug("ReliableTotalOrder")
 def as_many_is_the_same(patch: pytest.MonkeyPatch) -> None:
     right = total_order._Seen.add
     patch.setattr(total_order._Seen, "add", lambda self, delivery: right(self, delivery).bit_count())
-    patch.setattr(total_order, "_told_apart", lambda now, *others: ("", now.event))
+    patch.setattr(total_order, "_differing_predecessors", lambda now, *others: ("", now.event))
 
 
-@mistake("GBCASTOrder")
+@bug("GBCASTOrder")
 def any_view_will_do(patch: pytest.MonkeyPatch) -> None:
     right = total_order.GBCASTOrder.check
 
@@ -119,7 +120,7 @@ def any_view_will_do(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order.GBCASTOrder, "check", check)
 
 
-@mistake("CleanFailure")
+@bug("CleanFailure")
 def the_view_of_the_sender_counts(patch: pytest.MonkeyPatch) -> None:
     def too_late(multicast: Multicast, delivery: Delivery) -> bool:
         return 0 < multicast.view.id < delivery.view.id and multicast.sender not in multicast.view.members
@@ -127,23 +128,23 @@ def the_view_of_the_sender_counts(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(multicasts, "_heard_too_late", too_late)
 
 
-@mistake("SafeIndication")
+@bug("SafeIndication")
 def who_leaves_is_excused(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss, "_left_view", lambda now: now.move.source if now.move else None)
 
 
-@mistake("SafeIndication")
+@bug("SafeIndication")
 def told_too_late_to_matter(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss.SafeIndication, "_becomes_due", lambda self, now, due, histories: None)
 
 
-@mistake("SafeIndication")
+@bug("SafeIndication")
 def strangers_may_be_told(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss, "_has_seen", lambda process, message, histories: True)
 
 
-@mistake("UniformAgreement")
-def who_went_on_before_is_excused(patch: pytest.MonkeyPatch) -> None:
+@bug("UniformAgreement")
+def who_moved_earlier_is_excused(patch: pytest.MonkeyPatch) -> None:
     right = no_loss.UniformAgreement._becomes_due
 
     def becomes_due(self: Any, now: Any, due: Any, histories: Any) -> None:
@@ -152,7 +153,7 @@ def who_went_on_before_is_excused(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss.UniformAgreement, "_becomes_due", becomes_due)
 
 
-@mistake("Atomicity")
+@bug("Atomicity")
 def only_the_first_is_kept(patch: pytest.MonkeyPatch) -> None:
     right = no_loss.Atomicity.check
 
@@ -164,7 +165,7 @@ def only_the_first_is_kept(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss.Atomicity, "check", check)
 
 
-@mistake("RankByAge")
+@bug("RankByAge")
 def new_members_stand_anywhere(patch: pytest.MonkeyPatch) -> None:
     right = membership.ordered_by_age
     patch.setattr(
@@ -172,17 +173,17 @@ def new_members_stand_anywhere(patch: pytest.MonkeyPatch) -> None:
     )
 
 
-@mistake("PrimaryComponentMembership")
+@bug("PrimaryComponentMembership")
 def nobody_looks_back(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(membership.PrimaryComponentMembership, "_goes_past", lambda self, now, new: None)
 
 
-@mistake("AgreementOnSuccessors")
-def any_member_may_enter_anew(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(membership.AgreementOnSuccessors, "_enters_anew", lambda self, now, event: None)
+@bug("AgreementOnSuccessors")
+def any_member_may_rejoin(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(membership.AgreementOnSuccessors, "_rejoins", lambda self, now, event: None)
 
 
-@mistake("ABCASTOrder")
+@bug("ABCASTOrder")
 def what_came_before_the_last_view_is_over(patch: pytest.MonkeyPatch) -> None:
     right = total_order.ABCASTOrder.check
 
@@ -193,7 +194,7 @@ def what_came_before_the_last_view_is_over(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order.ABCASTOrder, "check", check)
 
 
-@mistake("StateAtJoin")
+@bug("StateAtJoin")
 def only_the_last_state_counts(patch: pytest.MonkeyPatch) -> None:
     right = membership.StateAtJoin.check
 
@@ -207,12 +208,12 @@ def only_the_last_state_counts(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(membership.StateAtJoin, "check", check)
 
 
-@mistake("SenderIntegrity")
+@bug("SenderIntegrity")
 def any_sender_is_believed(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(multicasts.SenderIntegrity, "_forged", lambda self, multicast, delivery: False)
 
 
-@mistake("InitialViewEvent")
+@bug("InitialViewEvent")
 def what_goes_astray_is_forgotten(patch: pytest.MonkeyPatch) -> None:
     right = groups.Groups._addressed
 
@@ -226,7 +227,7 @@ def what_goes_astray_is_forgotten(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(groups.Groups, "_addressed", addressed)
 
 
-@mistake("InitialViewEvent")
+@bug("InitialViewEvent")
 def clients_must_be_members(patch: pytest.MonkeyPatch) -> None:
     right = groups.Groups._addressed
 
@@ -239,7 +240,7 @@ def clients_must_be_members(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(groups.Groups, "_addressed", addressed)
 
 
-@mistake("Causal")
+@bug("Causal")
 def causes_of_causes_are_forgotten(patch: pytest.MonkeyPatch) -> None:
     from vsync.check import histories
 
@@ -252,57 +253,52 @@ def causes_of_causes_are_forgotten(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(histories, "_include", include)
 
 
-@mistake("CausalAcrossPrimitives")
+@bug("CausalAcrossPrimitives")
 def an_abcast_causes_no_cbcast(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(order.CausalAcrossPrimitives, "_ordered_with", order.Causal._ordered_with)
 
 
-@mistake("FailureOrder")
+@bug("FailureOrder")
 def who_has_left_has_failed(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(seen_failures.Failures, "_has_failed", lambda self, name, group, before: group in self._crashed[name])
+    patch.setattr(failure_order.Failures, "_has_failed", lambda self, name, group, before: group in self._crashed[name])
 
 
-@mistake("FailureOrder")
+@bug("FailureOrder")
 def two_views_are_always_two_failures(patch: pytest.MonkeyPatch) -> None:
-    right = seen_failures.Failures.installed
-    patch.setattr(seen_failures.Failures, "installed", lambda self, event, done: right(self, event, event.line))
+    right = failure_order.Failures.installed
+    patch.setattr(failure_order.Failures, "installed", lambda self, event, done: right(self, event, event.line))
 
 
-@mistake("SafeIndication")
+@bug("SafeIndication")
 def a_crash_excuses_everybody(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(no_loss.SafeIndication, "_missed", lambda *_: None)
 
 
 def wrong(merged: list[ServiceEvent]) -> set[str]:
-    """The guarantees for which the judge and the formulas name different events."""
-    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
-    found = {((each.group, each.guarantee), each.line) for event in merged for each in judge.observe(event)}
+    """The guarantees for which the checker and the formulas name different events."""
+    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+    found = {((each.group, each.guarantee), each.line) for event in merged for each in checker.observe(event)}
     return {name for (_, name), _ in found ^ set(first_false(merged).items())}
 
 
-def read(path: Path) -> list[ServiceEvent]:
-    with open_trace(path) as reader:
-        return list(merge(reader))
-
-
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
-def test_without_a_mistake_the_judge_is_right(path: Path) -> None:
-    """Without a planted bug, the judge agrees with the formulas on each bad trace."""
+def test_without_a_bug_the_checker_is_right(path: Path) -> None:
+    """Without a planted bug, the checker agrees with the formulas on each bad trace."""
     assert wrong(read(path)) == set()
 
 
-@pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_in_the_judge_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each planted bug makes the judge differ from the formula on some trace or history."""
-    guarantee, plant = MISTAKES[name]
+@pytest.mark.parametrize("name", BUGS)
+def test_a_bug_in_the_checker_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each planted bug makes the checker differ from the formula on some trace or history."""
+    guarantee, plant = BUGS[name]
     plant(monkeypatch)
     if not any(guarantee in wrong(read(path)) for path in TRACES):
         find(HISTORIES, lambda events: guarantee in wrong(list(merge(events))), settings=SEARCH)
 
 
-def test_each_new_guarantee_has_a_mistake() -> None:
+def test_each_new_guarantee_has_a_bug() -> None:
     """Each guarantee on total order, states, failures and stability has a planted bug."""
-    planted = {guarantee for guarantee, _ in MISTAKES.values()}
+    planted = {guarantee for guarantee, _ in BUGS.values()}
     own = {"StateAtJoin", "SenderIntegrity", "CleanFailure", "SafeIndication", "UniformAgreement", "Atomicity"}
     own |= {"RankByAge", "PrimaryComponentMembership", "AgreementOnSuccessors"}
     of_total_order = {

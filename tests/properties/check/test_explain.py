@@ -2,6 +2,7 @@
 
 import json
 import re
+import sys
 from collections.abc import Sequence
 from itertools import combinations
 from pathlib import Path
@@ -15,8 +16,8 @@ from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
 from vsync.check.checker import TraceChecker, check_events, check_file
 from vsync.check.explain import Explanation, contradicting, explanation, explanations
-from vsync.check.minimise import Breaks, minimised, write_minimised
-from vsync.check.orders import abcasts_together, contradiction, delivering, merging, uniform_deliveries
+from vsync.check.minimise import ViolationTest, minimised, write_minimised
+from vsync.check.order_constraints import abcasts_together, contradiction, delivering, merging, uniform_deliveries
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import Status
 from vsync.cli import main
@@ -40,16 +41,16 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> Record:
     return record
 
 
-# ------------------------------------------------------------------------------------------ what the judge says
+# ------------------------------------------------------------------------------------------ what the checker says
 
 
 def broken(events: Sequence[ServiceEvent], violation: Violation) -> bool:
     """Whether these events alone break the guarantee of a violation."""
-    judge = TraceChecker(guarantees=(violation.guarantee,), groups=named_groups(events))
-    return any(v.group == violation.group for event in merge(events) for v in judge.observe(event))
+    checker = TraceChecker(guarantees=(violation.guarantee,), groups=named_groups(events))
+    return any(v.group == violation.group for event in merge(events) for v in checker.observe(event))
 
 
-def turns(events: Sequence[ServiceEvent], group: str) -> dict[int, int | None]:
+def view_entries(events: Sequence[ServiceEvent], group: str) -> dict[int, int | None]:
     """Returns, for each event by line, the line on which its process entered its view; None without a view."""
     last: dict[str, int | None] = {}
     found: dict[int, int | None] = {}
@@ -63,9 +64,9 @@ def turns(events: Sequence[ServiceEvent], group: str) -> dict[int, int | None]:
 def true_of(record: Record, part: Sequence[ServiceEvent], violation: Violation, whole: dict[int, int | None]) -> bool:
     """Whether each of these events is in the same view, and about the same message, as in the trace.
 
-    `whole` are the turns of the trace.
+    `whole` are the view entries of the trace.
     """
-    needs, here = GUARANTEES[violation.guarantee].needs, turns(part, violation.group)
+    needs, here = GUARANTEES[violation.guarantee].needs, view_entries(part, violation.group)
     multicast = {(event.group, event.message) for event in part if isinstance(event, Multicasted)}
     for event in part:
         moved = here[event.line] != whole[event.line]
@@ -82,15 +83,15 @@ def true_of(record: Record, part: Sequence[ServiceEvent], violation: Violation, 
 
 
 def assert_smallest(record: Record, lines: Sequence[int], violation: Violation) -> None:
-    """Check that the events on these lines break the guarantee, and that no honest part of them does.
+    """Check that the events on these lines break the guarantee, and that no faithful part of them does.
 
-    A circle of more than two processes needs up to six events of each: installs, a multicast, two deliveries. A circle
+    A cycle of more than two processes needs up to six events of each: installs, a multicast, two deliveries. A cycle
     of failures needs up to eight, with those of the failed. Only the parts that lack one or two events are tried.
     """
-    events, whole = record.only(lines), turns(record.events, violation.group)
+    events, whole = record.only(lines), view_entries(record.events, violation.group)
     each = 8 if violation.guarantee == "FailureOrder" else 6
-    of_circle = each * len({event.process for event in events if isinstance(event, Delivered | Multicasted)})
-    assert len(events) <= max(EVENTS_MAX, of_circle)
+    of_cycle = each * len({event.process for event in events if isinstance(event, Delivered | Multicasted)})
+    assert len(events) <= max(EVENTS_MAX, of_cycle)
     assert broken(events, violation)
     sizes = range(1, len(events)) if len(events) <= EVENTS_MAX else (len(events) - 2, len(events) - 1)
     for size in sizes:
@@ -108,7 +109,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
             if violation.guarantee == guarantee:
                 count += 1
                 found = explanation(record, violation)
-                assert found.because, "the argument has the shape of the guarantee, and is not the judge's sentence"
+                assert found.because, "the argument has the shape of the guarantee, and is not the checker's sentence"
                 told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
                 assert told, "the argument names lines"
                 assert_smallest(record, found.lines, violation)
@@ -143,13 +144,13 @@ def test_a_shorter_chain_is_preferred() -> None:
     assert len(contradicting(record, violation)) == 5
 
 
-# -------------------------------------------------------------------------------------------------- honesty
+# -------------------------------------------------------------------------------------------------faithfulness
 
 
 def test_a_part_that_lies_about_the_trace_is_none() -> None:
     """Leaving out a delivery can make a new violation, which is no explanation of the trace."""
     _, record = record_of(FOREIGN)
-    breaks = Breaks(record, "VirtualSynchrony", "")
+    breaks = ViolationTest(record, "VirtualSynchrony", "")
     violation = next(v for v in check_events(record.events).violations if v.guarantee == "VirtualSynchrony")
     both = next(e for e in record.events if isinstance(e, Delivered) and e.message == "alpha-1")
     assert len(record.deliveries[both.group, both.message]) == 3
@@ -167,7 +168,7 @@ def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -
     for violation in check_events(events).violations:
         part = record.only(contradicting(record, violation))
         assert broken(part, violation)
-        assert true_of(record, part, violation, turns(record.events, violation.group))
+        assert true_of(record, part, violation, view_entries(record.events, violation.group))
         assert_missing(record, explanation(record, violation))
 
 
@@ -179,8 +180,8 @@ def assert_missing(record: Record, found: Explanation) -> None:
         end = record.at_line[int(line)]
         seen = record.of_process[end.process][: record.place(end)]
         if there:
-            turn = record.turn(end, found.group)
-            seen = seen[record.place(turn) :] if turn else seen
+            change = record.last_view_change(end, found.group)
+            seen = seen[record.place(change) :] if change else seen
         assert not [e for e in seen if isinstance(e, Delivered) and e.message == message and e.group == found.group]
 
 
@@ -198,18 +199,18 @@ def test_what_is_left_out_is_not_said_to_be_missing() -> None:
         Installed(line=9, process="1.1.1", view=next_view),
         Installed(line=10, process="2.1.1", view=next_view),
     ]
-    breaks = Breaks(Record(events), "ReliableFIFO", "")
+    breaks = ViolationTest(Record(events), "ReliableFIFO", "")
     assert breaks([2, 3, 4, 5, 8, 10])
     assert not breaks([2, 3, 4, 5, 7, 8, 9])
 
 
-# ---------------------------------------------------------------------------------- z3 and the streaming judge
+# ---------------------------------------------------------------------------------- z3 and the Python checker
 
 
 @settings(max_examples=60)
 @given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
-def test_z3_and_the_judge_agree_about_orders(events: list[ServiceEvent]) -> None:
-    """z3 and the judge agree on whether an order of logs, uniform ABCASTs and ABCASTs exists.
+def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> None:
+    """z3 and the checker agree on whether an order of logs, uniform ABCASTs and ABCASTs exists.
 
     Without events that say that a message is stable: in merging they wait like deliveries, and Delivery Integrity
     does not speak of them.
@@ -223,13 +224,13 @@ def test_z3_and_the_judge_agree_about_orders(events: list[ServiceEvent]) -> None
         assert (("", "DeliveryIntegrity") in broken_ones) == bool(contradiction(merging(events)))
         assert (("", "StrongTotalOrder") in broken_ones) == bool(contradiction(delivering(uniform_deliveries(merged))))
     for finding in found.findings:
-        if finding.guarantee == "WeakTotalOrder" and "it was not put" not in finding.reason:
+        if finding.guarantee == "WeakTotalOrder" and "it was not exercised" not in finding.reason:
             together = abcasts_together(merged, finding.group)
-            circle = any(contradiction(delivering(sequences)) for sequences in together)
-            assert circle == (finding.status in (Status.VIOLATED, Status.FOLLOWS))
+            cycle = any(contradiction(delivering(sequences)) for sequences in together)
+            assert cycle == (finding.status in (Status.VIOLATED, Status.FOLLOWS))
 
 
-def test_a_core_is_a_circle() -> None:
+def test_a_core_is_a_cycle() -> None:
     """z3's core has no constraint that can be left out."""
     _, record = record_of(traces_directory() / "bad" / "strong_total_order" / "three_groups_in_a_ring.jsonl")
     core = contradiction(delivering(uniform_deliveries(list(merge(record.events)))))
@@ -254,7 +255,7 @@ def test_what_z3_has_found_counts_if_it_gives_up(answered: int, monkeypatch: pyt
 # ------------------------------------------------------------------------------------------------ command line
 
 
-def test_explain_tells_the_argument(capsys: pytest.CaptureFixture[str]) -> None:
+def test_explain_prints_the_argument(capsys: pytest.CaptureFixture[str]) -> None:
     """The command prints the guarantee, its rule, the events with their lines, and the contradiction."""
     path = traces_directory() / "bad" / "virtual_synchrony" / "survivor_lacks_a_message.jsonl"
     assert main(["explain", str(path)]) == 1
@@ -276,7 +277,7 @@ def test_explain_tells_the_argument(capsys: pytest.CaptureFixture[str]) -> None:
     ],
 )
 def test_each_way_to_lose_the_primary_component_has_its_reason(trace, because, capsys) -> None:
-    """The explanation says what the members of both views did instead of going on."""
+    """The explanation says what the members of both views did instead of moving to the next."""
     main(["explain", str(traces_directory() / "bad" / "primary_component_membership" / f"{trace}.jsonl")])
     assert f"However, {because}" in capsys.readouterr().out
 
@@ -309,3 +310,12 @@ def test_each_violation_has_an_explanation() -> None:
     """A trace that breaks two guarantees has two explanations."""
     _, record = record_of(FOREIGN)
     assert {each.guarantee for each in explanations(record)} == {"VirtualSynchrony", "SameViewDelivery"}
+
+
+def test_a_cycle_is_explained_without_z3(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The small installation has none."""
+    monkeypatch.setitem(sys.modules, "z3", None)
+    for name in ("strong_total_order", "delivery_integrity"):
+        for path in (traces_directory() / "bad" / name).glob("*.jsonl"):
+            (found,) = explanations(record_of(path)[1])
+            assert found.because

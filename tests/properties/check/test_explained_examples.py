@@ -81,7 +81,7 @@ def test_long_examples_are_explained_by_few_events(guarantee: str) -> None:
     found = explanation(example.record, example.violation)
     assert found.guarantee == guarantee
     assert len(found.events) <= 10
-    assert found.because, "the argument has the shape of the guarantee, and is not the judge's sentence"
+    assert found.because, "the argument has the shape of the guarantee, and is not the checker's sentence"
 
 
 def test_the_examples_are_of_ten_guarantees() -> None:

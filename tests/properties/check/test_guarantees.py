@@ -7,19 +7,27 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
 from support.formulas import FORMULAS, History, first_false
-from support.random_histories import NAMES, bent, by_process, disordered, failing, legal, legal_of_groups, noise
+from support.random_histories import (
+    ANY,
+    ANY_ORDER,
+    NAMES,
+    bent,
+    by_process,
+    disordered,
+    failing,
+    legal,
+    legal_of_groups,
+    noise,
+)
 from vsync.check.checker import GuaranteeViolated, TraceChecker, check_events
 from vsync.check.histories import Histories
 from vsync.check.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, disagreement, lacking
 from vsync.engines.service import check_with_tlc
 from vsync.locate import spec_file
-from vsync.traces.format import PROMISED, Delivered, Multicasted, ServiceEvent, ToldSafe
+from vsync.traces.format import PROMISED, Delivered, ServiceEvent
 from vsync.traces.groups import named_groups
-from vsync.traces.merge import Merger, merge
-
-ANY = st.one_of(noise(), bent(), legal(), disordered(), bent(legal_of_groups()), legal_of_groups(), failing())
-ANY_ORDER = ANY.flatmap(lambda events: st.sampled_from((events, by_process(events))))
+from vsync.traces.merge import merge
 
 
 @given(ANY_ORDER)
@@ -27,8 +35,8 @@ ANY_ORDER = ANY.flatmap(lambda events: st.sampled_from((events, by_process(event
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
     """A checker reports the event that ends the shortest prefix on which the formula is false."""
     merged = list(merge(events))
-    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
-    found = {(each.group, each.guarantee): each.line for event in merged for each in judge.observe(event)}
+    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+    found = {(each.group, each.guarantee): each.line for event in merged for each in checker.observe(event)}
     assert found == first_false(merged)
 
 
@@ -46,13 +54,13 @@ def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
     events: list[ServiceEvent], one: list[str], other: list[str]
 ) -> None:
     """In whichever order the logs of the processes stand, the same guarantees are broken."""
-    judgements = [check_events(by_process(events, names)) for names in (one, other)]
-    assert judgements[0].first_events.keys() == judgements[1].first_events.keys()
-    assert judgements[0].accepted == judgements[1].accepted
+    results = [check_events(by_process(events, names)) for names in (one, other)]
+    assert results[0].first_events.keys() == results[1].first_events.keys()
+    assert results[0].accepted == results[1].accepted
 
 
 def test_tlc_and_the_checkers_agree() -> None:
-    """Both judges find the same violations, by the same events, in random traces."""
+    """Both checkers find the same violations, by the same events, in random traces."""
     batch: list[list[ServiceEvent]] = []
 
     @given(st.one_of(ANY_ORDER, disordered(), disordered(), bent(legal_of_groups()), failing()))
@@ -72,59 +80,17 @@ def test_tlc_and_the_checkers_agree() -> None:
     differences = [
         (number, difference)
         for number, (events, verdict) in enumerate(zip(batch, verdicts, strict=True))
-        if (difference := disagreement(_judged(events), verdict))
+        if (difference := disagreement(_checked(events), verdict))
     ]
     assert differences == []
     assert len({name for verdict in verdicts for _, name in verdict.first_events}) >= 20
 
 
-def _judged(merged: list[ServiceEvent]) -> CheckResult:
-    judge = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+def _checked(merged: list[ServiceEvent]) -> CheckResult:
+    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
     for event in merged:
-        judge.observe(event)
-    return judge.result()
-
-
-@given(ANY_ORDER)
-@settings(max_examples=200, deadline=None)
-def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[ServiceEvent]) -> None:
-    """Merging keeps all events, and the order of each process."""
-    merged = list(merge(events))
-    assert sorted(event.line for event in merged) == [event.line for event in events]
-    for name in {event.process for event in events}:
-        lines = [event.line for event in merged if event.process == name]
-        assert lines == sorted(lines)
-
-
-@given(ANY)
-@settings(max_examples=200, deadline=None)
-def test_a_delivery_precedes_its_multicast_only_if_it_must(events: list[ServiceEvent]) -> None:
-    """Merging puts multicasts before their deliveries whenever causality allows it."""
-    if not _causal(events):
-        return
-    assert _causal(list(merge(by_process(events))))
-
-
-@given(ANY)
-@settings(max_examples=200, deadline=None)
-def test_nothing_waits_in_a_causal_trace(events: list[ServiceEvent]) -> None:
-    """In a trace in causal order, no event waits in the merger."""
-    if not _causal(events):
-        return
-    merger = Merger()
-    for event in events:
-        assert list(merger.feed(event)) == [event]
-        assert merger.waiting == 0
-
-
-def _causal(events: list[ServiceEvent]) -> bool:
-    multicast: set[tuple[str, str]] = set()
-    for event in events:
-        if isinstance(event, Multicasted):
-            multicast.add((event.group, event.message))
-        elif isinstance(event, Delivered | ToldSafe) and (event.group, event.message) not in multicast:
-            return False
-    return True
+        checker.observe(event)
+    return checker.result()
 
 
 @given(ANY_ORDER)
@@ -163,15 +129,15 @@ def test_names_are_those_of_the_specification() -> None:
     assert all(f"\n{name} ==\n" in spec_file("VSGroups.tla").read_text() for name in of_groups)
     assert (defined - helpers) | of_groups == GUARANTEES.keys()
     trace_service = spec_file("TraceService.tla").read_text()
-    judged_by_tlc = set(re.findall(r'"(\w+)" +-> \1', trace_service))
-    assert judged_by_tlc == GUARANTEES.keys() == FORMULAS.keys() | of_groups
+    checked_by_tlc = set(re.findall(r'"(\w+)" +-> \1', trace_service))
+    assert checked_by_tlc == GUARANTEES.keys() == FORMULAS.keys() | of_groups
     modules = {name: "VSGroups" if name in of_groups else "VSProperties" for name in GUARANTEES}
     assert {name: checker.formula for name, checker in GUARANTEES.items()} == {
         n: f"{m}!{n}" for n, m in modules.items()
     }
 
 
-def test_what_follows_is_a_guarantee_and_never_goes_in_a_circle() -> None:
+def test_what_follows_is_a_guarantee_and_never_goes_in_a_cycle() -> None:
     """The table of guarantees that follow from others has only known names, and no cycles."""
     assert FOLLOWS.keys() <= GUARANTEES.keys()
     for weaker, stronger in FOLLOWS.items():
@@ -179,15 +145,15 @@ def test_what_follows_is_a_guarantee_and_never_goes_in_a_circle() -> None:
         assert all(weaker not in FOLLOWS.get(name, ()) for name in stronger)
 
 
-def test_a_judge_raises_when_asked_to() -> None:
-    """In a test, the judge can raise an exception at the event that breaks a guarantee."""
-    judge = TraceChecker(raising=True)
+def test_a_checker_raises_when_asked_to() -> None:
+    """In a test, the checker can raise an exception at the event that breaks a guarantee."""
+    checker = TraceChecker(raising=True)
     with pytest.raises(GuaranteeViolated, match="p delivers a at line 2"):
-        judge.observe(Delivered(line=2, process="p", message="a"))
+        checker.observe(Delivered(line=2, process="p", message="a"))
 
 
-def test_what_is_not_recorded_is_not_judged() -> None:
-    """Without multicasts in the trace, Delivery Integrity is not judged."""
+def test_what_is_not_recorded_is_not_checked() -> None:
+    """Without multicasts in the trace, Delivery Integrity is not checked."""
     check_result = check_events([Delivered(line=2, process="p", message="a")])
     assert check_result.accepted
     assert check_result.with_status(Status.HELD) == ("NoDuplication",)

@@ -8,11 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from vsync.check.checker import judge_irregular_file, judge_regular_file
+from support.sample_traces import read
+from vsync.check.checker import check_events, check_file
 from vsync.check.results import Status
 from vsync.cli import main
 from vsync.dev.bench import machines
-from vsync.dev.bench.alone import DECODE, JUDGE, measured_alone
+from vsync.dev.bench.alone import CHECK, DECODE, measure_in_subprocess
 from vsync.dev.bench.long_trace import write_long_trace
 from vsync.dev.bench.machines import Load, carried_beside, carried_here
 from vsync.dev.bench.measures import Batch, hypothesis_steps
@@ -28,23 +29,23 @@ def long_trace(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_the_long_trace_is_legal_and_puts_most_guarantees_to_the_test(long_trace: Path) -> None:
-    """The long trace has the right number of events, is regular, and gets the same verdict from both judges."""
-    check_result = judge_regular_file(long_trace)
+def test_the_long_trace_is_legal_and_exercises_most_guarantees(long_trace: Path) -> None:
+    """The long trace has the right number of events, and violates no guarantee."""
+    check_result = check_file(long_trace)
     assert check_result.counts.events == 1500
     assert check_result.counts.groups >= 6
-    assert check_result.violations == judge_irregular_file(long_trace).violations == ()
+    assert check_result.violations == check_events(read(long_trace)).violations == ()
     assert len(check_result.with_status(Status.HELD)) >= 22
 
 
 def test_a_process_of_its_own_says_what_it_took(long_trace: Path) -> None:
-    """Decoding and judging read all events. Only judging gives a verdict, and a bad file is an error."""
-    decoding, judging = measured_alone(DECODE, long_trace), measured_alone(JUDGE, long_trace)
-    assert decoding.events == judging.events == 1500
-    assert (decoding.accepted, judging.accepted) == (None, True)
-    assert min(decoding.peak_mb, judging.peak_mb) > 5
+    """Decoding and checking read all events. Only checking gives a verdict, and a bad file is an error."""
+    decoding, checking = measure_in_subprocess(DECODE, long_trace), measure_in_subprocess(CHECK, long_trace)
+    assert decoding.events == checking.events == 1500
+    assert (decoding.accepted, checking.accepted) == (None, True)
+    assert min(decoding.peak_mb, checking.peak_mb) > 5
     with pytest.raises(EngineError, match="no such file"):
-        measured_alone(DECODE, long_trace.with_name("missing"))
+        measure_in_subprocess(DECODE, long_trace.with_name("missing"))
 
 
 def test_ratios_are_of_traces_in_the_same_time() -> None:
@@ -115,7 +116,7 @@ def test_the_command_measures_what_it_is_asked_for(long_trace: Path, capsys: pyt
 def test_a_long_trace_that_breaks_a_guarantee_is_not_measured(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A trace that breaks a guarantee is refused, because a slower judge would be measured."""
+    """A trace that breaks a guarantee is refused, because a slower check would be measured."""
     path = tmp_path / "bad.jsonl"
     with TraceWriter(path, Header()) as writer:
         writer.write({"event": "install", "process": "p", "view": {"id": 1, "members": ["q"]}})

@@ -57,7 +57,7 @@ def failure(name: str = "APFlush", seconds: float | None = None) -> str:
     """Returns the reason why a model without a verdict is not as expected."""
     [result] = run_symbolic_models(models(name), timeout_seconds=seconds)
     assert not result.as_expected
-    assert not result.judged
+    assert not result.has_verdict
     return result.reasons[0]
 
 
@@ -88,16 +88,16 @@ def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no
     ]
 
 
-def test_a_violation_where_none_is_expected_is_told(fake) -> None:  # type: ignore[no-untyped-def]
+def test_a_violation_where_none_is_expected_is_reported(fake) -> None:  # type: ignore[no-untyped-def]
     """Unexpected violations, planted bugs that are not found, and violations by another question are reported."""
     fake(VIOLATED)
     flush, planted, step = run_symbolic_models(models("APFlush", "APFlush_InstallsAfterFlush", "APAgreement_Minority"))
-    assert flush.reasons == ("expected holds, came violated (bounded)",)
+    assert flush.reasons == ("Apalache reports violated (bounded), but apalache.toml says holds",)
     assert planted.as_expected
-    assert step.reasons == ("expected violated (step), came violated (at first)",)
+    assert step.reasons == ("Apalache reports violated (at first), but apalache.toml says violated (step)",)
     fake(HOLDS)
     [missed] = run_symbolic_models(models("APFlush_InstallsAfterFlush"))
-    assert missed.reasons == ("expected violated (bounded), came holds",)
+    assert missed.reasons == ("Apalache reports holds, but apalache.toml says violated (bounded)",)
 
 
 # ------------------------------------------------------------------------------------- what is not believed
@@ -106,10 +106,10 @@ def test_a_violation_where_none_is_expected_is_told(fake) -> None:  # type: igno
 @pytest.mark.parametrize(
     ("body", "said"),
     [
-        ("exit 0", "to agree"),
-        ('echo "The outcome is: NoError"; exit 0', "to agree"),
-        ('echo "The outcome is: Error"; echo "EXITCODE: OK"', "to agree"),
-        ('echo "The outcome is: NoError"; echo "EXITCODE: ERROR (12)"; exit 12', "to agree"),
+        ("exit 0", "disagree"),
+        ('echo "The outcome is: NoError"; exit 0', "disagree"),
+        ('echo "The outcome is: Error"; echo "EXITCODE: OK"', "disagree"),
+        ('echo "The outcome is: NoError"; echo "EXITCODE: ERROR (12)"; exit 12', "disagree"),
         ('echo "The outcome is: Error"; echo "EXITCODE: ERROR (12)"; exit 12', "violation1.itf.json"),
         ('echo "[Flush.tla:1:1]: Error when computing the type of X"; exit 120', "computing the type of X"),
         ("exit 150", "does not parse"),
@@ -139,7 +139,7 @@ def test_one_that_hangs_is_ended(fake, tmp_path: Path) -> None:  # type: ignore[
 # -------------------------------------------------------------------------------------------- not installed
 
 
-def test_where_it_is_not_installed_nothing_is_judged(
+def test_where_it_is_not_installed_nothing_is_checked(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Each model is "not run", the answer says what to install, and the exit code is 2."""
@@ -165,8 +165,8 @@ def test_where_it_is_not_installed_nothing_is_judged(
     )
 
 
-def test_some_judged_and_some_not_is_not_judged(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
-    """If some models are not judged, the exit code is 2, and the table shows the others."""
+def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
+    """If some models are not checked, the exit code is 2, and the table shows the others."""
     fake(f'case "$@" in *SiteViews*) exit 255;; esac; {HOLDS}')
     assert main(["models", "--engine", "apalache", "APFlush", "APSiteViews", "--json"]) == 2
     first, second = json.loads(capsys.readouterr().out)["models"]
@@ -182,7 +182,7 @@ def test_what_makes_no_sense_is_refused(words: list[str], capsys: pytest.Capture
     """Options that make no sense are refused with exit code 2."""
     assert main(["models", "--engine", "apalache", *words]) == 2
     assert main(["models", "--time-limit", "5", "MCFlush"]) == 2
-    assert "expected" in capsys.readouterr().err
+    assert "--time-limit" in capsys.readouterr().err
 
 
 # ------------------------------------------------------------------------------------------ counterexamples
@@ -200,7 +200,7 @@ def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path)
     assert main(["check", str(path)]) == 1
 
 
-def test_constants_in_the_states_are_passed_over(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
+def test_constants_in_the_states_are_skipped(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """Apalache writes the constants into each state; without histories its own file is all that is written."""
     trace = read_itf(WITH_CONSTANTS.read_bytes(), name="it")
     assert [set(state) for state in trace.states] == [{"promised", "accepted"}] * 2

@@ -87,8 +87,8 @@ def test_a_model_of_the_specification_has_the_states_that_are_pinned() -> None:
     assert result.distributed
 
 
-def test_a_worker_that_fails_ends_the_run_and_is_told(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """If all workers fail, the run ends with an error instead of waiting for ever."""
+def test_a_worker_that_fails_ends_the_run_and_is_reported(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If all workers fail, the run ends with an error instead of waiting forever."""
     monkeypatch.setattr(distributed, "WORKER", "tlc2.NoWorker")
     (result,) = run_models(select(load_models(models), ["Counter"])[:1], cores=2, distributed=True)
     assert result.tlc is None
@@ -100,7 +100,7 @@ def test_the_two_modes_have_to_agree(models: Path, monkeypatch: pytest.MonkeyPat
     """If only one mode finds a violation, there is no verdict."""
     holds, violated, _ = load_models(models)
     monkeypatch.setattr(distributed, "run_tlc", lambda module, config, **how: run_tlc(module, holds.config, **how))
-    with pytest.raises(EngineError, match="expected both modes of TLC to agree on Counter"):
+    with pytest.raises(EngineError, match="the two modes of TLC disagree on Counter"):
         distributed.run_distributed(violated.module, violated.config, workers=2)
 
 
@@ -110,11 +110,11 @@ def test_a_worker_that_comes_after_the_verdict_has_not_failed() -> None:
     late: Future[Done] = Future()
     late.set_result(Done(exit_code=1, stdout="", stderr="Connection refused"))
     cluster.working, cluster.lost, cluster.decided = [late], None, False
-    cluster._look_after()
+    cluster._check_workers()
     with pytest.raises(EngineError, match="Connection refused"):
-        cluster._look_after()
+        cluster._check_workers()
     cluster.decided = True
-    cluster._look_after()
+    cluster._check_workers()
 
 
 def test_a_check_is_repeated_if_tlc_meets_its_null_pointer(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-"""What TLC finds in a model is told in the words of the specification, and can be drawn."""
+"""What TLC finds in a model is reported in the words of the specification, and can be drawn."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ from rich.text import Text
 
 from support.command_line import Spoken
 from vsync.cli.counterexamples import shortened
-from vsync.engines.changes import changed, said
+from vsync.engines.changes import describe, describe_changes
 from vsync.engines.values import read_state, read_value
 
 CLOCK = r"""
@@ -44,7 +44,7 @@ note = "it may stop"
 
 @pytest.fixture
 def clock(tmp_path: Path) -> Path:
-    """A specification whose models are violated: one at the fourth state, one for ever."""
+    """A specification whose models are violated: one at the fourth state, one forever."""
     (tmp_path / "Clock.tla").write_text(CLOCK)
     (tmp_path / "Clock.cfg").write_text("SPECIFICATION Spec\nINVARIANT Silent\n")
     (tmp_path / "ClockStops.cfg").write_text("SPECIFICATION Spec\nPROPERTY Noon\n")
@@ -52,7 +52,7 @@ def clock(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_what_is_found_is_told_state_by_state(vsync: Spoken, clock: Path) -> None:
+def test_what_is_found_is_reported_state_by_state(vsync: Spoken, clock: Path) -> None:
     """Each state has the action that led to it, with its arguments, and only what that changed."""
     assert vsync("models", "ClockStops", "--spec-directory", clock) == 0
     assert "nothing happens any more" in vsync.out
@@ -70,8 +70,8 @@ def test_a_long_counterexample_fits_a_screen() -> None:
     assert shortened(lines[:30]) == lines[:30]
 
 
-def test_what_is_found_can_be_read_and_judged(vsync: Spoken, tmp_path: Path, clock: Path) -> None:
-    """`--counterexamples` writes each run; where processes see something, as a trace that the judges know."""
+def test_what_is_found_can_be_read_and_checked(vsync: Spoken, tmp_path: Path, clock: Path) -> None:
+    """`--counterexamples` writes each run; where processes see something, as a trace that the checkers know."""
     kept = tmp_path / "kept"
     assert vsync("models", "MCVirtualSynchrony_AnySet", "--counterexamples", kept) == 0
     assert "violates VirtualSynchrony" in (kept / "MCVirtualSynchrony_AnySet.txt").read_text()
@@ -90,13 +90,13 @@ def test_what_is_found_can_be_read_and_judged(vsync: Spoken, tmp_path: Path, clo
         ("<<-1, TRUE, 1..3>>", "<<-1, true, {1, 2, 3}>>"),
     ],
 )
-def test_values_are_told_in_few_words(written: str, words: str) -> None:
-    """A value that TLC writes is told as what it stands for, without what is empty."""
-    assert said(read_value(written)) == words
+def test_values_are_described_in_few_words(written: str, words: str) -> None:
+    """A value that TLC writes is reported as what it stands for, without what is empty."""
+    assert describe(read_value(written)) == words
 
 
-def test_only_changes_are_told() -> None:
+def test_only_changes_are_described() -> None:
     """Of a function only the places that are different, of a set only what it gains and loses."""
     before = read_state("/\\ f = (p1 :> {1} @@ p2 :> {2})\n/\\ g = 7")
     after = read_state("/\\ f = (p1 :> {1} @@ p2 :> {3})\n/\\ g = 7")
-    assert changed(before, after) == ["f[p2] gains 3", "f[p2] loses 2"]
+    assert describe_changes(before, after) == ["f[p2] gains 3", "f[p2] loses 2"]

@@ -11,11 +11,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
-from vsync.check.orders import contradiction, merging
+from vsync.check.order_constraints import contradiction, merging
 from vsync.cli import main
 from vsync.locate import traces_directory
 from vsync.show.layout import COLUMN_WIDTH, LETTERS_MAX, SMALL_LETTERS_MAX, laid_out
 from vsync.show.moments import moments
+from vsync.show.svg import drawn
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 from vsync.traces.record import Record, key_of, record_of
 
@@ -142,4 +143,38 @@ def test_a_part_is_chosen_by_line(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert main(["show", path, "-o", page, "--around", "20"]) == 0
     for wrong in (["--group", "none"], ["--from", "900"], ["--around", "3", "--to", "5"], ["-o", "page.png"]):
         assert main(["show", path, "-o", page, *wrong]) == 2
-    assert "expected" in capsys.readouterr().err
+    assert "no events from line 900" in capsys.readouterr().err
+
+
+def without_crashes() -> list[ServiceEvent]:
+    return numbered([event for event in five_processes() if not isinstance(event, Crashed)])
+
+
+def test_a_killed_process_ends_where_a_view_excludes_it() -> None:
+    """Its line and its band end there. A process that leaves is not marked, nor one of a run in progress."""
+    record = Record(without_crashes())
+    diagram = laid_out(record, record.events)
+    (killed,) = (line for line in diagram.lines if line.ends)
+    second_view = next(s.y for s in diagram.spots if isinstance(s.event, Installed) and s.event.view.id == 2)
+    assert (killed.process, killed.excluded_by, killed.bottom) == ("delta", 2, second_view)
+    assert [band.bottom for band in diagram.bands if band.x < killed.x < band.x + COLUMN_WIDTH] == [second_view]
+    assert "excluded by view 2" in "".join(ET.fromstring(drawn(diagram, record, "")).itertext())
+    assert not any(line.ends for line in laid_out(record, record.events, in_time=True).lines)
+    assert not any(line.ends for line in laid_out(record, record.events, rows={0, 1}).lines)
+
+
+def test_a_killed_process_ends_below_its_last_event() -> None:
+    """In logical time, its last events may come after the view that excludes it."""
+    events = without_crashes()
+    events += [Multicasted(line=0, process="delta", message=f"late-{number}") for number in range(30)]
+    record = Record(numbered(events))
+    diagram = laid_out(record, record.events)
+    (killed,) = (line for line in diagram.lines if line.ends)
+    assert max(spot.y for spot in diagram.spots) < killed.bottom < diagram.height
+
+
+def test_the_sides_of_a_partition_do_not_end() -> None:
+    """Each excludes the other, but both install a new view."""
+    views = [("p", 1, "pq"), ("q", 1, "pq"), ("p", 2, "p"), ("q", 3, "q")]
+    record = Record(numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views]))
+    assert not any(line.ends for line in laid_out(record, record.events).lines)

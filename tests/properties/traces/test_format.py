@@ -14,11 +14,10 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from support.random_histories import disordered, noise
-from vsync.check.checker import check_events, check_file
+from vsync.check.checker import check_file
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import (
-    LINE_BYTES_MAX,
     Crashed,
     Delivered,
     Event,
@@ -37,6 +36,7 @@ from vsync.traces.format import (
     View,
     open_trace,
 )
+from vsync.traces.json_lines import LINE_BYTES_MAX
 from vsync.traces.writer import TraceWriter, encoded, event_fields, header_fields
 
 HEADER = '{"format":"vsync-trace","version":1}'
@@ -98,86 +98,81 @@ def test_every_trace_in_the_tree_follows_the_schema(path: Path) -> None:
         SCHEMA.validate(json.loads(line))
 
 
-def test_the_example_of_the_manual_is_accepted_and_then_is_not() -> None:
-    """The example in traces/README.md holds, and breaks VirtualSynchrony without line 8."""
-    manual = (traces_directory() / "README.md").read_text(encoding="utf-8")
-    found = re.search(r"```json\n(.*?)```", manual, re.DOTALL)
-    assert found is not None
-    lines = found.group(1).splitlines(keepends=True)
-    for line in lines:
-        SCHEMA.validate(json.loads(line))
-    assert check_events(read("".join(lines))[0]).accepted
-    (violation,) = check_events(read("".join(lines[:7] + lines[8:]))[0]).violations
-    assert (violation.guarantee, violation.line) == ("VirtualSynchrony", 6)
-    assert violation.lines == (2, 5, 6, 7, 9)
-
-
 REFUSED = {
-    "nothing at all": ("", "but there is nothing: begin with"),
-    "blank lines only": ("\n\n", "but there is nothing"),
-    "no JSON": (HEADER + "\nnot json\n", "line 2: expected a JSON object, but came 'not json'"),
+    "nothing at all": ("", "the file is empty: a trace begins with"),
+    "blank lines only": ("\n\n", "the file is empty"),
+    "no JSON": (HEADER + "\nnot json\n", "line 2: 'not json' is not valid JSON"),
     "a comma too many": (
         event(event="leave", label="x" * 99)[:-1] + ",\n",
-        "wrong from character 1[0-9]{2} on",
+        "not valid JSON from character 1[0-9]{2} on",
     ),
-    "no JSON at once": ("hello\n", "line 1: expected a JSON object"),
-    "half a header": ('{"format":"vs', "only the beginning of a line"),
-    "no object": (HEADER + "\n[1]\n", "line 2: expected a JSON object"),
-    "no header": ('{"event":"crash","process":"p"}\n', "line 1: expected a header"),
-    "another format": ('{"format":"csv","version":1}\n', "line 1: expected a header"),
-    "no version": ('{"format":"vsync-trace"}\n', 'expected an integer for "version", but came none'),
-    "a later version": ('{"format":"vsync-trace","version":2}\n', "version 2: install a later"),
-    "version zero": ('{"format":"vsync-trace","version":0}\n', "expected a version from 1"),
-    "a seed of text": (HEADER[:-1] + ',"seed":"x"}\n', 'an integer for "seed"'),
-    "no kind": (event(), "line 2: expected one of the keys"),
+    "no JSON at once": ("hello\n", "line 1: 'hello' is not valid JSON"),
+    "half a header": ('{"format":"vs', "in the middle of its first line"),
+    "no object": (HEADER + "\n[1]\n", "line 2: .* is not a JSON object"),
+    "no header": ('{"event":"crash","process":"p"}\n', "line 1: .* is not a header"),
+    "another format": ('{"format":"csv","version":1}\n', "line 1: .* is not a header"),
+    "no version": ('{"format":"vsync-trace"}\n', '"version" is missing: add it, as an integer'),
+    "a later version": ('{"format":"vsync-trace","version":2}\n', "version 2: .*upgrade vsync"),
+    "version zero": ('{"format":"vsync-trace","version":0}\n', "unsupported format version 0"),
+    "a seed of text": (HEADER[:-1] + ',"seed":"x"}\n', '"seed" is "x": it must be an integer'),
+    "no kind": (event(), "line 2: the line has no key"),
     "two kinds": (event(event="crash", action="A!B"), '"event" and "action"'),
-    "no process": (HEADER + '\n{"event":"crash"}\n', 'for "process", but came none'),
-    "a process of half a number": (event(event="crash", process=3.5), 'for "process", but came 3.5'),
-    "a key twice": (event(event="crash").replace('"p"', '"p", "process": "q"'), '"process" twice'),
-    "another form of an event": (event(event="delivered", message="a"), "came 'delivered': did you mean deliver"),
-    "a second header": (HEADER + "\n" + HEADER + "\n", "line 2: expected an event, but another trace begins here"),
-    "an empty process": (event(event="crash", process=""), 'a string, not empty, for "process"'),
-    "no message": (event(event="deliver"), 'for "message", but came none'),
-    "a message of truth": (event(event="multicast", message=True), 'for "message"'),
-    "an empty group": (event(event="leave", group=""), 'for "group"'),
-    "no view": (event(event="install"), 'for "view", but came none'),
-    "a text as its number": (event(event="install", view={"id": "one", "members": ["p"]}), 'an integer for "id"'),
-    "a true number": (event(event="install", view={"id": True, "members": ["p"]}), 'an integer for "id"'),
-    "view zero": (event(event="install", view={"id": 0, "members": ["p"]}), 'an "id" of at least 1'),
-    "a view of nobody": (event(event="install", view={"id": 1, "members": []}), "at least one name"),
-    "no members": (event(event="install", view={"id": 1}), "at least one name"),
-    "a member twice": (event(event="install", view={"id": 1, "members": ["p", "p"]}), "'p' twice"),
+    "no process": (HEADER + '\n{"event":"crash"}\n', '"process" is missing'),
+    "a process of half a number": (event(event="crash", process=3.5), '"process" is 3.5'),
+    "a key twice": (event(event="crash").replace('"p"', '"p", "process": "q"'), '"process" appears twice'),
+    "another form of an event": (
+        event(event="delivered", message="a"),
+        "unknown event 'delivered': did you mean deliver",
+    ),
+    "a second header": (HEADER + "\n" + HEADER + "\n", "line 2: another trace begins here"),
+    "an empty process": (event(event="crash", process=""), '"process" is "": it must be a non-empty string'),
+    "no message": (event(event="deliver"), '"message" is missing'),
+    "a message of truth": (event(event="multicast", message=True), '"message" is true'),
+    "an empty group": (event(event="leave", group=""), '"group" is ""'),
+    "no view": (event(event="install"), '"view" is missing'),
+    "a text as its number": (event(event="install", view={"id": "one", "members": ["p"]}), '"id" is .* an integer'),
+    "a true number": (event(event="install", view={"id": True, "members": ["p"]}), '"id" is .* an integer'),
+    "view zero": (event(event="install", view={"id": 0, "members": ["p"]}), '"id" is 0, but must be at least 1'),
+    "a view of nobody": (event(event="install", view={"id": 1, "members": []}), "has no members"),
+    "no members": (event(event="install", view={"id": 1}), "has no members"),
+    "a member twice": (event(event="install", view={"id": 1, "members": ["p", "p"]}), "'p' appears twice"),
     "members of numbers": (event(event="install", view={"id": 1, "members": [None]}), "a list of strings"),
-    "an unknown primitive": (event(event="multicast", message="a", primitive="mbcast"), "one of cbcast, abcast, "),
-    "a primitive of number": (event(event="multicast", message="a", primitive=1), 'a string for "primitive"'),
-    "addressed to nobody": (event(event="multicast", message="a", to=[]), "at least one name, and each once"),
-    "addressed to one twice": (event(event="multicast", message="a", to=["g", "g"]), "and each once"),
-    "addressed to no list": (event(event="multicast", message="a", to="g"), 'a list of strings for "to"'),
-    "a group and a list": (event(event="multicast", message="a", group="g", to=["g"]), 'either a "group" or a list'),
-    "a state of no view": (event(event="state", state="x"), 'an integer for "view", but came none'),
-    "a state of view zero": (event(event="state", state="x", view=0), 'a "view" of at least 1'),
-    "no state": (event(event="state", view=1), 'a string for "state", but came none'),
-    "a sender of half a number": (event(event="deliver", message="a", sender=1.5), 'a string, not empty, for "sender"'),
-    "safe without a message": (event(event="safe"), 'for "message", but came none'),
+    "an unknown primitive": (event(event="multicast", message="a", primitive="mbcast"), "choose from cbcast, abcast, "),
+    "a primitive of number": (
+        event(event="multicast", message="a", primitive=1),
+        '"primitive" is 1: it must be a string',
+    ),
+    "addressed to nobody": (event(event="multicast", message="a", to=[]), "at least one destination"),
+    "addressed to one twice": (event(event="multicast", message="a", to=["g", "g"]), "each only once"),
+    "addressed to no list": (
+        event(event="multicast", message="a", to="g"),
+        '"to" is "g": it must be a list of strings',
+    ),
+    "a group and a list": (event(event="multicast", message="a", group="g", to=["g"]), 'both a "group" and a list'),
+    "a state of no view": (event(event="state", state="x"), '"view" is missing: add it, as an integer'),
+    "a state of view zero": (event(event="state", state="x", view=0), '"view" is 0, but must be at least 1'),
+    "no state": (event(event="state", view=1), '"state" is missing: add it, as a string'),
+    "a sender of half a number": (event(event="deliver", message="a", sender=1.5), '"sender" is 1.5'),
+    "safe without a message": (event(event="safe"), '"message" is missing'),
     "an event after a crash": (
         event(event="crash") + '{"event":"leave","process":"p"}\n',
-        "line 3: expected no event of p after its crash at line 2",
+        "line 3: p has the event leave after its crash at line 2",
     ),
     "an unlisted process": (
         HEADER[:-1] + ',"processes":["q"]}\n{"event":"leave","process":"p"}\n',
-        'a process from the header\'s list "processes"',
+        'is not in the header\'s list "processes"',
     ),
-    "a step of nobody": (HEADER + '\n{"action":"A!B"}\n', 'either a "process" or a "site"'),
+    "a step of nobody": (HEADER + '\n{"action":"A!B"}\n', 'exactly one of "process" and "site"'),
     "no UTF-8": (HEADER.encode() + b'\n{"event":"\xff"}\n', "line 2: .*not UTF-8"),
     "half a character": (event(event="leave").replace('"p"', '"\\ud800"'), "half of a surrogate pair"),
-    "no number": (HEADER + '\n{"event":"mark","process":"p","label":NaN}\n', "expected a JSON object"),
-    "too deep": (HEADER + "\n" + "[" * 100_000 + "\n", "expected a JSON object"),
+    "no number": (HEADER + '\n{"event":"mark","process":"p","label":NaN}\n', "is not valid JSON"),
+    "too deep": (HEADER + "\n" + "[" * 100_000 + "\n", "is not valid JSON"),
 }
 
 
 @pytest.mark.parametrize(("text", "words"), REFUSED.values(), ids=REFUSED.keys())
 def test_a_bad_trace_is_refused_with_the_line_and_a_remedy(text: str | bytes, words: str) -> None:
-    """An invalid trace is refused, with what was expected, what came, and what to do."""
+    """An invalid trace is refused, with the problem and what to do."""
     with pytest.raises(InputError, match=words) as refused:
         read(text)
     assert str(refused.value).count(": ") >= 2
@@ -185,7 +180,7 @@ def test_a_bad_trace_is_refused_with_the_line_and_a_remedy(text: str | bytes, wo
 
 def test_an_absurdly_long_line_is_refused() -> None:
     """A line that is too long is refused before it fills the memory."""
-    with pytest.raises(InputError, match="line 2: expected a line of at most"):
+    with pytest.raises(InputError, match="line 2: the line is longer than"):
         read(HEADER + "\n" + " " * (LINE_BYTES_MAX + 10))
 
 
@@ -193,15 +188,15 @@ def test_a_path_that_is_no_trace_is_refused(tmp_path: Path) -> None:
     """A missing file and a directory are refused without a traceback."""
     with pytest.raises(InputError, match="no such file"):
         check_file(tmp_path / "missing.jsonl")
-    with pytest.raises(InputError, match="it is a directory"):
+    with pytest.raises(InputError, match="is a directory"):
         check_file(tmp_path)
     (tmp_path / "empty.jsonl").touch()
-    with pytest.raises(InputError, match="there is nothing"):
+    with pytest.raises(InputError, match="the file is empty"):
         check_file(tmp_path / "empty.jsonl")
 
 
 @pytest.mark.parametrize("end", ['{"event":"del', '{"event":"mark","process":"p","label":"\u00e9'.encode()[:-1]])
-def test_a_trace_whose_writer_crashed_is_judged_up_to_there(tmp_path: Path, end: str | bytes) -> None:
+def test_a_trace_whose_writer_crashed_is_checked_up_to_there(tmp_path: Path, end: str | bytes) -> None:
     """An incomplete last line is ignored, and the verdict says so."""
     path = tmp_path / "trace.jsonl"
     path.write_bytes(event(event="multicast", message="a").encode() + (end.encode() if isinstance(end, str) else end))
@@ -217,7 +212,7 @@ def test_a_complete_last_line_needs_no_newline() -> None:
     assert not reader.truncated
 
 
-def test_what_is_unknown_is_passed_over_and_counted(tmp_path: Path) -> None:
+def test_what_is_unknown_is_skipped_and_counted(tmp_path: Path) -> None:
     """Unknown fields are ignored, and unknown events are counted."""
     path = tmp_path / "trace.jsonl"
     path.write_text(event(event="suspect", suspected="q") + '{"event":"leave","process":"p","clock":12.5}\n')
@@ -233,8 +228,8 @@ def test_another_form_of_an_event_may_be_one_of_its_own() -> None:
     assert len(events) == reader.unknown["delivered"] == 1
 
 
-def test_a_slip_in_the_name_of_an_event_is_refused() -> None:
-    """One `multicats` among right events is refused where it stands; other words are passed over."""
+def test_a_typo_in_the_name_of_an_event_is_refused() -> None:
+    """One `multicats` among right events is refused where it stands; other words are skipped."""
     right = event(event="multicast", message="a")
     with pytest.raises(InputError, match=r"line 3: .*multicats.*did you mean multicast\?"):
         read(right + '{"event":"multicats","process":"p","message":"b"}\n')

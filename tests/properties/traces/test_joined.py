@@ -58,8 +58,8 @@ def test_lines_count_through_all_files(tmp_path: Path) -> None:
             assert json.loads(lines[event.line - 1])["process"] == event.process
 
 
-def test_logs_of_one_run_are_judged_as_one_trace(vsync: Spoken, tmp_path: Path) -> None:
-    """Alone, a log accuses nobody of what the others have; the answer says that they belong together."""
+def test_logs_of_one_run_are_checked_as_one_trace(vsync: Spoken, tmp_path: Path) -> None:
+    """Alone, a log reports no violation of what the others have; the answer says that they belong together."""
     files = [str(path) for path in logs(tmp_path, run="monday")]
     ended = vsync("check", *files)
     assert ended == 0
@@ -70,7 +70,7 @@ def test_logs_of_one_run_are_judged_as_one_trace(vsync: Spoken, tmp_path: Path) 
 
 
 def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: Spoken, tmp_path: Path) -> None:
-    """A log may be packed with gzip, and its node may have crashed while it wrote the last line."""
+    """A log may be compressed with gzip, and its node may have crashed while it wrote the last line."""
     first, second, third = logs(tmp_path)
     packed = tmp_path / "packed.jsonl.gz"
     packed.write_bytes(gzip.compress(first.read_bytes()))
@@ -94,7 +94,7 @@ def test_a_node_may_have_a_configuration_of_its_own(tmp_path: Path) -> None:
     """Whatever keys the configuration of a node has, its log is no trace made of several."""
     files = logs(tmp_path, configuration={"joined": 1, "logs": 3})
     assert check_file(joined(files, tmp_path / "all")).accepted
-    with pytest.raises(InputError, match="it is a trace made of several"):
+    with pytest.raises(InputError, match="this is a merged trace"):
         joined([tmp_path / "all", files[0]], tmp_path / "again")
 
 
@@ -103,11 +103,11 @@ def test_logs_of_several_runs_are_refused(tmp_path: Path) -> None:
     one, two = tmp_path / "one", tmp_path / "two"
     one.mkdir()
     two.mkdir()
-    with pytest.raises(InputError, match="expected the logs of one run, but their headers name 2"):
+    with pytest.raises(InputError, match="the logs are from 2 different runs"):
         joined([*logs(one, run="monday"), *logs(two, run="tuesday")], tmp_path / "all")
 
 
-def test_only_what_all_nodes_claim_is_judged(tmp_path: Path) -> None:
+def test_only_what_all_nodes_claim_is_checked(tmp_path: Path) -> None:
     """The trace claims the guarantees that each header claims, and its processes are those of all headers."""
     files = logs(tmp_path, guarantees=["FIFO", "Causal"], processes=["alpha", "beta", "gamma"])
     text = files[1].read_text(encoding="utf-8").replace('"FIFO", ', "")
@@ -118,11 +118,11 @@ def test_only_what_all_nodes_claim_is_judged(tmp_path: Path) -> None:
 
 
 def test_a_wrong_line_is_named_with_its_own_file(vsync: Spoken, tmp_path: Path) -> None:
-    """What is refused is told with the file and the line in it, not with the line of the whole trace."""
+    """What is refused is reported with the file and the line in it, not with the line of the whole trace."""
     files = logs(tmp_path)
     files[1].write_text(files[1].read_text(encoding="utf-8") + '{"event": "deliver", "process": "beta"}\n')
     assert vsync("check", "--merge", *files) == 2
-    assert re.search(r"beta\.jsonl: line 6: expected a string, not empty, for .message.", vsync.err)
+    assert re.search(r"beta\.jsonl: line 6: .message. is missing", vsync.err)
 
 
 def test_the_trace_of_several_logs_is_no_log(vsync: Spoken, tmp_path: Path) -> None:
@@ -130,7 +130,7 @@ def test_the_trace_of_several_logs_is_no_log(vsync: Spoken, tmp_path: Path) -> N
     files = logs(tmp_path)
     assert vsync("check", "--merge", *files, "-o", tmp_path / "whole.jsonl") == 0
     assert vsync("check", "--merge", tmp_path) == 2
-    assert "whole.jsonl: expected the log of a node, but it is a trace made of several" in vsync.err
+    assert "whole.jsonl: this is a merged trace" in vsync.err
 
 
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="there are no named pipes")

@@ -1,4 +1,4 @@
-"""One measurement in a separate process, to see its memory: `python -m vsync.dev.bench.alone WHAT FILE`.
+"""Measures the checker in a separate process, to see its memory: `python -m vsync.dev.bench.alone WHAT FILE`.
 
 It prints a JSON object with the number of `events`, `cpu_seconds`, `peak_mb` (of the whole process, interpreter
 included) and `accepted` (null if the trace was only decoded).
@@ -23,11 +23,11 @@ PEAK: Final = "VmHWM:"
 UNIT: Final = 1 if sys.platform == "darwin" else 1024
 """The unit of `getrusage` in bytes, for other Unix systems. Windows has neither."""
 DECODE: Final = "decode"
-JUDGE: Final = "judge"
+CHECK: Final = "check"
 
 
 @attrs.frozen(kw_only=True)
-class Alone:
+class ProcessCost:
     """The time and memory that a separate process took for a trace."""
 
     events: int
@@ -41,15 +41,15 @@ class Alone:
         return self.events / self.cpu_seconds
 
 
-def measured_alone(what: str, path: Path, python: Path | None = None) -> Alone:
-    """Decodes or judges a trace in a separate process. Raises EngineError if that fails."""
+def measure_in_subprocess(what: str, path: Path, python: Path | None = None) -> ProcessCost:
+    """Decodes or checks a trace in a separate process. Raises EngineError if that fails."""
     command = [sys.executable, "-m", "vsync.dev.bench.alone", what, str(path)]
     if python:  # it has another version of vsync, where this module may have its old name
         command = [str(python), "-I", "-m", "vsync.bench.alone", what, str(path)]
     done = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
     if done.returncode:
-        raise EngineError(f"expected to {what} {path}, but it ended with {done.returncode}: {done.stderr[-500:]}")
-    return Alone(**json.loads(done.stdout))
+        raise EngineError(f"measuring {path} failed with exit code {done.returncode}: {done.stderr[-500:]}")
+    return ProcessCost(**json.loads(done.stdout))
 
 
 def decode(path: Path) -> tuple[int, None]:
@@ -58,8 +58,8 @@ def decode(path: Path) -> tuple[int, None]:
         return sum(len(objects) for _, objects in reader.chunks()), None
 
 
-def judge(path: Path) -> tuple[int, bool]:
-    """Judges a trace by every guarantee; returns the number of its events, and whether it is accepted."""
+def check(path: Path) -> tuple[int, bool]:
+    """Checks a trace by every guarantee; returns the number of its events, and whether it is accepted."""
     check_result = check_file(path)
     return check_result.counts.events, check_result.accepted
 
@@ -84,11 +84,15 @@ def peak_mb() -> float | None:
 def main(what: str, path: str) -> None:
     """Measures, and prints the result."""
     start = time.process_time()
-    events, accepted = (decode if what == DECODE else judge)(Path(path))
+    events, accepted = (decode if what == DECODE else check)(Path(path))
     seconds = time.process_time() - start
     found: dict[str, Any] = {"events": events, "cpu_seconds": seconds, "peak_mb": peak_mb(), "accepted": accepted}
     print(json.dumps(found))
 
+
+JUDGE = CHECK  # TEMPORARY
+Alone = ProcessCost  # TEMPORARY
+measured_alone = measure_in_subprocess  # TEMPORARY
 
 if __name__ == "__main__":
     main(*sys.argv[1:])

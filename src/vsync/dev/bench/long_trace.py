@@ -24,7 +24,7 @@ Fields = dict[str, Any]
 def write_long_trace(path: Path, events: int, *, on_run: Callable[[], object] = lambda: None) -> None:
     """Writes a legal trace with `events` service events; `on_run` is called after each simulated run."""
     with TraceWriter(path, Header(source="vsync bench")) as writer:
-        for fields in islice(_again_and_again(_runs(events, on_run)), events):
+        for fields in islice(_repeated(_runs(events, on_run)), events):
             writer.write(fields)
 
 
@@ -67,7 +67,7 @@ def _runs(events: int, on_run: Callable[[], object]) -> list[list[Fields]]:
     return runs
 
 
-def _again_and_again(runs: list[list[Fields]]) -> Iterator[Fields]:
+def _repeated(runs: list[list[Fields]]) -> Iterator[Fields]:
     """Yields the events of the runs again and again, each time under new names and with crashes at the end."""
     for number, run in zip(count(1), cycle(runs), strict=False):
         names = {fields["process"]: None for fields in run}

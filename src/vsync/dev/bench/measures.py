@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import attrs
 
-from vsync.dev.bench.alone import DECODE, JUDGE, Alone, measured_alone
+from vsync.dev.bench.alone import CHECK, DECODE, ProcessCost, measure_in_subprocess
 from vsync.dev.bench.long_trace import events_of_run, write_long_trace
 from vsync.dev.mutants import state_machines
 from vsync.engines.service import check_with_tlc
@@ -28,27 +28,27 @@ from vsync.traces.merge import merge
 from vsync.traces.writer import TraceWriter
 
 ROUNDS: Final = 2
-"""How often a trace is decoded and judged in turn; the fastest time of each counts."""
+"""How often a trace is decoded and checked in turn; the fastest time of each counts."""
 SMALL_RUN: Final = Configuration(
     sites=3, processes=4, clients=0, groups=2, multicasts=12, abcasts=6, uniform=3, gbcasts=1
 )
-"""The configuration of the runs whose traces TLC judges."""
+"""The configuration of the runs whose traces TLC checkers."""
 SIMULATED: Final = Configuration(sites=5, processes=8, groups=3, memberships=2, multicasts=300, abcasts=80, uniform=40)
 
 
 @attrs.frozen(kw_only=True)
-class Judged:
-    """The speed of the streaming judge, compared with only decoding the same file."""
+class CheckerSpeed:
+    """The speed of the Python checker, compared with only decoding the same file."""
 
-    decoding: Alone
-    judging: Alone
+    decoding: ProcessCost
+    judging: ProcessCost
     file_bytes: int
-    beside: Alone | None = None
-    """Judging by the vsync of another environment."""
+    beside: ProcessCost | None = None
+    """Checking by the vsync of another environment."""
 
     @property
     def ratio(self) -> float:
-        """The speed of judging, decoding included, divided by the speed of decoding alone."""
+        """The speed of checking, decoding included, divided by the speed of decoding alone."""
         return self.judging.events_per_second / self.decoding.events_per_second
 
 
@@ -56,8 +56,8 @@ class Judged:
 class Batch:
     """The speed of TLC on many traces in one JVM, compared with one JVM for each; both include the start of the JVM.
 
-    `alone` is the number of traces, out of `traces`, that were also judged in separate JVMs. On Windows, which does not
-    report the processor time of child processes, `cpu_seconds` and `alone_cpu_seconds` are None.
+    `alone` is the number of traces, out of `traces`, that were also checked in separate JVMs. On Windows, which does
+    not report the processor time of child processes, `cpu_seconds` and `alone_cpu_seconds` are None.
     """
 
     traces: int
@@ -93,14 +93,14 @@ class Rate:
         return self.count / self.cpu_seconds
 
 
-def judged(
+def measure_checker(
     events: int,
     *,
     path: Path | None = None,
     beside: Path | None = None,
     on_step: Callable[[str], object] = lambda step: None,
-) -> Judged:
-    """Measures the streaming judge on a generated trace of `events` events, or on the trace in `path`."""
+) -> CheckerSpeed:
+    """Measures the Python checker on a generated trace of `events` events, or on the trace in `path`."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         if path is None:
             path = Path(scratch) / "long.jsonl"
@@ -108,14 +108,14 @@ def judged(
             on_step("written")
         decoding, judging, other = [], [], []
         for _ in range(ROUNDS):
-            decoding.append(measured_alone(DECODE, path))
-            judging.append(measured_alone(JUDGE, path))
+            decoding.append(measure_in_subprocess(DECODE, path))
+            judging.append(measure_in_subprocess(CHECK, path))
             if beside:
-                other.append(measured_alone(JUDGE, path, beside))
-            on_step("judged")
+                other.append(measure_in_subprocess(CHECK, path, beside))
+            on_step("checked")
         if not judging[0].accepted:
-            raise EngineError(f"expected {path} to be accepted, but it breaks a guarantee: see vsync check {path}")
-        return Judged(
+            raise EngineError(f"{path} violates a guarantee, so it cannot serve as a benchmark: see vsync check {path}")
+        return CheckerSpeed(
             decoding=_faster(decoding),
             judging=_faster(judging),
             file_bytes=path.stat().st_size,
@@ -186,7 +186,7 @@ def hypothesis_steps(examples: int) -> Rate:
 # ------------------------------------------------------------------------------------------------------ helpers
 
 
-def _faster(measured: Sequence[Alone]) -> Alone:
+def _faster(measured: Sequence[ProcessCost]) -> ProcessCost:
     """Returns the fastest measurement, with the highest memory peak of all."""
     fastest = min(measured, key=lambda each: each.cpu_seconds)
     return attrs.evolve(fastest, peak_mb=max((each.peak_mb for each in measured if each.peak_mb), default=None))
@@ -219,3 +219,7 @@ def _short_traces(traces: int, events: int) -> list[list[ServiceEvent]]:
             if len(trace) >= events or seed > 10 * traces:
                 found.append(trace[:events])
     raise AssertionError("seeds do not end")
+
+
+Judged = CheckerSpeed  # TEMPORARY
+judged = measure_checker  # TEMPORARY

@@ -14,12 +14,12 @@ from vsync.engines.recorded.writing import (
     Steps,
     Writer,
     actions,
-    amiss,
     counts,
     marks,
     message,
     record,
     variable,
+    what_is_wrong,
 )
 from vsync.errors import InputError
 
@@ -39,7 +39,7 @@ def _process_steps(trace: Sequence[Line]) -> Steps:
         try:
             steps.append((number, _process_step(line, names)))
         except (KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a process: {amiss(error)}") from error
+            raise InputError(f"line {number} is not a valid step of a process: {what_is_wrong(error)}") from error
     if steps and sorted(groups) != list(range(1, len(groups) + 1)):
         raise InputError(f"the group has the views {sorted(groups)}; some of its SiteViews!Install are missing")
     views = ", ".join(record({"id": k, "members": names.sequence(groups[k])}) for k in sorted(groups))

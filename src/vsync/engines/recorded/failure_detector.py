@@ -1,8 +1,8 @@
-"""Writes the steps of failure detectors for TraceFailureDetector, which judges each site separately.
+"""Writes the steps of failure detectors for TraceFailureDetector, which checks each site separately.
 
 Steps of the environment are added between the recorded ones: time passes, a packet arrives, a site pauses. They are
-derived from ``at_ms`` and ``source`` in the moves of the trace, and the recorded variables must agree with them. For
-whom the oldest site of a large view vouches is not recorded: there, the detector is taken at its word.
+derived from ``at_ms`` and ``source`` in the moves of the trace, and the recorded variables must agree with them. The
+trace does not record for whom the oldest site of a large view vouches, so there the detector's own record is trusted.
 
 Spec: TraceFailureDetector.
 """
@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, amiss, record, set_of, truth
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, record, set_of, truth, what_is_wrong
 from vsync.errors import InputError
 from vsync.protocols.failure_detector import Pace
 from vsync.protocols.heartbeats import FEW
@@ -23,7 +23,7 @@ _ATTENDING: Final = ("Hear", "Trust", "Discard")
 _ACTIONS: Final = ("Watch", "Beat", "Suspect", "Doubt", "Blame", *_ATTENDING)
 _COUNTED: Final = ("silence", "waited", "longest", "timeout", "withdrawn")
 #: Larger than any time in a trace.
-_WITHOUT_END: Final = 1_000_000_000
+_INFINITY: Final = 1_000_000_000
 
 
 class _Observer:
@@ -48,11 +48,11 @@ class _Observer:
 
     def wait(self, number: int, until_ms: int) -> None:
         """Let time pass. If the site is too late with its heartbeat, and has taken no step meanwhile, it was paused."""
-        held_up_ms = 0 if self.due_ms is None else until_ms - max(self.due_ms, self.now_ms)
+        late_ms = 0 if self.due_ms is None else until_ms - max(self.due_ms, self.now_ms)
         slow = truth(self.now_ms < self.slow_until_ms)
-        if held_up_ms > _PACE.slack_ms:
-            self.wait(number, until_ms - held_up_ms)
-            self.add(number, "pause", n=held_up_ms, slow=slow)
+        if late_ms > _PACE.slack_ms:
+            self.wait(number, until_ms - late_ms)
+            self.add(number, "pause", n=late_ms, slow=slow)
         if until_ms > self.now_ms:
             self.add(number, "pass", n=until_ms - self.now_ms, slow=slow)
             self.now_ms = until_ms
@@ -85,7 +85,7 @@ class _Observers:
         """Take the next line of the trace into account."""
         action = str(line.get("action", ""))
         if "move" in line:
-            self.pass_over()
+            self.finish_arrival()
             self._moved(number, line)
         elif line.get("event") == "crash" and line["process"] in self.sites:
             self.sites[line["process"]].add(number, "crash")
@@ -94,14 +94,14 @@ class _Observers:
             self.untaken = None
         elif action.startswith("FailureDetector!"):
             site = self.sites.setdefault(line["site"], _Observer(line["site"]))
-            self._look_at_the_clock(number, line["site"])
+            self._advance_clock(number, line["site"])
             if action.endswith(_ATTENDING) and "source" in self.move:
                 site.add(number, "come", t=site.names(self._heard(line)))
                 self.untaken = None
             site.take(number, line)
 
     def _heard(self, line: Line) -> str:
-        """Whose heartbeat has come: that of the last packet's sender, or then one that it may have vouched for."""
+        """Whose heartbeat has arrived: that of the last packet's sender, or of a site that it vouched for."""
         source, view = self.move["source"], line["variables"]["view"]
         vouches = self.untaken is None and "datagram" in self.move and len(view) > FEW and view[0] == source
         return str(line["arguments"]["t"] if vouches else source)
@@ -116,22 +116,22 @@ class _Observers:
             case "overload":
                 self.slow_until_ms[move["site"]] = int(move["at_ms"]) + int(move["lasts_ms"])
             case "fire" if not of_link(move["timer"]):
-                self._look_at_the_clock(number, move["owner"])
+                self._advance_clock(number, move["owner"])
             case "suspect":
-                self._look_at_the_clock(number, move["site"])
+                self._advance_clock(number, move["site"])
 
-    def _look_at_the_clock(self, number: int, who: str) -> None:
+    def _advance_clock(self, number: int, who: str) -> None:
         """Advance the clock of a site to the time of the last move."""
         site = self.sites.get(who)
         if site and not site.crashed:
             site.slow_until_ms = self.slow_until_ms.get(who, 0)
             site.wait(number, int(self.move["at_ms"]))
 
-    def pass_over(self) -> None:
+    def finish_arrival(self) -> None:
         """Record the arrival of a packet for which the site has taken no step."""
         site = self.sites.get(str(self.move.get("destination")))
         if self.untaken and site and not site.crashed:
-            self._look_at_the_clock(self.untaken, self.move["destination"])
+            self._advance_clock(self.untaken, self.move["destination"])
             site.add(self.untaken, "come", t=site.names(self.move["source"]))
         self.untaken = None
 
@@ -143,7 +143,9 @@ def _detector_steps(trace: Sequence[Line]) -> list[Steps]:
         try:
             observers.read(number, line)
         except (AttributeError, KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a failure detector: {amiss(error)}") from error
+            raise InputError(
+                f"line {number} is not a valid step of a failure detector: {what_is_wrong(error)}"
+            ) from error
     return [
         Steps(prologue=f"site |-> {number}", processes=len(site.names.numbers), steps=site.steps)
         for number, site in enumerate(observers.sites.values(), start=1)
@@ -179,7 +181,7 @@ TRACE_FAILURE_DETECTOR: Final = Writer(
         "Margin": 1,
         "Apart": 2 * _PACE.period_ms,
         "MaxDelay": 0,
-        "MaxPause": _WITHOUT_END,
+        "MaxPause": _INFINITY,
     },
     replaced={"BeatDue": "BeatDueHere", "Targets": "AwayFromHere", "TimeOuts": "ChosenHere", "Idle": "IdleHere"},
     view="Position",

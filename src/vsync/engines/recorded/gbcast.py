@@ -14,20 +14,20 @@ from vsync.engines.recorded.writing import (
     Steps,
     Writer,
     actions,
-    amiss,
     by_name,
-    founders_in,
+    initial_sites,
     marks,
     message,
     messages,
     record,
     set_of,
     variable,
+    what_is_wrong,
     word,
 )
 from vsync.errors import InputError
 
-#: The actions that TraceGbcast judges, with the arguments that it needs.
+#: The actions that TraceGbcast checks, with the arguments that it needs.
 _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Flush!Receive": ("q", "carried"),
     "Flush!Forward": ("view", "continuing"),
@@ -84,10 +84,10 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
     names = Names()
     taken = actions(trace, ("Flush", "CbcastLists", "Abcast", "Gbcast"), "site")
     members = {line["site"] for _, line in taken}
-    told = {line["site"] for _, line in taken if line["action"] == "Flush!Crash"}
+    recorded_crashes = {line["site"] for _, line in taken if line["action"] == "Flush!Crash"}
     for number, line in actions(trace, ("SiteViews",), "site"):
         stops = line["action"] in ("SiteViews!Crash", "SiteViews!Cease")
-        if stops and line["site"] in members - told:
+        if stops and line["site"] in members - recorded_crashes:
             taken.append((number, {"action": "Flush!Crash", "site": line["site"], "arguments": {}}))
     before: dict[str, Mapping[str, Any]] = {}
     steps = []
@@ -95,7 +95,7 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
         try:
             steps.append((number, _member_step(line, names, before.get(line["site"], _INITIAL))))
         except (AttributeError, KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a site: {amiss(error)}") from error
+            raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
         before[line["site"]] = line.get("variables", {})
     views = _views_of_sites(trace, taken) if steps else []
     prologue = ", ".join(record({"id": k, "members": names.sequence(sites)}) for k, sites in enumerate(views, 1))
@@ -104,8 +104,8 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
 
 def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> list[list[str]]:
     """The agreed views of the sites; if SiteViews is not recorded, the views that Flush was told of."""
-    founders = founders_in(trace)
-    views: dict[int, list[str]] = {1: founders} if founders else {}
+    initial = initial_sites(trace)
+    views: dict[int, list[str]] = {1: initial} if initial else {}
     for number, line in actions(trace, ("SiteViews",), "site"):
         if line["action"] == "SiteViews!Install":
             view = variable(number, line["variables"], "known")

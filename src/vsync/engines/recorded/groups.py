@@ -11,10 +11,20 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, amiss, founders_in, record, set_of
+from vsync.engines.recorded.writing import (
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    initial_sites,
+    record,
+    set_of,
+    what_is_wrong,
+)
 from vsync.errors import InputError
 
-#: The actions that TraceGroups judges, with the family in which it looks for them, and the arguments that it needs.
+#: The actions that TraceGroups checks, with the family in which it looks for them, and the arguments that it needs.
 _ACTIONS: Final[Mapping[str, tuple[str, tuple[str, ...]]]] = {
     "Groups!AskToJoin": ("request", ("p", "g", "credentials")),
     "Groups!AskAgain": ("request", ("p", "g")),
@@ -59,7 +69,7 @@ class _Known:
         self.sites = Names()
         self.groups = Names()
         self.words = Names()
-        self.founders = founders_in(trace)
+        self.initial = initial_sites(trace)
         self.taken = actions(trace, ("Groups",), "site")
         self.created = [line["arguments"] for _, line in self.taken if line.get("action") == "Groups!Create"]
         self.group_words: dict[int, tuple[str, str]] = {}  # the name and the credentials of each group
@@ -87,7 +97,7 @@ class _Known:
         return set_of(f"<<{self.group(group['group'])}, {self.group_view(group['view'])}>>" for group in groups)
 
     def ids(self, ids: Sequence[str]) -> str:
-        """The identifiers of multicasts that travel together."""
+        """The identifiers of the multicasts of a batch."""
         parts = [id.rpartition(":") for id in ids]
         return f"<<{', '.join(f'<<{self.process(sender)}, {int(number)}>>' for sender, _, number in parts)}>>"
 
@@ -126,7 +136,7 @@ class _Known:
         }
         return record(fields)
 
-    def find_what_was_agreed_on(self) -> None:
+    def find_agreed_sequence(self) -> None:
         """Find the place of each element, which is the same at all sites, by counting from the last site view."""
         last: dict[str, Place] = {}
         for number, line in self.taken:
@@ -148,8 +158,8 @@ class _Known:
 def _group_steps(trace: Sequence[Line]) -> Steps:
     """The steps of Groups, and the crashes of sites."""
     known = _Known(trace)
-    if known.taken and known.founders is None:
-        raise InputError("the steps of process groups can be judged only if the trace has its move `found`")
+    if known.taken and known.initial is None:
+        raise InputError("the steps of process groups can be checked only if the trace has its move `found`")
     steps: list[tuple[int, str]] = []
     agreed: set[Place] = {(1, 0)}
     before: dict[str, Mapping[str, Any]] = {}
@@ -176,7 +186,7 @@ def _group_steps(trace: Sequence[Line]) -> Steps:
                 fields = {"action": '"Crash"', "family": '"directory"', "s": known.sites(site)}
                 steps.append((number, record(fields)))
         except (AttributeError, KeyError, TypeError, ValueError, IndexError) as error:
-            raise InputError(f"line {number} is no step of a process group: {amiss(error)}") from error
+            raise InputError(f"line {number} is not a valid step of a process group: {what_is_wrong(error)}") from error
     return Steps(
         prologue=_prologue(known),
         processes=len(known.sites.numbers),
@@ -188,16 +198,16 @@ def _group_steps(trace: Sequence[Line]) -> Steps:
 
 def _read(known: _Known) -> None:
     try:
-        known.find_what_was_agreed_on()
+        known.find_agreed_sequence()
     except (AttributeError, KeyError, TypeError, ValueError) as error:
-        raise InputError(f"a change of the groups cannot be read: {amiss(error)}") from error
+        raise InputError(f"a change of the groups cannot be read: {what_is_wrong(error)}") from error
 
 
 def _prologue(known: _Known) -> str:
     elements = ", ".join(known.elements[place] for place in sorted(known.elements))
     words = [known.group_words.get(number, ("0", '""')) for number in range(1, len(known.groups.numbers) + 1)]
     fields = {
-        "founders": known.sites.sequence(known.founders or ()),
+        "founders": known.sites.sequence(known.initial or ()),
         "agreed": f"<<{elements}>>",
         "names": f"<<{', '.join(name for name, _ in words)}>>",
         "credentials": f"<<{', '.join(credentials for _, credentials in words)}>>",
@@ -209,9 +219,9 @@ def _step(line: Line, known: _Known, before: Mapping[str, Any], place: Place) ->
     """A step as a TLA+ record, with the variables that it changes."""
     action, variables = line["action"], line["variables"]
     family, names = _ACTIONS[action]
-    is_founding = action == "Groups!ApplySites" and place == (1, 0)
+    is_bootstrap = action == "Groups!ApplySites" and place == (1, 0)
     fields: dict[str, Any] = {
-        "action": '"Found"' if is_founding else f'"{action}"',
+        "action": '"Found"' if is_bootstrap else f'"{action}"',
         "family": f'"{family}"',
         "s": known.sites(line["site"]),
     }

@@ -1,4 +1,4 @@
-"""Writes the steps of links for TraceLink, which judges each pair of sites separately.
+"""Writes the steps of links for TraceLink, which checks each pair of sites separately.
 
 A datagram is identified by its contents. A datagram that never arrives is lost right after it is sent, and one that
 arrives several times is repeated. So the network of the specification holds exactly the datagrams that will arrive.
@@ -13,7 +13,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, amiss, record, set_of, truth
+from vsync.engines.recorded.writing import Line, Names, Steps, Writer, actions, record, set_of, truth, what_is_wrong
 from vsync.errors import InputError
 from vsync.protocols.link import QUEUE_MAX, WINDOW
 from vsync.types import Address
@@ -57,12 +57,12 @@ def _begun_and_crashed(trace: Sequence[Line]) -> list[End]:
         elif line.get("event") == "crash" and line["process"] in running:
             ends.append((number, Address.parse(line["process"]), "crash"))
     if not ends:
-        raise InputError("the steps of links can be judged only if the trace has its move `found`")
+        raise InputError("the steps of links can be checked only if the trace has its move `found`")
     return ends
 
 
 def _unreadable(number: int, error: Exception) -> InputError:
-    return InputError(f"line {number} is no step of a link: {amiss(error)}")
+    return InputError(f"line {number} is not a valid step of a link: {what_is_wrong(error)}")
 
 
 class _Pair:

@@ -14,35 +14,34 @@ from vsync.engines.recorded.writing import (
     Steps,
     Writer,
     actions,
-    amiss,
-    founders_in,
+    initial_sites,
     record,
     set_of,
     truth,
+    what_is_wrong,
 )
 from vsync.errors import InputError
-from vsync.protocols.site_views import earlier
-from vsync.protocols.witness import WITNESSES, WRITTEN_OFF
+from vsync.protocols.site_views import EVICTED, WITNESSES, earlier
 from vsync.types import Address
 
 
 def _site_steps(trace: Sequence[Line]) -> Steps:
-    """The steps of SiteViews, with the founders of the system."""
+    """The steps of SiteViews, with the sites of the first view."""
     names = Names()
-    founders = founders_in(trace)
+    initial = initial_sites(trace)
     found = actions(trace, ("SiteViews",), "site")
-    if found and founders is None:
-        raise InputError("the steps of sites can be judged only if the trace has its move `found`")
+    if found and initial is None:
+        raise InputError("the steps of sites can be checked only if the trace has its move `found`")
     steps = []
     for number, line in found:
         try:
             steps.append((number, _site_step(line, names)))
         except (KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a site: {amiss(error)}") from error
+            raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
     clients = frozenset(names.clients)
     prologue = (
-        f"founders |-> {names.sequence(founders or ())}, witnesses |-> {names.set(_marked(trace, WITNESSES))}, "
-        f"writtenOff |-> {names.set(_marked(trace, WRITTEN_OFF))}, earlier |-> {_earlier(names)}"
+        f"founders |-> {names.sequence(initial or ())}, witnesses |-> {names.set(_marked(trace, WITNESSES))}, "
+        f"writtenOff |-> {names.set(_marked(trace, EVICTED))}, earlier |-> {_earlier(names)}"
     )
     return Steps(prologue=prologue, processes=len(names.numbers), clients=clients, steps=steps)
 
@@ -53,7 +52,7 @@ def _marked(trace: Sequence[Line], label: str) -> list[str]:
 
 
 def _earlier(names: Names) -> str:
-    """The pairs of sites of which the first is an earlier incarnation of the second's machine."""
+    """The pairs of sites of which the first is an earlier incarnation of the second."""
     sites = {Address.parse(name): number for name, number in names.numbers.items()}
     return set_of(f"<<{sites[one]}, {sites[other]}>>" for one in sites for other in sites if earlier(one, other))
 

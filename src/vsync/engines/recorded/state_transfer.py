@@ -1,11 +1,11 @@
-"""Writes the steps of StateTransfer for TraceStateTransfer, which judges each group separately.
+"""Writes the steps of StateTransfer for TraceStateTransfer, which checks each group separately.
 
 The field ``group`` of a step names its group. A process that joins a group again counts as a new one, identified by the
-view in which it joins. The earlier one may still take steps, because its site gives away what it has left behind. When
-a process crashes alone, its site goes on for it; the crash of a site is a step of all its members.
+view in which it joins. The earlier one may still take steps, because its site still sends the states that it saved.
+When a process crashes alone, its site acts for it; the crash of a site is a step of all its members.
 
-Version 0.1.0 recorded steps of another protocol, in which a joiner went on from the break with another donor. They have
-no variable ``sources``, and are not judged.
+Version 0.1.0 recorded steps of another protocol, in which a joiner resumed an interrupted transfer from another donor.
+They have no variable ``sources``, and are not checked.
 
 Spec: TraceStateTransfer.
 """
@@ -15,7 +15,18 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import CHANNELS, Line, Names, Steps, Writer, actions, amiss, record, set_of, truth
+from vsync.engines.recorded.writing import (
+    CHANNELS,
+    Line,
+    Names,
+    Steps,
+    Writer,
+    actions,
+    record,
+    set_of,
+    truth,
+    what_is_wrong,
+)
 from vsync.errors import InputError
 
 _ACTIONS: Final = (
@@ -29,7 +40,7 @@ def _transfer_steps(trace: Sequence[Line]) -> list[Steps]:
     groups: dict[str, list[tuple[int, Line]]] = {}
     for number, line in actions(trace, ("StateTransfer",), "process"):
         if not isinstance(line.get("group"), str):
-            raise InputError(f"line {number} is a step of StateTransfer; its group should be named, as `group`")
+            raise InputError(f"line {number} is a step of StateTransfer without a `group`: add it")
         groups.setdefault(line["group"], []).append((number, line))
         if _is_of_earlier_protocol(line):
             return []
@@ -73,7 +84,9 @@ class _Group:
             try:
                 steps += [(number, record(fields)) for fields in self._step(line)]
             except (AttributeError, KeyError, TypeError, ValueError, IndexError) as error:
-                raise InputError(f"line {number} is no step of a member of a group: {amiss(error)}") from error
+                raise InputError(
+                    f"line {number} is not a valid step of a member of a group: {what_is_wrong(error)}"
+                ) from error
         events, lost = self._events()
         totals = set_of(f"<<{who}, {k}, {n}>>" for (who, k), n in self.totals.items())
         prologue = f"events |-> <<{', '.join(events)}>>, lost |-> {set_of(map(str, lost))}, totals |-> {totals}"
@@ -89,7 +102,7 @@ class _Group:
                     view = line["arguments"]["view"]
                     self.views.setdefault(int(view["id"]), [str(member) for member in view["members"]])
             except (KeyError, TypeError, ValueError) as error:
-                raise InputError(f"line {number} tells of no view: {amiss(error)}") from error
+                raise InputError(f"line {number} has no valid view: {what_is_wrong(error)}") from error
         since: dict[str, int] = {}
         for k in sorted(self.views):
             since = {q: since.get(q, k) for q in self.views[k]}
@@ -104,7 +117,7 @@ class _Group:
             events.append(f"[view |-> [id |-> {k}, members |-> <<{members}>>], update |-> 0]")
             heard = [(views[k], k < max(views)) for views in self.heard.values() if k in views]
             most = max((count for count, _ in heard), default=0)
-            kept = max((count for count, goes_on in heard if goes_on), default=most)
+            kept = max((count for count, continued in heard if continued), default=most)
             for number in range(most):
                 events.append(f"[view |-> [id |-> 0, members |-> <<>>], update |-> {len(events) + 1}]")
                 if number >= kept:

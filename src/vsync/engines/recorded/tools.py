@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, Final
 
-from vsync.engines.recorded.writing import Line, Steps, Writer, actions, amiss, record, truth, word
+from vsync.engines.recorded.writing import Line, Steps, Writer, actions, record, truth, what_is_wrong, word
 from vsync.errors import InputError
 
 MODULES: Final = ("CoordinatorCohort", "Semaphores", "Recovery", "Transactions", "Migration")
@@ -20,7 +20,7 @@ def _steps(trace: Sequence[Line]) -> Steps:
         try:
             steps.append((number, _value({key: line[key] for key in ("action", "arguments", "before", "variables")})))
         except (KeyError, TypeError, ValueError) as error:
-            raise InputError(f"line {number} is no step of a tool: {amiss(error)}") from error
+            raise InputError(f"line {number} is not a valid step of a tool: {what_is_wrong(error)}") from error
     return Steps(prologue='of |-> "tools"', processes=1, steps=steps)
 
 

@@ -1,6 +1,6 @@
 """Writes values of traces as TLA+ text; defines the interface of the writers of recorded steps.
 
-A writer selects the lines of a trace that its Trace module judges, and writes each as a TLA+ record. Processes and
+A writer selects the lines of a trace that its Trace module checks, and writes each as a TLA+ record. Processes and
 sites are numbered in the order of their first appearance.
 
 Spec: RecordedTraces.
@@ -35,9 +35,9 @@ class Steps:
 
 @frozen(kw_only=True)
 class Writer:
-    """All that is needed to judge recorded steps with one Trace module.
+    """All that is needed to check recorded steps with one Trace module.
 
-    ``steps`` returns the steps of a trace, or of each part that is judged separately. The other fields go into TLC's
+    ``steps`` returns the steps of a trace, or of each part that is checked separately. The other fields go into TLC's
     configuration: ``constants`` are replaced by definitions, and ``values`` are constants with plain values.
     ``replaced`` maps definitions of the specification to their replacements, and ``view`` names the TLC view, if any.
     The Trace module explains them.
@@ -125,16 +125,16 @@ def record(fields: Mapping[str, Any]) -> str:
 
 def variable(number: int, variables: Any, name: str) -> Any:
     if not isinstance(variables, Mapping) or not isinstance(variables.get(name), Mapping):
-        raise InputError(f"line {number} should have the variable {name}; {variables!r} came")
+        raise InputError(f"line {number} lacks the variable {name}: its variables are {variables!r}")
     return variables[name]
 
 
-def founders_in(trace: Sequence[Line]) -> list[str] | None:
+def initial_sites(trace: Sequence[Line]) -> list[str] | None:
     """The sites of the first view, whether they start together or one by one; None if the trace does not say."""
     return next((line["sites"] for line in trace if line.get("move") in ("found", "start_founder")), None)
 
 
-def amiss(error: Exception) -> str:
-    """What is wrong with a step whose reading has raised this, and what to do."""
-    what = f"it lacks {error}" if isinstance(error, KeyError) else f"a value has another form ({error})"
-    return f"{what}: correct it, or judge without --spec"
+def what_is_wrong(error: Exception) -> str:
+    """Returns what is wrong with a step whose conversion raised this error, and what to do."""
+    what = f"it lacks {error}" if isinstance(error, KeyError) else f"a value has the wrong form ({error})"
+    return f"{what}: correct it, or check without --spec"

@@ -1,7 +1,4 @@
-"""Adapters: the logs of other systems as traces. Each event names its file and line.
-
-The manual: traces/OTHERS.md.
-"""
+"""Converts the logs of other systems to traces (docs/guides/other-systems.md). Each event names its file and line."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final

@@ -19,7 +19,7 @@ REMEDY: Final = "record with a client that `vsync examples DIR` writes into DIR/
 
 
 def events_of(logs: Sequence[str], *, numbered: bool, primitive: str) -> Iterator[Fields]:
-    """The events in these logs; views may be ``numbered``, from 0. A last line without its end counts as a gap."""
+    """Yields the events in these logs. Views may be `numbered`, from 0. An unterminated last line counts as a gap."""
     begun: dict[str, str] = {}
     for log in logs:
         me = ""
@@ -29,20 +29,20 @@ def events_of(logs: Sequence[str], *, numbered: bool, primitive: str) -> Iterato
             if sign and len(words) == 2 and words[0] == "me":
                 if (me := words[1]) in begun:
                     raise InputError(
-                        f"{origin}: expected a new name, but {me} began at {begun[me]}: give each start its own"
+                        f"{origin}: the name {me} was already used at {begun[me]}: give each start its own name"
                     )
                 begun[me] = origin
             elif sign and not me:
-                raise InputError(f'{origin}: expected "{SIGN}me NAME" first: add that line, and "{SIGN}gap" behind it')
+                raise InputError(f'{origin}: the log does not begin with "{SIGN}me NAME": add it, then "{SIGN}gap"')
             elif sign or (me and words == [GAP]):
                 event = _event(words, me, numbered, primitive)
                 if event is None:
                     raise InputError(
-                        f"{origin}: expected me, view, send or deliver; {note.strip()[:60]!r} came: {REMEDY}"
+                        f"{origin}: {note.strip()[:60]!r} is not a valid me, view, send or deliver line: {REMEDY}"
                     )
                 yield {**event, "process": me, "origin": origin} | ({"time": time.strip()} if time.strip() else {})
         if not me:
-            raise InputError(f'{log}: expected lines with "{SIGN}", but there are none: {REMEDY}')
+            raise InputError(f'{log}: no line contains "{SIGN}": {REMEDY}')
 
 
 def _event(words: list[str], me: str, numbered: bool, primitive: str) -> Fields | None:

@@ -2,7 +2,7 @@
 
 It prints what it receives, and not what it sends. So a message is known by its sender and its text. Only a multicast
 can say that a message is ordered, so one client outside the group stands for all senders. The guarantees about
-multicasts are left out. Unreliable messages are passed over.
+multicasts are left out. Unreliable messages are skipped.
 
 Spread's manual page SP_receive(3) says what the parts of a membership message mean.
 """
@@ -19,7 +19,7 @@ from vsync.traces.format import ABCAST, CBCAST
 
 OF_MULTICASTS: Final = ("DeliveryIntegrity", "SenderIntegrity", "FIFO", "ReliableFIFO", "Causal", "ReliableCausal")
 SENDERS: Final = "(a sender)"
-_SAID: Final = re.compile(
+_OUTPUT: Final = re.compile(
     r"Received REGULAR membership for group (?P<group>\S+) with \d+ members, where I am member (?P<rank>\d+):\n"
     r"(?P<members>(?:[ \t]+#\S+\n)+)grp id is (?P<id>-?\d+ -?\d+ -?\d+)\n"
     r"(?P<due>Due to .*\n(?:(?:LOCAL|OTHER) VS set .*\n(?:[ \t]+#\S+\n)+)*)"
@@ -33,7 +33,7 @@ def events_of(logs: Sequence[str]) -> Iterator[Fields]:
     """The events in these logs. The views get numbers in an order that fits all logs."""
     own = [[*_read(log)] for log in logs]
     if len({events[0]["process"] for events in own}) < len(own):
-        raise InputError("expected one log for each private group, but two have the same: give each spuser its own -u")
+        raise InputError("two logs are from the same private group: give each spuser its own -u")
     views = [[event["view"] for event in events if event["event"] == "install"] for events in own]
     sorter = TopologicalSorter[str]({view["id"]: () for each in views for view in each})
     for one, other in (pair for each in views for pair in pairwise(each)):
@@ -56,42 +56,40 @@ def events_of(logs: Sequence[str]) -> Iterator[Fields]:
 def _read(log: str) -> Iterator[Fields]:
     text = "".join(line.rstrip() + "\n" for _, line in lines_of(log) if line.endswith("\n"))
     me, group, before, line, place = "", "", list[str](), 1, 0
-    for said in _SAID.finditer(text):
-        line, place = line + text.count("\n", place, said.start()), said.start()
+    for match in _OUTPUT.finditer(text):
+        line, place = line + text.count("\n", place, match.start()), match.start()
         here: Fields = {"origin": f"{log}:{line}"}
-        if said["broken"]:
-            if _SAID.search(text, said.end()):
+        if match["broken"]:
+            if _OUTPUT.search(text, match.end()):
+                raise InputError(f"{log}:{line}: part of this message of spuser is missing: record the run again")
+        elif match["group"]:
+            members = match["members"].split()
+            if match["group"] != (group := group or match["group"]) or int(match["rank"]) >= len(members):
                 raise InputError(
-                    f"{log}:{line}: expected a whole message of spuser, but a part is missing: record anew"
+                    f"{log}:{line}: this is not a view of {group} with this client: record one group at a time"
                 )
-        elif said["group"]:
-            members = said["members"].split()
-            if said["group"] != (group := group or said["group"]) or int(said["rank"]) >= len(members):
-                raise InputError(
-                    f"{log}:{line}: expected views of {group} with this client: record one group at a time"
-                )
-            me = members[int(said["rank"])]
-            local = re.search(r"LOCAL VS set .*\n((?:[ \t]+#\S+\n)+)", said["due"])
+            me = members[int(match["rank"])]
+            local = re.search(r"LOCAL VS set .*\n((?:[ \t]+#\S+\n)+)", match["due"])
             came = local[1].split() if local else [name for name in members if name in before]
             yield here | {
                 "event": "install",
                 "process": me,
-                "view": {"id": said["id"], "members": members},
+                "view": {"id": match["id"], "members": members},
                 "came_with": came,
             }
             before = members
-        elif me and said["signal"]:
-            leaves = said["signal"].endswith("left")
+        elif me and match["signal"]:
+            leaves = match["signal"].endswith("left")
             yield (
                 here | {"process": me} | ({"event": "leave"} if leaves else {"event": "mark", "label": "transitional"})
             )
-        elif me and said["service"] != "UNRELIABLE":
-            primitive = ABCAST if said["service"] in ("AGREED", "SAFE") else CBCAST
+        elif me and match["service"] != "UNRELIABLE":
+            primitive = ABCAST if match["service"] in ("AGREED", "SAFE") else CBCAST
             yield here | {
                 "event": "deliver",
                 "process": me,
-                "message": f"{said['sender']}:{said['text']}",
+                "message": f"{match['sender']}:{match['text']}",
                 "primitive": primitive,
             }
     if not me:
-        raise InputError(f'{log}: expected what spuser prints, with "Received REGULAR membership": let it join a group')
+        raise InputError(f'{log}: no line says "Received REGULAR membership": let spuser join a group')

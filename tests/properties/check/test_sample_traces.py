@@ -1,4 +1,4 @@
-"""Both judges accept the good traces, and reject each bad one for its planted violation."""
+"""Both checkers accept the good traces, and reject each bad one for its planted violation."""
 
 import json
 import re
@@ -10,7 +10,7 @@ import pytest
 from vsync.check.checker import check_events, check_file
 from vsync.check.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, TlcCheckResult, disagreement
-from vsync.engines.service import check_with_tlc, judge_files_with_tlc
+from vsync.engines.service import check_files_with_tlc, check_with_tlc
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, View, open_trace
@@ -44,12 +44,12 @@ def breaks(path: Path) -> set[str]:
 def by_tlc() -> dict[Path, TlcCheckResult]:
     """TLC's verdicts on all traces, from one run."""
     paths = [*GOOD, *BAD]
-    return dict(zip(paths, judge_files_with_tlc(paths), strict=True))
+    return dict(zip(paths, check_files_with_tlc(paths), strict=True))
 
 
 @pytest.mark.parametrize("path", GOOD, ids=named)
 def test_a_good_trace_is_accepted(path: Path) -> None:
-    """A good trace violates no guarantee, and puts several to the test."""
+    """A good trace violates no guarantee, and exercises several."""
     check_result = check_file(path)
     assert check_result.violations == ()
     assert len(check_result.with_status(Status.HELD)) >= 3
@@ -79,7 +79,7 @@ def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcChe
         text = re.sub('"(view|id)": ?([0-9]+)', _later, path.read_text(encoding="utf-8"))
         shifted[path] = tmp_path / f"{len(shifted)}.jsonl"
         shifted[path].write_text(text, encoding="utf-8")
-    said = judge_files_with_tlc(list(shifted.values()))
+    said = check_files_with_tlc(list(shifted.values()))
     for path, check_result in zip(shifted, said, strict=True):
         assert check_result == by_tlc[path], path
 
@@ -114,24 +114,24 @@ def test_one_delivery_moved_across_a_view_is_noticed() -> None:
     assert disagreement(check_events(moved), check_with_tlc([list(merge(moved))])[0]) is None
 
 
-def test_groups_are_judged_apart_and_messages_together() -> None:
-    """Guarantees about views are judged for each group, those about messages once for all groups."""
+def test_groups_are_checked_apart_and_messages_together() -> None:
+    """Guarantees about views are checked for each group, those about messages once for all groups."""
     check_result = check_file(traces_directory() / "bad" / "clean_failure" / "in_one_of_two_groups.jsonl")
     said = defaultdict(list)
     for finding in check_result.findings:
         said[finding.guarantee].append((finding.group, finding.status))
-    assert said["CleanFailure"] == [("g1.1.1", Status.NOT_JUDGED), ("g2.1.2", Status.VIOLATED)]
+    assert said["CleanFailure"] == [("g1.1.1", Status.NOT_CHECKED), ("g2.1.2", Status.VIOLATED)]
     assert said["SendingViewDelivery"] == [("g1.1.1", Status.HELD), ("g2.1.2", Status.FOLLOWS)]
     assert said["DeliveryIntegrity"] == [("", Status.HELD)]
 
 
 def test_a_client_has_no_sending_view_and_its_message_one_view() -> None:
-    """A client's multicast puts Same View Delivery to the test, but not Sending View Delivery."""
+    """A client's multicast exercises Same View Delivery, but not Sending View Delivery."""
     check_result = check_file(
         traces_directory() / "bad" / "same_view_delivery" / "client_calls_during_a_view_change.jsonl"
     )
     findings = {finding.guarantee: finding.status for finding in check_result.findings}
-    assert findings["SendingViewDelivery"] is Status.NOT_JUDGED
+    assert findings["SendingViewDelivery"] is Status.NOT_CHECKED
     assert findings["SameViewDelivery"] is Status.VIOLATED
 
 
@@ -147,7 +147,7 @@ def test_groups_need_no_clock(tmp_path: Path) -> None:
 
 
 def test_a_verdict_can_be_limited(tmp_path: Path) -> None:
-    """Only guarantees that the caller asks for and the header claims are judged."""
+    """Only guarantees that the caller asks for and the header claims are checked."""
     path = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
     check_result = check_file(path, guarantees=["VirtualSynchrony", "NoDuplication"])
     assert check_result.accepted
@@ -156,25 +156,25 @@ def test_a_verdict_can_be_limited(tmp_path: Path) -> None:
     claimed = tmp_path / "claimed.jsonl"
     claimed.write_text(json.dumps({**json.loads(header), "guarantees": ["NoDuplication"]}) + "\n" + events)
     assert check_file(claimed).accepted
-    assert judge_files_with_tlc([claimed])[0].accepted
-    with pytest.raises(InputError, match="came Fifo: choose from SelfInclusion"):
+    assert check_files_with_tlc([claimed])[0].accepted
+    with pytest.raises(InputError, match="unknown guarantee Fifo: choose from SelfInclusion"):
         check_file(path, guarantees=["Fifo"])
 
 
-def test_what_is_not_judged_has_a_reason() -> None:
-    """Each guarantee that is not judged has a reason."""
+def test_what_is_not_checked_has_a_reason() -> None:
+    """Each guarantee that is not checked has a reason."""
     alone: list[ServiceEvent] = [
         Installed(line=2, process="p", view=View(id=1, members=("p",))),
         Multicasted(line=3, process="p", message="a"),
     ]
     findings = {finding.guarantee: finding for finding in check_events(alone).findings}
     assert findings["VirtualSynchrony"].reason == "no event of this kind is recorded: deliver"
-    assert findings["LocalMonotonicity"].reason.startswith("it was not put to the test: no process installs a second")
-    assert all(f.reason for f in findings.values() if f.status is Status.NOT_JUDGED)
+    assert findings["LocalMonotonicity"].reason.startswith("it was not exercised: no process installs a second")
+    assert all(f.reason for f in findings.values() if f.status is Status.NOT_CHECKED)
 
 
-def test_judges_that_differ_say_in_what() -> None:
-    """A disagreement names the guarantee and the verdict of each judge."""
+def test_checkers_that_differ_say_in_what() -> None:
+    """A disagreement names the guarantee and the verdict of each checker."""
     held = check_events([])
     broken = TlcCheckResult(first_events={("", "FIFO"): 7})
     assert disagreement(held, broken) == "FIFO: held against violated at line 7"

@@ -9,17 +9,17 @@ Three guarantees demand an order that no process has recorded:
 Each event or message is a variable, and each reason to put one before another is a constraint. If no order exists, z3's
 unsat core names the constraints that conflict. They are the explanation.
 
-The streaming judge decides the same without z3, and the two must agree. This module imports z3 only when it asks it,
-because most explanations do not need it.
+The Python checker decides the same without z3, and the two must agree. z3 is imported only when it is needed. Without
+it, explanations find their events by delta debugging alone.
 
 Spec: VSProperties, DeliveryIntegrity, StrongTotalOrder, WeakTotalOrder. Paper: 2.4, 3.1.
 """
 
 from __future__ import annotations
 
-import sys
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from importlib.util import find_spec
 from itertools import pairwise
 
 import attrs
@@ -49,24 +49,24 @@ def contradiction(reasons: Sequence[Before]) -> list[Before]:
 
     If z3 gives up, out of memory for instance, the result is the last unsat core that it found.
     """
-    given = _in_circles(reasons)
+    given = _in_cycles(reasons)
     core = _core(given, minimal=False)
     while core and len(core) < len(given):
-        given = _in_circles(core)
+        given = _in_cycles(core)
         core = _core(given, minimal=False) or core
-    return core if _is_one_circle(core) else _core(core, minimal=True) or core
+    return core if _is_one_cycle(core) else _core(core, minimal=True) or core
 
 
-def _is_one_circle(core: Sequence[Before]) -> bool:
+def _is_one_cycle(core: Sequence[Before]) -> bool:
     """Whether the constraints are one plain cycle, of which none can be left out."""
     before = {reason.later: reason.earlier for reason in core if len(reason.earlier) == 1}
-    return len(before) == len(core) and len({*_circles(before).values()}) == 1
+    return len(before) == len(core) and len({*_cycles(before).values()}) == 1
 
 
 @held_back()
 def _core(reasons: Sequence[Before], *, minimal: bool) -> list[Before]:
     """Returns the unsat core of the constraints, or an empty list if z3 finds none."""
-    if not reasons or sys.platform == "emscripten":  # a browser has no z3
+    if not reasons or find_spec("z3") is None:  # browsers and the small installation have no z3
         return []
     import z3
 
@@ -89,21 +89,21 @@ def _core(reasons: Sequence[Before], *, minimal: bool) -> list[Before]:
     return [named[name] for name in sorted(map(str, solver.unsat_core()), key=lambda name: int(name.split()[1]))]
 
 
-def _in_circles(reasons: Sequence[Before]) -> list[Before]:
+def _in_cycles(reasons: Sequence[Before]) -> list[Before]:
     """Returns the constraints, each once, whose variables are all in the same strongly connected component."""
     after: defaultdict[Hashable, dict[Hashable, None]] = defaultdict(dict)
     for reason in reasons:
         for each in reason.earlier:
             after[each].setdefault(reason.later)
-    circle = _circles(after)
+    cycle = _cycles(after)
     kept: dict[tuple[tuple[Hashable, ...], Hashable], Before] = {}
     for reason in reasons:
-        if all(circle[each] == circle[reason.later] for each in reason.earlier):
+        if all(cycle[each] == cycle[reason.later] for each in reason.earlier):
             kept.setdefault((reason.earlier, reason.later), reason)
     return list(kept.values())
 
 
-def _circles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]:
+def _cycles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]:
     """Returns the number of the strongly connected component of each node."""
     finished: list[Hashable] = []
     before: defaultdict[Hashable, list[Hashable]] = defaultdict(list)
@@ -123,14 +123,14 @@ def _circles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int
             else:
                 seen.add(other)
                 waiting.append((other, iter(after.get(other, ()))))
-    circle: dict[Hashable, int] = {}
+    cycle: dict[Hashable, int] = {}
     for number, start in enumerate(reversed(finished)):
-        reached = [start] if start not in circle else []
+        reached = [start] if start not in cycle else []
         while reached:
             each = reached.pop()
-            if circle.setdefault(each, number) == number:
-                reached += [other for other in before[each] if other not in circle]
-    return circle
+            if cycle.setdefault(each, number) == number:
+                reached += [other for other in before[each] if other not in cycle]
+    return cycle
 
 
 # --------------------------------------------------------------------------------- the three questions about orders
@@ -168,14 +168,14 @@ def delivering(sequences: Iterable[Sequence[Delivered]]) -> list[Before]:
 
 
 def uniform_deliveries(events: Sequence[ServiceEvent]) -> list[list[Delivered]]:
-    """Returns the deliveries of uniform ABCASTs by each process. `events` are in the judges' order."""
+    """Returns the deliveries of uniform ABCASTs by each process. `events` are in the checkers' order."""
     return [[event for event, primitive in seen if primitive == UNIFORM] for seen in _with_primitives(events).values()]
 
 
 def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[list[Delivered]]]:
     """Returns, for each change of view in `group`, the ABCASTs that each process delivered in the earlier view.
 
-    `events` are in the judges' order.
+    `events` are in the checkers' order.
     """
     primitives = {name: dict(_lines(seen)) for name, seen in _with_primitives(events).items()}
     moves: defaultdict[tuple[int, int], list[list[Delivered]]] = defaultdict(list)
@@ -212,20 +212,20 @@ def _lines(seen: Iterable[tuple[Delivered, str]]) -> list[tuple[int, str]]:
 # ----------------------------------------------------------------------------------- the events of a contradiction
 
 
-def circle_of_logs(record: Record, lines: Iterable[int]) -> list[ServiceEvent]:
+def cycle_of_logs(record: Record, lines: Iterable[int]) -> list[ServiceEvent]:
     """Returns a few of the events on `lines` that cannot be merged, because they form a cycle."""
     core = contradiction(merging(record.only(set(lines))))
     return _events(core)
 
 
-def circle_of_deliveries(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
-    """Returns a short cycle of deliveries of uniform ABCASTs. `events` are in the judges' order.
+def cycle_of_deliveries(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
+    """Returns a short cycle of deliveries of uniform ABCASTs. `events` are in the checkers' order.
 
     The first cycle may contain many successive deliveries of one process. So the search is repeated with only those
     messages at which the cycle changes from one process to another.
     """
     sequences = uniform_deliveries(events)
-    turns: set[MessageKey] = set()
+    switches: set[MessageKey] = set()
     while core := contradiction(delivering(sequences)):
         counts: defaultdict[MessageKey, set[str]] = defaultdict(set)
         for reason in core:
@@ -233,10 +233,10 @@ def circle_of_deliveries(events: Sequence[ServiceEvent]) -> list[ServiceEvent]:
                 if isinstance(event, Delivered):
                     counts[key_of(event)].add(event.process)
         found = {key for key, processes in counts.items() if len(processes) > 1} or set(counts)
-        if found == turns:
+        if found == switches:
             return _events(core)
-        turns = found
-        sequences = [[event for event in sequence if key_of(event) in turns] for sequence in sequences]
+        switches = found
+        sequences = [[event for event in sequence if key_of(event) in switches] for sequence in sequences]
     return []
 
 

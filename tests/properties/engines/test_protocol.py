@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from vsync.engines.agreement import check_by_spec
-from vsync.engines.protocol import ProtocolJudgement, check_protocol_with_tlc
+from vsync.engines.agreement import _missing_argument, check_by_spec
+from vsync.engines.protocol import ProtocolResult, check_protocol_with_tlc
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.configuration import Configuration
@@ -72,7 +72,7 @@ def changed() -> list[tuple[Lines, int]]:
 
 
 @pytest.fixture(scope="module")
-def judged(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolJudgement]]:
+def results(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolResult]]:
     """The verdicts on traces of all kinds. TLC starts once for each module, and once more for what it rejects."""
     traces = {
         "good": [read(path)[1] for path in GOOD],
@@ -85,44 +85,44 @@ def judged(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolJudgement
     return {kind: list(islice(verdicts, len(of_kind))) for kind, of_kind in traces.items()}
 
 
-def test_recorded_good_traces_are_accepted(judged: dict[str, list[ProtocolJudgement]]) -> None:
+def test_recorded_good_traces_are_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows every trace in traces/good with protocol events."""
     assert len(GOOD) >= 3
-    assert [path.name for path, verdict in zip(GOOD, judged["good"], strict=True) if not verdict.accepted] == []
-    assert all(verdict.steps > 50 for verdict in judged["good"])
+    assert [path.name for path, verdict in zip(GOOD, results["good"], strict=True) if not verdict.accepted] == []
+    assert all(verdict.steps > 50 for verdict in results["good"])
 
 
-def test_forbidden_traces_are_rejected_at_their_line(judged: dict[str, list[ProtocolJudgement]]) -> None:
+def test_forbidden_traces_are_rejected_at_their_line(results: dict[str, list[ProtocolResult]]) -> None:
     """Every trace in traces/forbidden is rejected, by the module and at the line that its header names."""
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
     assert {path.parent.name for path in FORBIDDEN} == kinds
-    for path, verdict in zip(FORBIDDEN, judged["forbidden"], strict=True):
+    for path, verdict in zip(FORBIDDEN, results["forbidden"], strict=True):
         assert not verdict.accepted, path.name
         assert {"line": verdict.line, "module": verdict.module} == read(path)[0]["forbidden"], path.name
 
 
-def test_simulated_runs_are_accepted(judged: dict[str, list[ProtocolJudgement]]) -> None:
+def test_simulated_runs_are_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows simulated runs with crashes, joins and wrong suspicions."""
-    assert [verdict for verdict in judged["simulated"] if not verdict.accepted] == []
+    assert [verdict for verdict in results["simulated"] if not verdict.accepted] == []
 
 
-def test_each_step_of_links_and_failure_detectors_is_accepted(judged: dict[str, list[ProtocolJudgement]]) -> None:
+def test_each_step_of_links_and_failure_detectors_is_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows all steps of links and failure detectors, with lost datagrams and slow sites."""
-    assert [verdict for verdict in judged["over links"] if not verdict.accepted or verdict.unjudged] == []
+    assert [verdict for verdict in results["over links"] if not verdict.accepted or verdict.unchecked] == []
 
 
 def test_a_changed_variable_is_found_where_it_is(
-    changed: list[tuple[Lines, int]], judged: dict[str, list[ProtocolJudgement]]
+    changed: list[tuple[Lines, int]], results: dict[str, list[ProtocolResult]]
 ) -> None:
     """A trace with one wrong value is rejected at exactly that line, for that variable."""
-    assert [verdict.line for verdict in judged["changed"]] == [line for _, line in changed]
-    assert all("leaves other values" in verdict.reason for verdict in judged["changed"])
+    assert [verdict.line for verdict in results["changed"]] == [line for _, line in changed]
+    assert all("leaves other values" in verdict.reason for verdict in results["changed"])
 
 
-def test_a_trace_without_protocol_events_has_nothing_to_judge() -> None:
-    """In a trace of service events alone, this judge counts no steps."""
+def test_a_trace_without_protocol_events_has_nothing_to_check() -> None:
+    """In a trace of service events alone, this check counts no steps."""
     lines: Lines = [{"event": "crash", "process": "a"}]
-    assert check_protocol_with_tlc([lines]) == [ProtocolJudgement(accepted=True, steps=0)]
+    assert check_protocol_with_tlc([lines]) == [ProtocolResult(accepted=True, steps=0)]
 
 
 @pytest.mark.parametrize(
@@ -144,7 +144,7 @@ def test_a_line_that_cannot_be_read_is_named(line: dict[str, Any]) -> None:
         check_protocol_with_tlc([[{"move": "found", "sites": ["1.1"]}, line]])
 
 
-def test_steps_of_an_earlier_protocol_are_not_judged() -> None:
+def test_steps_of_an_earlier_protocol_are_not_checked() -> None:
     """Version 0.1.0 transferred states by another protocol: its steps are counted, and not refused."""
     variables = {
         "complete": True, "origin": 0, "buffered": [], "blocks": 0, "total": 0, "donor": None, "snapshots": {},
@@ -152,25 +152,39 @@ def test_steps_of_an_earlier_protocol_are_not_judged() -> None:
     }  # fmt: skip
     step = {"action": "StateTransfer!ReceiveDone", "process": "1.1.1", "group": "g1.1.1", "arguments": {"q": "2.1.1"}}
     assert check_protocol_with_tlc([[step | {"variables": variables}]]) == [
-        ProtocolJudgement(accepted=True, steps=0, unjudged=1)
+        ProtocolResult(accepted=True, steps=0, unchecked=1)
     ]
 
 
 def test_steps_that_no_trace_module_knows_are_counted() -> None:
-    """Steps that cannot be judged are counted and reported."""
+    """Steps that cannot be checked are counted and reported."""
     line = {"action": "Unheard!Of", "site": "1.1", "arguments": {}, "variables": {}}
-    assert check_protocol_with_tlc([[line, line]]) == [ProtocolJudgement(accepted=True, steps=0, unjudged=2)]
+    assert check_protocol_with_tlc([[line, line]]) == [ProtocolResult(accepted=True, steps=0, unchecked=2)]
 
 
 def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -> None:
-    """A step that lacks an argument is told of its own trace; the others are judged."""
+    """A step that lacks an argument is reported of its own trace; the others are checked."""
     lines = [line for line in read(GOOD[0])[1] if line.get("action", "SiteViews!").startswith("SiteViews!")]
     lacking = {"action": "SiteViews!Ask", "site": "1.1", "arguments": {}, "variables": {"promised": 1}}
     for name, steps in (("good", lines), ("lacking", [lines[0], lacking])):
         written = [{"format": "vsync-trace", "version": 1, "protocols": PROTOCOLS}, *steps]
         (tmp_path / name).write_text("".join(f"{json.dumps(line)}\n" for line in written))
-    judged = check_by_spec([tmp_path / "good", tmp_path / "lacking"])
-    assert [each.unusable != "" for each in judged] == [False, True]
-    assert judged[0].protocol is not None
-    assert judged[0].protocol.accepted
-    assert 'line 3: expected the argument "c"' in judged[1].unusable
+    results = check_by_spec([tmp_path / "good", tmp_path / "lacking"])
+    assert [each.unusable != "" for each in results] == [False, True]
+    assert results[0].protocol is not None
+    assert results[0].protocol.accepted
+    assert 'line 3: the step SiteViews!Ask lacks its argument "c"' in results[1].unusable
+
+
+def test_a_missing_argument_is_named_with_its_line(tmp_path: Path) -> None:
+    """TLC would name no line."""
+    for arguments, problem in (
+        ({"Q": []}, ""),
+        ({}, 'line 2: the step SiteViews!Suspect lacks its argument "Q": add it'),
+    ):
+        lines = [
+            {"format": "vsync-trace", "version": 1},
+            {"action": "SiteViews!Suspect", "site": "1.1", "arguments": arguments},
+        ]
+        (tmp_path / "trace").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+        assert _missing_argument(tmp_path / "trace") == problem

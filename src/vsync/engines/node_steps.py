@@ -1,6 +1,6 @@
-"""The steps that real nodes have recorded, as one run, which TLC can follow.
+"""Merges the steps that real nodes recorded into one run that TLC can follow.
 
-Each line has the number of a logical clock, so the lines of all logs can be sorted. No site records its own crash: it
+Each line has the value of a logical clock, so the lines of all logs can be sorted. No site records its own crash: it
 counts as crashed after its last step, or from the beginning if it has taken none.
 
 Spec: SiteViews (Crash).
@@ -16,9 +16,9 @@ Numbered = tuple[int, dict[str, Any]]
 
 
 def as_one_run(lines: list[Numbered]) -> list[Numbered]:
-    """The lines of a trace by their clocks, with the crashes; as they are, unless its steps have clocks.
+    """Returns the lines sorted by their clocks, with the crashes added; unchanged if the steps have no clocks.
 
-    Errors: ``InputError`` if the log of a site is missing from which others have heard.
+    Raises InputError if the log of a site is missing from which others have received packets.
     """
     if not any("action" in fields and "clock" in fields for _, fields in lines):
         return lines
@@ -26,7 +26,7 @@ def as_one_run(lines: list[Numbered]) -> list[Numbered]:
         lines = sorted(lines, key=lambda line: int(line[1]["clock"]))
         stops = _stops([fields for _, fields in lines])
     except (KeyError, TypeError, ValueError, AttributeError) as error:
-        raise InputError(f"expected logs of nodes that all record their steps; {error} is missing or wrong") from None
+        raise InputError(f"{error} is missing or invalid in a log: record steps at all nodes") from None
     return [(number, each) for place, (number, fields) in enumerate(lines) for each in (fields, *stops.get(place, ()))]
 
 
@@ -49,7 +49,7 @@ def _stops(lines: list[dict[str, Any]]) -> dict[int, list[dict[str, Any]]]:
             last[_site_of(who)] = place
             running[who] = running.get(who, True) and action != "SiteViews!Cease" and line.get("event") != "crash"
     if missing := heard - last.keys():
-        raise InputError(f"expected the logs of all sites; none came of {', '.join(sorted(missing))}: add them")
+        raise InputError(f"the logs of {', '.join(sorted(missing))} are missing: add them")
     stops: dict[int, list[dict[str, Any]]] = {}
     for who in sorted(each for each in named | running.keys() if running.get(each, True)):
         crash = {"action": "SiteViews!Crash", "site": who, "arguments": {}, "variables": {}}

@@ -5,7 +5,6 @@ import json
 import tomllib
 from pathlib import Path
 
-import attrs
 import pytest
 from rich.console import Console
 
@@ -15,18 +14,18 @@ from vsync.engines.models import (
     ModelFinished,
     ModelResult,
     ModelStarted,
-    judge_model,
+    differences_from,
     load_models,
-    most_telling,
+    models_to_verify,
     results_json,
     results_table,
     run_models,
     select,
 )
-from vsync.engines.pins import update_pins, update_tables
+from vsync.engines.pins import update_pins
 from vsync.engines.tlc import TlcResult, Verdict
 from vsync.errors import EngineError, InputError
-from vsync.locate import module_folders, spec_directory, spec_file
+from vsync.locate import module_folders, spec_directory
 
 COUNTER = r"""
 ---- MODULE MCCounter ----
@@ -82,7 +81,7 @@ def edited(spec: Path, old: str, new: str) -> Path:
     return path
 
 
-def came(verdict: Verdict, violated: str | None = None, **numbers: int) -> TlcResult:
+def tlc_result(verdict: Verdict, violated: str | None = None, **numbers: int) -> TlcResult:
     """A result of TLC, for the tests."""
     return TlcResult(
         verdict=verdict,
@@ -136,23 +135,31 @@ def test_the_models_are_read_with_their_defaults(spec: Path) -> None:
         ('module = "MCCounter"', 'module = "MCMissing"', r"MCMissing\.tla"),
         ('by = "Tiny"', 'by = "Huge"', "Small, Tiny, NeverThree"),
         ('by = "Tiny"', 'by = "Deadlock"', "Small, Tiny, NeverThree"),
-        ('by = "Tiny"', "", "came None"),
+        ('by = "Tiny"', "", "`by` is None"),
         ('by = "Tiny"', 'by = "Tiny"\nstates = 3', "only where the verdict is 'holds'"),
-        ('verdict = "violated"', 'verdict = "holds"', "planted bug to have the verdict 'violated'"),
-        ('verdict = "holds"', 'verdict = "holds"\nby = "Small"', "no `by`"),
-        ('verdict = "holds"', 'verdict = "holds"\nreaches = ["Small"]', "that end with Inv or Step, came 'Small'"),
-        ('by = "Tiny"', 'by = "Tiny"\nreaches = ["SometimesTwoInv"]', "`reaches` only where the verdict is 'holds'"),
+        ('verdict = "violated"', 'verdict = "holds"', "planted bug must have the verdict 'violated'"),
+        ('verdict = "holds"', 'verdict = "holds"\nby = "Small"', "`by` is not allowed"),
+        (
+            'verdict = "holds"',
+            'verdict = "holds"\nreaches = ["Small"]',
+            "'Small' in `reaches` must end with Inv or Step",
+        ),
+        (
+            'by = "Tiny"',
+            'by = "Tiny"\nreaches = ["SometimesTwoInv"]',
+            "`reaches` is allowed only where the verdict is 'holds'",
+        ),
         ("[MCCounter_Tiny]", "[MCCounter]", "TOML"),
-        ("# Counts", 'title = "models"\n# Counts', "only tables"),
+        ("# Counts", 'title = "models"\n# Counts', "outside the tables"),
     ],
 )
-def test_a_mistake_in_the_list_of_models_is_told(spec: Path, old: str, new: str, words: str) -> None:
+def test_a_bug_in_the_list_of_models_is_reported(spec: Path, old: str, new: str, words: str) -> None:
     """A wrong entry in the list of models is refused, and the message says what was expected."""
     with pytest.raises(InputError, match=words):
         load_models(edited(spec, old, new))
 
 
-def test_a_missing_list_of_models_is_told(tmp_path: Path) -> None:
+def test_a_missing_list_of_models_is_reported(tmp_path: Path) -> None:
     """The error names the missing file."""
     with pytest.raises(InputError, match=r"models\.toml"):
         load_models(tmp_path / "models.toml")
@@ -173,42 +180,45 @@ def test_models_are_selected_by_name_by_module_and_by_tier(spec: Path) -> None:
         select(models, tier="slow")
 
 
-# ------------------------------------------------------------------------------------------------- judging
+# ------------------------------------------------------------------------------------------------- checking
 
 
 @pytest.mark.parametrize(
     ("tlc", "reasons"),
     [
-        (came(Verdict.HOLDS), ()),
-        (came(Verdict.HOLDS, distinct=5), ("expected 4 distinct states, came 5",)),
-        (came(Verdict.HOLDS, depth=5), ("expected depth 4, came 5",)),
-        (came(Verdict.HOLDS, depth=5, workers=2), ()),
+        (tlc_result(Verdict.HOLDS), ()),
+        (tlc_result(Verdict.HOLDS, distinct=5), ("TLC found 5 distinct states, but 4 are pinned",)),
+        (tlc_result(Verdict.HOLDS, depth=5), ("TLC reached depth 5, but 4 is pinned",)),
+        (tlc_result(Verdict.HOLDS, depth=5, workers=2), ()),
         (
-            came(Verdict.INVARIANT, "Small"),
-            ("expected holds, came invariant violated (Small): so says TLC",),
+            tlc_result(Verdict.INVARIANT, "Small"),
+            ("it should hold, but TLC reports invariant violated (Small): so says TLC",),
         ),
-        (came(Verdict.DEADLOCK, "Deadlock"), ("expected holds, came deadlock reached: so says TLC",)),
-        (came(Verdict.CONFIG_ERROR), ("expected holds, came configuration is wrong: so says TLC",)),
+        (tlc_result(Verdict.DEADLOCK, "Deadlock"), ("it should hold, but TLC reports deadlock reached: so says TLC",)),
+        (tlc_result(Verdict.CONFIG_ERROR), ("it should hold, but TLC reports configuration is wrong: so says TLC",)),
     ],
 )
 def test_a_model_that_must_hold_is_held_against_its_pins(spec: Path, tlc: TlcResult, reasons: tuple[str, ...]) -> None:
     """The verdict and the number of states must be as expected; the depth only with one worker."""
-    assert judge_model(load_models(spec / "models.toml")[0], tlc) == reasons
+    assert differences_from(load_models(spec / "models.toml")[0], tlc) == reasons
 
 
 @pytest.mark.parametrize(
     ("tlc", "words"),
     [
-        (came(Verdict.INVARIANT, "Tiny"), None),
-        (came(Verdict.INVARIANT, "NeverThree"), "violation of Tiny, came one of NeverThree"),
-        (came(Verdict.HOLDS), "the planted bug was not found"),
-        (came(Verdict.TEMPORAL), "came one of an unnamed property"),
-        (came(Verdict.PARSE_ERROR), "came module does not parse"),
+        (tlc_result(Verdict.INVARIANT, "Tiny"), None),
+        (
+            tlc_result(Verdict.INVARIANT, "NeverThree"),
+            "Tiny should be violated, but TLC reports a violation of NeverThree",
+        ),
+        (tlc_result(Verdict.HOLDS), "the planted bug was not found"),
+        (tlc_result(Verdict.TEMPORAL), "a violation of an unnamed property"),
+        (tlc_result(Verdict.PARSE_ERROR), "reports module does not parse"),
     ],
 )
 def test_a_planted_bug_must_be_found_by_the_property_named(spec: Path, tlc: TlcResult, words: str | None) -> None:
     """Violating another property, an error, or no violation is not the expected result."""
-    reasons = judge_model(load_models(spec / "models.toml")[1], tlc)
+    reasons = differences_from(load_models(spec / "models.toml")[1], tlc)
     assert (len(reasons), words or "") == (0, "") if words is None else words in reasons[0]
 
 
@@ -227,7 +237,7 @@ def test_a_model_fails_if_it_does_not_reach_what_it_is_for(spec: Path) -> None:
     (result,) = run_models(load_models(path)[:1])
     assert result.tlc is not None
     assert (result.tlc.verdict, result.tlc.distinct) == (Verdict.HOLDS, 4)
-    assert [reason.split()[5] for reason in result.reasons] == ["SometimesNineInv", "SometimesBackStep"]
+    assert [reason.split()[0] for reason in result.reasons] == ["SometimesNineInv", "SometimesBackStep"]
 
 
 def test_each_model_that_holds_names_what_it_must_reach() -> None:
@@ -240,7 +250,7 @@ def test_each_model_that_holds_names_what_it_must_reach() -> None:
 # ------------------------------------------------------------------------------------------------- running
 
 
-def test_models_are_run_and_told(spec: Path) -> None:
+def test_models_are_run_and_reported(spec: Path) -> None:
     """Each model starts and finishes once, and the results come in the order of the request."""
     events: list[ModelEvent] = []
     models = load_models(spec / "models.toml")
@@ -259,7 +269,7 @@ def test_models_are_run_and_told(spec: Path) -> None:
     assert sorted(path.suffix for path in spec.iterdir()) == [".cfg", ".cfg", ".tla", ".toml"]
 
 
-def test_what_is_not_as_expected_is_told(spec: Path) -> None:
+def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     """A wrong pin and a bug that is not found are reported, each with its reason."""
     path = edited(spec, "states = 4 ", "states = 40 ")
     (spec / "MCCounter_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Small Tiny\n")
@@ -267,10 +277,10 @@ def test_what_is_not_as_expected_is_told(spec: Path) -> None:
     models = load_models(path)
     assert not models[0].runs_alone
     wrong_pin, not_found = run_models(models, cores=1)
-    assert wrong_pin.reasons == ("expected 40 distinct states, came 4",)
+    assert wrong_pin.reasons == ("TLC found 4 distinct states, but 40 are pinned",)
     assert "the planted bug was not found" in not_found.reasons[0]
     assert "NOT OK" in printed([wrong_pin])
-    assert "expected 40 distinct states, came 4" in printed([wrong_pin])
+    assert "TLC found 4 distinct states, but 40 are pinned" in printed([wrong_pin])
 
 
 def test_a_long_model_runs_alone_with_all_the_cores(spec: Path) -> None:
@@ -282,7 +292,7 @@ def test_a_long_model_runs_alone_with_all_the_cores(spec: Path) -> None:
     assert result.as_expected
 
 
-def test_a_failure_of_tlc_is_told_with_its_model(spec: Path) -> None:
+def test_a_failure_of_tlc_is_reported_with_its_model(spec: Path) -> None:
     """If TLC fails on a model, for instance for lack of memory, the model is not as expected."""
     path = edited(spec, "depth = 4", "depth = 4\nheap_mb = 1")
     (result,) = run_models(select(load_models(path), ["MCCounter"]))
@@ -324,8 +334,8 @@ def test_pins_are_rewritten_and_nothing_else(spec: Path) -> None:
     path = spec / "models.toml"
     holds, fails = load_models(path)
     results = [
-        ModelResult(model=holds, tlc=came(Verdict.HOLDS, distinct=44), reasons=("expected 4, came 44",)),
-        ModelResult(model=fails, tlc=came(Verdict.INVARIANT, "Tiny"), reasons=()),
+        ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=("44 states",)),
+        ModelResult(model=fails, tlc=tlc_result(Verdict.INVARIANT, "Tiny"), reasons=()),
     ]
     assert update_pins(results) == ("MCCounter", "MCCounter_Tiny")
     expected = GOOD.replace("states = 4 ", "states = 44 ").replace("seconds = 2", "seconds = 7") + "seconds = 7\n"
@@ -338,7 +348,7 @@ def test_missing_pins_are_added_to_their_own_table(spec: Path) -> None:
     """Counts of a new model are written after the last key of its table."""
     path = edited(spec, "states = 4          # 0 to 3\ndepth = 4\n", "")
     holds, _ = load_models(path)
-    update_pins([ModelResult(model=holds, tlc=came(Verdict.HOLDS), reasons=())])
+    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS), reasons=())])
     assert "seconds = 7\nstates = 4\ndepth = 4\n\n[MCCounter_Tiny]" in path.read_text()
 
 
@@ -347,13 +357,13 @@ def test_what_was_not_expected_is_not_pinned(spec: Path) -> None:
     path = spec / "models.toml"
     holds, fails = load_models(path)
     wrong = [
-        ModelResult(model=holds, tlc=came(Verdict.INVARIANT, "Small"), reasons=("wrong",)),
-        ModelResult(model=fails, tlc=came(Verdict.HOLDS), reasons=("wrong",)),
+        ModelResult(model=holds, tlc=tlc_result(Verdict.INVARIANT, "Small"), reasons=("wrong",)),
+        ModelResult(model=fails, tlc=tlc_result(Verdict.HOLDS), reasons=("wrong",)),
         ModelResult(model=fails, tlc=None, reasons=("failed",)),
     ]
     assert update_pins(wrong) == ()
     assert path.read_text() == GOOD
-    update_pins([ModelResult(model=holds, tlc=came(Verdict.HOLDS, depth=9, workers=2), reasons=())])
+    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, depth=9, workers=2), reasons=())])
     assert tomllib.loads(path.read_text())["MCCounter"]["depth"] == 4
 
 
@@ -364,37 +374,23 @@ def test_what_cannot_be_edited_by_line_is_left_alone(spec: Path) -> None:
     path.write_text(GOOD.replace("states = 4 ", "'states' = 4 "))
     before = path.read_text()
     with pytest.raises(EngineError, match="by hand"):
-        update_pins([ModelResult(model=holds, tlc=came(Verdict.HOLDS, distinct=44), reasons=())])
+        update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=())])
     assert path.read_text() == before
-
-
-def test_the_tables_of_the_specification_are_those_of_its_models(tmp_path: Path) -> None:
-    """spec/models/README.md shows the counts in the lists of models, and is rewritten with them."""
-    readme = tmp_path / "README.md"
-    readme.write_text(spec_file("models/README.md").read_text(encoding="utf-8"), encoding="utf-8")
-    models = load_models(spec_directory())
-    assert not update_tables(readme, models)
-    models = [attrs.evolve(model, states=32929) if model.name == "MCFlush" else model for model in models]
-    assert update_tables(readme, models)
-    assert "| 32929 |" in readme.read_text(encoding="utf-8")
-    readme.write_text("nothing\n", encoding="utf-8")
-    with pytest.raises(EngineError, match="Quick tier"):
-        update_tables(readme, models)
 
 
 # ------------------------------------------------------------------------------------ the models of `verify`
 
-TOLD = most_telling(load_models(spec_directory()))
+OF_VERIFY = models_to_verify(load_models(spec_directory()))
 
 
 def test_verify_has_models_of_every_protocol() -> None:
     """Of each module in `spec/` that has models, `verify` runs one that holds, and one with a planted bug."""
     protocols = {model.checks for model in load_models(spec_directory()) if not model.checks.startswith("PR")}
     for verdict in ("holds", "violated"):
-        assert {model.checks for model in TOLD if model.verdict == verdict} == protocols
+        assert {model.checks for model in OF_VERIFY if model.verdict == verdict} == protocols
 
 
-@pytest.mark.parametrize("model", TOLD, ids=lambda model: model.name)
+@pytest.mark.parametrize("model", OF_VERIFY, ids=lambda model: model.name)
 def test_models_of_verify_are_as_expected(model: Model) -> None:
     """TLC says of the specification what the lists of models say."""
     (result,) = run_models([model], cores=1, library=module_folders())

@@ -1,8 +1,8 @@
-"""The arguments of explanations: why certain events contradict a guarantee, one function for each guarantee.
+"""The reasoning of explanations: why certain events contradict a guarantee, with one function for each guarantee.
 
 An argument says what must follow from the events ("..., so 3.1.1 must deliver it, too"), and then what happened
-instead. It is derived from the events of the explanation, which need not be those that the judge has named. If they do
-not have the expected shape, as in a trace with many errors, the judge's own sentence is used.
+instead. It is derived from the events of the explanation, which need not be those that the checker named. If they do
+not have the expected shape, as in a trace with many errors, the checker's own sentence is used.
 
 Spec: VSProperties.
 """
@@ -11,8 +11,8 @@ from collections.abc import Callable, Sequence
 from itertools import combinations, pairwise, permutations
 from typing import Final
 
-from vsync.check.explain_words import CALLED, Move, Story, at, first, listed
-from vsync.check.seen_failures import circle_in
+from vsync.check.explain_words import CALLED, Evidence, Move, at, first, listed
+from vsync.check.failure_order import cycle_in
 from vsync.traces.format import (
     CBCAST,
     Crashed,
@@ -30,55 +30,55 @@ Argument = tuple[list[str], str]
 """What must follow, step by step, and what happened instead."""
 
 
-def argument(story: Story) -> Argument:
-    """Returns why the events of a story contradict its guarantee."""
+def argument(evidence: Evidence) -> Argument:
+    """Returns why the evidence contradicts its guarantee."""
     try:
-        return _ARGUMENTS[story.violation.guarantee](story)
+        return _ARGUMENTS[evidence.violation.guarantee](evidence)
     except LookupError:
-        return [], story.violation.sentence
+        return [], evidence.violation.sentence
 
 
 # ------------------------------------------------------------------------------------------------- membership
 
 
-def _self_inclusion(story: Story) -> Argument:
-    install = story.one(Installed)
+def _self_inclusion(evidence: Evidence) -> Argument:
+    install = evidence.one(Installed)
     p, view = install.process, install.view
     return [f"{p} installs view {view.id} {at(install)}, so it must be a member of it"], (
         f"its members are {listed(view.members)}"
     )
 
 
-def _local_monotonicity(story: Story) -> Argument:
-    one, two = story.two(Installed)
+def _local_monotonicity(evidence: Evidence) -> Argument:
+    one, two = evidence.two(Installed)
     what = f"view {two.view.id}{' again' if one.view.id == two.view.id else ''}"
     return [f"{one.process} has installed view {one.view.id} {at(one)}, so its next must be a later one"], (
         f"it installs {what} {at(two)}"
     )
 
 
-def _initial_view_event(story: Story) -> Argument:
-    events: list[Multicasted | Delivered] = [*story.of(Multicasted), *story.of(Delivered)]
-    event = next((e for e in events if e.line == story.violation.line), events[-1])
+def _initial_view_event(evidence: Evidence) -> Argument:
+    events: list[Multicasted | Delivered] = [*evidence.of(Multicasted), *evidence.of(Delivered)]
+    event = next((e for e in events if e.line == evidence.violation.line), events[-1])
     does = "multicasts" if isinstance(event, Multicasted) else "delivers"
-    turn = story.record.turn(event, story.violation.group)
+    change = evidence.record.last_view_change(event, evidence.violation.group)
     return [f"{event.process} {does} {event.message} {at(event)}, so it must be in a view then"], (
-        f"it has left the group before {at(turn)}" if turn else "it has installed no view of the group yet"
+        f"it has left the group before {at(change)}" if change else "it has installed no view of the group yet"
     )
 
 
-def _primary_component(story: Story) -> Argument:
-    ends: list[ServiceEvent] = [*story.of(Crashed), *story.of(Left)]
-    if (pair := _successive(story)) and (ends or not [*story.moves()]):
-        return _nobody_goes_on(story, *pair, ends)
-    if len(story.of(Installed)) == 3:
-        move = first(story.moves())
-        passed = first(install for install in story.of(Installed) if install not in move)
+def _primary_component(evidence: Evidence) -> Argument:
+    ends: list[ServiceEvent] = [*evidence.of(Crashed), *evidence.of(Left)]
+    if (pair := _successive(evidence)) and (ends or not [*evidence.moves()]):
+        return _no_survivor(evidence, *pair, ends)
+    if len(evidence.of(Installed)) == 3:
+        move = first(evidence.moves())
+        passed = first(install for install in evidence.of(Installed) if install not in move)
         return [f"{_goes(move)}, so it must be a member of every view between them"], (
             f"{passed.process} installs view {passed.view.id} with the members {listed(passed.view.members)} "
             f"{at(passed)}"
         )
-    one, two = story.two(Installed)
+    one, two = evidence.two(Installed)
     if one.view.id == two.view.id:
         return [
             f"{one.process} installs view {one.view.id} with the members {listed(one.view.members)} {at(one)}, so "
@@ -91,9 +91,9 @@ def _primary_component(story: Story) -> Argument:
     )
 
 
-def _successive(story: Story) -> Move | None:
+def _successive(evidence: Evidence) -> Move | None:
     """The installs of two successive views that have a member in common, if there are such."""
-    pairs = permutations(story.of(Installed), 2)
+    pairs = permutations(evidence.of(Installed), 2)
     return next(
         (
             (one, two)
@@ -104,12 +104,12 @@ def _successive(story: Story) -> Move | None:
     )
 
 
-def _nobody_goes_on(story: Story, source: Installed, target: Installed, ends: Sequence[ServiceEvent]) -> Argument:
+def _no_survivor(evidence: Evidence, source: Installed, target: Installed, ends: Sequence[ServiceEvent]) -> Argument:
     """No member of both views goes from the first to the second."""
     both = [name for name in source.view.members if name in target.view.members]
-    anew = [i for i in story.of(Installed) if i.view.id == target.view.id and i.process in both]
+    rejoined = [i for i in evidence.of(Installed) if i.view.id == target.view.id and i.process in both]
     done = [f"{e.process} {'crashes' if isinstance(e, Crashed) else 'leaves'} {at(e)}" for e in ends]
-    done += [f"{i.process} comes to view {i.view.id} from no view {at(i)}" for i in anew]
+    done += [f"{i.process} comes to view {i.view.id} from no view {at(i)}" for i in rejoined]
     who = f"{both[0]} is" if len(both) == 1 else f"{listed(both)} are"
     return [
         f"{who} in view {source.view.id} {at(source)} and in view {target.view.id} {at(target)}, so "
@@ -117,21 +117,21 @@ def _nobody_goes_on(story: Story, source: Installed, target: Installed, ends: Se
     ], "; ".join(done)
 
 
-def _agreement_on_successors(story: Story) -> Argument:
-    if len(moves := [*story.moves()]) == 1:
+def _agreement_on_successors(evidence: Evidence) -> Argument:
+    if len(moves := [*evidence.moves()]) == 1:
         before, after = moves[0]
-        entry = first(install for install in story.of(Installed) if install not in moves[0])
+        entry = first(install for install in evidence.of(Installed) if install not in moves[0])
         return [
             f"{_goes(moves[0])}. {entry.process} is a member of view {before.view.id}, too, so it must come to view "
             f"{after.view.id} from there"
         ], f"it installs view {after.view.id} {at(entry)} without coming from view {before.view.id}"
     one, two = first(
         (one, two)
-        for one, two in combinations(story.moves(), 2)
+        for one, two in combinations(evidence.moves(), 2)
         if one[0].view.id == two[0].view.id and one[1].view.id != two[1].view.id
     )
     source, target = (install.view.id for install in one)
-    return [f"{_goes(one)}, so every process that goes on from view {source} must go to view {target}"], _goes(two)
+    return [f"{_goes(one)}, so every process that moves on from view {source} must go to view {target}"], _goes(two)
 
 
 def _goes(move: Move) -> str:
@@ -139,16 +139,16 @@ def _goes(move: Move) -> str:
     return f"{source.process} goes from view {source.view.id} to view {target.view.id} {at(source, target)}"
 
 
-def _rank_agreement(story: Story) -> Argument:
-    one, two = story.two(Installed)
+def _rank_agreement(evidence: Evidence) -> Argument:
+    one, two = evidence.two(Installed)
     return [
         f"{one.process} sees the members of view {one.view.id} in the order {listed(one.view.members)} {at(one)}, so "
         "everyone must see them in that order"
     ], f"{two.process} sees them in the order {listed(two.view.members)} {at(two)}"
 
 
-def _rank_by_age(story: Story) -> Argument:
-    one, two = sorted(story.two(Installed), key=lambda install: install.view.id)
+def _rank_by_age(evidence: Evidence) -> Argument:
+    one, two = sorted(evidence.two(Installed), key=lambda install: install.view.id)
     stay = [name for name in one.view.members if name in two.view.members]
     return [
         f"the members of view {one.view.id} are {listed(one.view.members)} {at(one)}, so view {two.view.id} must begin "
@@ -156,21 +156,21 @@ def _rank_by_age(story: Story) -> Argument:
     ], f"its members are {listed(two.view.members)} {at(two)}"
 
 
-def _state_at_join(story: Story) -> Argument:
-    one, two = story.two(Stated)
+def _state_at_join(evidence: Evidence) -> Argument:
+    one, two = evidence.two(Stated)
     return [
         f"{one.process} has the state {one.state!r} in view {one.view} {at(one)}, so {two.process} must have the same "
         "state in that view"
     ], f"{two.process} has the state {two.state!r} {at(two)}"
 
 
-def _transitional_set(story: Story) -> Argument:
-    if any(install.came_with is not None for install in story.of(Installed)):
-        raise LookupError("the judge's sentence says what the process is told")
+def _transitional_set(evidence: Evidence) -> Argument:
+    if any(install.came_with is not None for install in evidence.of(Installed)):
+        raise LookupError("the checker's sentence says what the process is told")
     one, two = first(
         (one, two)
-        for one in story.moves()
-        for two in story.moves()
+        for one in evidence.moves()
+        for two in evidence.moves()
         if two[0].process in one[0].view.members
         and one[1].view.id == two[1].view.id
         and one[0].view.id != two[0].view.id
@@ -186,87 +186,87 @@ def _transitional_set(story: Story) -> Argument:
 # -------------------------------------------------------------------------------------------------- multicast
 
 
-def _delivery_integrity(story: Story) -> Argument:
-    multicasts = story.of(Multicasted)
+def _delivery_integrity(evidence: Evidence) -> Argument:
+    multicasts = evidence.of(Multicasted)
     if not multicasts:
-        delivery = story.one(Delivered)
+        delivery = evidence.one(Delivered)
         return [f"{delivery.process} delivers {delivery.message} {at(delivery)}, so somebody must have multicast it"], (
             "the trace has no multicast of it"
         )
     steps, start = [], multicasts[0]
     multicast = start
     for _ in multicasts:
-        awaited = first(e for e in story.of(Delivered, multicast.process) if e.line < multicast.line)
+        awaited = first(e for e in evidence.of(Delivered, multicast.process) if e.line < multicast.line)
         steps.append(
             f"{multicast.process} delivers {awaited.message} {at(awaited)} before it multicasts {multicast.message} "
             f"{at(multicast)}, so {awaited.message} must have been multicast before {multicast.message}"
         )
-        multicast = story.multicast_of(awaited)
+        multicast = evidence.multicast_of(awaited)
         if multicast is start:
             break
     return steps, "no message can have been multicast before itself"
 
 
-def _no_duplication(story: Story) -> Argument:
-    if len(story.of(Delivered)) == 2:
-        one, two = story.of(Delivered)
+def _no_duplication(evidence: Evidence) -> Argument:
+    if len(evidence.of(Delivered)) == 2:
+        one, two = evidence.of(Delivered)
         return [f"{one.process} delivers {one.message} {at(one)}, so it may not deliver it again"], (
             f"it does {at(two)}"
         )
-    one_sent, again = story.two(Multicasted)
+    one_sent, again = evidence.two(Multicasted)
     return [f"{one_sent.process} multicasts {one_sent.message} {at(one_sent)}, so nobody may multicast it again"], (
         f"{again.process} does {at(again)}"
     )
 
 
-def _sender_integrity(story: Story) -> Argument:
-    delivery = story.one(Delivered)
-    multicast = story.multicast_of(delivery)
+def _sender_integrity(evidence: Evidence) -> Argument:
+    delivery = evidence.one(Delivered)
+    multicast = evidence.multicast_of(delivery)
     return [f"{multicast.message} is from {multicast.process}, which multicasts it {at(multicast)}"], (
         f"{delivery.process} is told that it is from {delivery.sender} {at(delivery)}"
     )
 
 
-def _sending_view(story: Story) -> Argument:
-    delivery = story.one(Delivered)
-    multicast = story.multicast_of(delivery)
-    view = story.number(multicast)
+def _sending_view(evidence: Evidence) -> Argument:
+    delivery = evidence.one(Delivered)
+    multicast = evidence.multicast_of(delivery)
+    view = evidence.number(multicast)
     if not view:
         raise LookupError("a multicast in no view has no sending view")
     return [
-        f"{multicast.process} multicasts {multicast.message} in view {view} {at(multicast)}, so everyone must deliver "
-        f"it in view {view}"
-    ], _delivers_there(story, delivery)
+        f"{multicast.process} multicasts {multicast.message} in view {view} {at(multicast)}, so everyone must "
+        f"deliver it in view {view}"
+    ], _delivers_there(evidence, delivery)
 
 
-def _same_view(story: Story) -> Argument:
-    one, two = story.two(Delivered)
-    return [_only_there(story, one)], _delivers_there(story, two)
+def _same_view(evidence: Evidence) -> Argument:
+    one, two = evidence.two(Delivered)
+    return [_only_there(evidence, one)], _delivers_there(evidence, two)
 
 
-def _only_there(story: Story, delivery: Delivered) -> str:
-    view = story.number(delivery)
+def _only_there(evidence: Evidence, delivery: Delivered) -> str:
+    view = evidence.number(delivery)
     return (
         f"{delivery.process} delivers {delivery.message} in view {view} {at(delivery)}, so everyone must deliver it in "
         f"view {view}"
     )
 
 
-def _delivers_there(story: Story, delivery: Delivered) -> str:
-    view = story.number(delivery)
+def _delivers_there(evidence: Evidence, delivery: Delivered) -> str:
+    view = evidence.number(delivery)
     where = f"in view {view}" if view else "in no view"
     return f"{delivery.process} delivers it {where} {at(delivery)}"
 
 
-def _virtual_synchrony(story: Story) -> Argument:
-    delivery = story.one(Delivered)
-    having = first(move for move in story.moves() if move[0].process == delivery.process)
-    lacking = first(move for move in story.moves() if move[0].process != delivery.process)
+def _virtual_synchrony(evidence: Evidence) -> Argument:
+    delivery = evidence.one(Delivered)
+    having = first(move for move in evidence.moves() if move[0].process == delivery.process)
+    lacking = first(move for move in evidence.moves() if move[0].process != delivery.process)
     view, q, m = having[0].view.id, lacking[0].process, delivery.message
     return [
         _go_together((having, lacking)),
         f"{delivery.process} delivers {m} in view {view} {at(delivery)}, so {q} must deliver it in view {view}, too",
-    ], f"{q} goes on to view {lacking[1].view.id} {at(lacking[1])} without having delivered {m} in view {view}"
+    ], f"{q} moves to view {lacking[1].view.id} {at(lacking[1])} without having delivered {m} in view {view}"
 
 
 def _go_together(moves: Sequence[Move]) -> str:
@@ -278,60 +278,62 @@ def _go_together(moves: Sequence[Move]) -> str:
     return f"{names} go together from view {source.view.id} to view {target.view.id} ({lines})"
 
 
-def _clean_failure(story: Story) -> Argument:
-    delivery = story.one(Delivered)
-    multicast = story.multicast_of(delivery)
-    p, view = multicast.process, story.number(delivery)
+def _clean_failure(evidence: Evidence) -> Argument:
+    delivery = evidence.one(Delivered)
+    multicast = evidence.multicast_of(delivery)
+    p, view = multicast.process, evidence.number(delivery)
     return [
-        f"{p} multicasts {multicast.message} in view {story.number(multicast)} {at(multicast)} and is not a member of "
-        f"view {view}, so {multicast.message} may not be delivered in view {view}"
-    ], _delivers_there(story, delivery)
+        f"{p} multicasts {multicast.message} in view {evidence.number(multicast)} {at(multicast)} and is not a member "
+        f"of view {view}, so {multicast.message} may not be delivered in view {view}"
+    ], _delivers_there(evidence, delivery)
 
 
-def _atomicity(story: Story) -> Argument:
-    multicast = story.one(Multicasted)
-    end = _second_turn(story)
-    m, view = multicast.message, story.number(multicast)
+def _atomicity(evidence: Evidence) -> Argument:
+    multicast = evidence.one(Multicasted)
+    end = _view_exit(evidence)
+    m, view = multicast.message, evidence.number(multicast)
     return [
         f"{multicast.process} multicasts {m} in view {view} {at(multicast)}, so it must deliver {m} before it leaves "
         "that view"
     ], f"it {_goes_without(end, m)}"
 
 
-def _uniform_agreement(story: Story) -> Argument:
-    delivery, end = story.one(Delivered), _second_turn(story)
-    m, view = delivery.message, story.number(delivery)
+def _uniform_agreement(evidence: Evidence) -> Argument:
+    delivery, end = evidence.one(Delivered), _view_exit(evidence)
+    m, view = delivery.message, evidence.number(delivery)
     return [
         f"{delivery.process} delivers the uniform ABCAST {m} in view {view} {at(delivery)}, so each member of view "
         f"{view} must deliver {m} before it leaves that view"
     ], f"{end.process}, a member of view {view}, {_goes_without(end, m)}"
 
 
-def _second_turn(story: Story) -> Installed | Left:
-    """Returns the event by which a process leaves a view, of the first process that does."""
-    turns = [[e for e in story.events if isinstance(e, Installed | Left) and e.process == p] for p in story.processes]
-    return first(own[1] for own in turns if len(own) > 1)
+def _view_exit(evidence: Evidence) -> Installed | Left:
+    """Returns the install or leave by which the first process that leaves a view does so."""
+    changes = [
+        [e for e in evidence.events if isinstance(e, Installed | Left) and e.process == p] for p in evidence.processes
+    ]
+    return first(own[1] for own in changes if len(own) > 1)
 
 
-def _safe_indication(story: Story) -> Argument:
-    safe = story.one(ToldSafe)
-    if len(story.events) == 1:
+def _safe_indication(evidence: Evidence) -> Argument:
+    safe = evidence.one(ToldSafe)
+    if len(evidence.events) == 1:
         p, m = safe.process, safe.message
         return [f"{p} is in no view, so it may be told only of messages that it has multicast or delivered"], (
             f"it is told that {m} is stable {at(safe)}, and has done neither"
         )
-    crashes = [*story.of(Crashed)]
+    crashes = [*evidence.of(Crashed)]
     if crashes:
-        q, view, m = crashes[-1].process, story.number(safe), safe.message
+        q, view, m = crashes[-1].process, evidence.number(safe), safe.message
         return [
             f"{safe.process} is told that {m} is stable {at(safe)} in view {view}, so {q}, a member of that view, must "
             f"have delivered {m}"
         ], f"it {_goes_without(crashes[-1], m)}"
-    end = _second_turn(story)
-    events: list[Delivered | Multicasted] = [*story.of(Delivered), *story.of(Multicasted)]
+    end = _view_exit(evidence)
+    events: list[Delivered | Multicasted] = [*evidence.of(Delivered), *evidence.of(Multicasted)]
     shown = first(events)
     does = "delivers" if isinstance(shown, Delivered) else "multicasts"
-    m, view = safe.message, story.number(shown)
+    m, view = safe.message, evidence.number(shown)
     return [
         f"{safe.process} is told that {m} is stable {at(safe)}, and {shown.process} {does} {m} in "
         f"view {view} {at(shown)}, so each member of view {view} must deliver {m} before it leaves that view"
@@ -342,7 +344,7 @@ def _goes_without(end: ServiceEvent, message: str) -> str:
     """Returns how a process left a view without having delivered a message."""
     match end:
         case Installed():
-            how = f"goes on to view {end.view.id}"
+            how = f"moves to view {end.view.id}"
         case Left():
             how = "leaves the group"
         case _:
@@ -350,26 +352,26 @@ def _goes_without(end: ServiceEvent, message: str) -> str:
     return f"{how} {at(end)} without having delivered {message}"
 
 
-def _failure_order(story: Story) -> Argument:
-    last, *steps = circle_in(story.events)
+def _failure_order(evidence: Evidence) -> Argument:
+    last, *steps = cycle_in(evidence.events)
     return [*map(str, steps), f"So all must see the failure of {last.second} before that of {last.first}"], str(last)
 
 
 # ------------------------------------------------------------------------------------------------------ order
 
 
-def _fifo(story: Story) -> Argument:
-    late, early = _deliveries_of_receiver(story)
-    one, two = story.multicast_of(late), story.multicast_of(early)
+def _fifo(evidence: Evidence) -> Argument:
+    late, early = _deliveries_of_receiver(evidence)
+    one, two = evidence.multicast_of(late), evidence.multicast_of(early)
     return [
         f"{one.process} multicasts {one.message} {at(one)} before {two.message} {at(two)}, so {late.process} must "
         "deliver them in that order"
     ], _delivers_before(early, late)
 
 
-def _deliveries_of_receiver(story: Story) -> tuple[Delivered, Delivered]:
+def _deliveries_of_receiver(evidence: Evidence) -> tuple[Delivered, Delivered]:
     """Returns a message that a process delivers too late, and one that it delivers before."""
-    pairs = [(late, early) for p in story.processes for early, late in pairwise(story.of(Delivered, p))]
+    pairs = [(late, early) for p in evidence.processes for early, late in pairwise(evidence.of(Delivered, p))]
     return first(sorted(pairs, key=lambda pair: -pair[0].line))
 
 
@@ -379,19 +381,19 @@ def _delivers_before(one: Delivered, two: Delivered) -> str:
     return f"{one.process} delivers {names[0]} {at(one)} before {names[1]} {at(two)}"
 
 
-def _causal(story: Story) -> Argument:
-    late, early = _deliveries_of_receiver(story)
-    steps = _chain(story, story.multicast_of(late))
+def _causal(evidence: Evidence) -> Argument:
+    late, early = _deliveries_of_receiver(evidence)
+    steps = _chain(evidence, evidence.multicast_of(late))
     return [*steps, f"So {late.process} must deliver {late.message} before {early.message}"], (
         _delivers_before(early, late)
     )
 
 
-def _chain(story: Story, cause: Multicasted) -> list[str]:
+def _chain(evidence: Evidence, cause: Multicasted) -> list[str]:
     """Returns, for each message of the chain from a cause, why it may have caused the next one."""
     steps = []
-    for _ in story.events:
-        follower, seen = _next_of_chain(story, cause)
+    for _ in evidence.events:
+        follower, seen = _next_of_chain(evidence, cause)
         if follower is None:
             break
         how = f"delivers {cause.message} {at(seen)}" if seen else f"multicasts {cause.message} {at(cause)}"
@@ -403,9 +405,9 @@ def _chain(story: Story, cause: Multicasted) -> list[str]:
     return steps
 
 
-def _next_of_chain(story: Story, cause: Multicasted) -> tuple[Multicasted | None, Delivered | None]:
-    for multicast in story.of(Multicasted):
-        before = story.events[: story.events.index(multicast)]
+def _next_of_chain(evidence: Evidence, cause: Multicasted) -> tuple[Multicasted | None, Delivered | None]:
+    for multicast in evidence.of(Multicasted):
+        before = evidence.events[: evidence.events.index(multicast)]
         if multicast is cause:
             continue
         for event in before:
@@ -416,83 +418,86 @@ def _next_of_chain(story: Story, cause: Multicasted) -> tuple[Multicasted | None
     return None, None
 
 
-def _reliable_fifo(story: Story) -> Argument:
-    one, two = story.two(Multicasted)
-    view = story.number(one)
+def _reliable_fifo(evidence: Evidence) -> Argument:
+    one, two = evidence.two(Multicasted)
+    view = evidence.number(one)
     return [
         f"{one.process} multicasts {one.message} {at(one)} before {two.message} {at(two)} in view {view}, so a process "
         f"that delivers {two.message} must deliver {one.message}, too"
-    ], _done_without(story, one, two)
+    ], _done_without(evidence, one, two)
 
 
-def _reliable_causal(story: Story) -> Argument:
-    multicasts = story.of(Multicasted)
+def _reliable_causal(evidence: Evidence) -> Argument:
+    multicasts = evidence.of(Multicasted)
     cause, effect = multicasts[0], multicasts[-1]
-    steps = _chain(story, cause)
+    steps = _chain(evidence, cause)
     return [*steps, f"So a process that delivers {effect.message} must deliver {cause.message}, too"], (
-        _done_without(story, cause, effect)
+        _done_without(evidence, cause, effect)
     )
 
 
-def _done_without(story: Story, cause: Multicasted, effect: Multicasted) -> str:
+def _done_without(evidence: Evidence, cause: Multicasted, effect: Multicasted) -> str:
     """Returns that a process has delivered an effect, and has left the view without its cause."""
-    delivery = [e for e in story.of(Delivered) if key_of(e) == key_of(effect)][-1]
-    ends = [e for e in story.events if isinstance(e, Installed | Left | Crashed) and e.process == delivery.process]
+    delivery = [e for e in evidence.of(Delivered) if key_of(e) == key_of(effect)][-1]
+    ends = [e for e in evidence.events if isinstance(e, Installed | Left | Crashed) and e.process == delivery.process]
     return f"{delivery.process} delivers {effect.message} {at(delivery)} and {_goes_without(ends[-1], cause.message)}"
 
 
 # ------------------------------------------------------------------------------------------------ total order
 
 
-def _weak_total_order(story: Story) -> Argument:
-    steps, however = _one_order(story)
-    return [_go_together([*story.moves()]), *steps], however
+def _weak_total_order(evidence: Evidence) -> Argument:
+    steps, however = _one_order(evidence)
+    return [_go_together([*evidence.moves()]), *steps], however
 
 
-def _abcast_order(story: Story) -> Argument:
-    steps, however = _one_order(story)
-    turns = {e.process: e for e in story.events if isinstance(e, Installed | Left)}
-    return [f"{listed([*turns])} go on after these deliveries {at(*turns.values())}", *steps], however
+def _abcast_order(evidence: Evidence) -> Argument:
+    steps, however = _one_order(evidence)
+    changes = {e.process: e for e in evidence.events if isinstance(e, Installed | Left)}
+    return [
+        f"{listed([*changes])} move to another view after these deliveries {at(*changes.values())}",
+        *steps,
+    ], however
 
 
-def _one_order(story: Story) -> Argument:
+def _one_order(evidence: Evidence) -> Argument:
     """The argument for deliveries that form a cycle, two successive ones a process; it ends with the last pair."""
-    pairs = [pair for p in story.processes for pair in pairwise(story.of(Delivered, p))]
+    pairs = [pair for p in evidence.processes for pair in pairwise(evidence.of(Delivered, p))]
     pairs.sort(key=lambda pair: pair[1].line)
-    ring = pairs[-1:]
+    cycle = pairs[-1:]
     for _ in pairs[:-1]:
-        ring.insert(0, first(pair for pair in pairs if key_of(pair[1]) == key_of(ring[0][0]) and pair not in ring))
-    steps = [_delivers_before(one, two) for one, two in ring[:-1]]
-    one, two = ring[-1]
+        cycle.insert(0, first(pair for pair in pairs if key_of(pair[1]) == key_of(cycle[0][0]) and pair not in cycle))
+    steps = [_delivers_before(one, two) for one, two in cycle[:-1]]
+    one, two = cycle[-1]
     if len(steps) == 1:
         return [f"{steps[0]}, so {one.process} must keep to that order"], _delivers_before(one, two)
     return [*steps, f"So everyone must deliver {two.message} before {one.message}"], _delivers_before(one, two)
 
 
-def _told_apart(story: Story) -> Argument:
+def _differing_predecessors(evidence: Evidence) -> Argument:
     """The argument for Reliable Total Order and GBCAST Order."""
-    deliveries = story.of(Delivered)
+    deliveries = evidence.of(Delivered)
     if len(deliveries) == 2 and key_of(deliveries[0]) != key_of(deliveries[1]):
         a, b = deliveries
         return [
-            f"In view {story.number(a)}, {a.process} delivers {a.message} {at(a)} before {b.message} or without it, so "
-            f"everyone must deliver {a.message} before {b.message}"
+            f"In view {evidence.number(a)}, {a.process} delivers {a.message} {at(a)} before {b.message} or without "
+            f"it, so everyone must deliver {a.message} before {b.message}"
         ], f"{b.process} delivers {b.message} {at(b)} without having delivered {a.message}"
     one, two = first((d, e) for d, e in combinations(deliveries, 2) if key_of(d) == key_of(e))
     odd = [d for d in deliveries if d not in (one, two)]
     if not odd:
-        return [_only_there(story, one)], _delivers_there(story, two)
+        return [_only_there(evidence, one)], _delivers_there(evidence, two)
     other = odd[0]
     having, lacking = (one, two) if other.process == one.process else (two, one)
     q, m = lacking.process, other.message
-    called = CALLED[next((each.primitive for each in story.of(Multicasted) if key_of(each) == key_of(one)), CBCAST)]
+    called = CALLED[next((each.primitive for each in evidence.of(Multicasted) if key_of(each) == key_of(one)), CBCAST)]
     return [
-        f"In view {story.number(having)}, {having.process} delivers {m} {at(other)} before {called}{having.message} "
-        f"{at(having)}, so {q} must deliver {m} before {having.message}, too"
+        f"In view {evidence.number(having)}, {having.process} delivers {m} {at(other)} before "
+        f"{called}{having.message} {at(having)}, so {q} must deliver {m} before {having.message}, too"
     ], f"{q} delivers {having.message} in that view {at(lacking)} without having delivered {m} in it"
 
 
-_ARGUMENTS: Final[dict[str, Callable[[Story], Argument]]] = {
+_ARGUMENTS: Final[dict[str, Callable[[Evidence], Argument]]] = {
     "SelfInclusion": _self_inclusion,
     "LocalMonotonicity": _local_monotonicity,
     "InitialViewEvent": _initial_view_event,
@@ -520,7 +525,7 @@ _ARGUMENTS: Final[dict[str, Callable[[Story], Argument]]] = {
     "WeakTotalOrder": _weak_total_order,
     "ABCASTOrder": _abcast_order,
     "StrongTotalOrder": _one_order,
-    "ReliableTotalOrder": _told_apart,
-    "GBCASTOrder": _told_apart,
+    "ReliableTotalOrder": _differing_predecessors,
+    "GBCASTOrder": _differing_predecessors,
     "FailureOrder": _failure_order,
 }

@@ -70,7 +70,7 @@ def test_a_picture_marks_its_events(vsync: Spoken, trace: Path) -> None:
 
 
 def test_it_holds_if_nothing_is_found(vsync: Spoken, trace: Path) -> None:
-    """Without the wrong event, the guarantee holds, and both judges can be asked for others beside it."""
+    """Without the wrong event, the guarantee holds, and both checkers can be asked for others beside it."""
     trace.write_text("\n".join(trace.read_text(encoding="utf-8").splitlines()[:-1]) + "\n", encoding="utf-8")
     ended = vsync("check", str(trace), "--guarantee", "cluster:one_leader", "--all")
     assert ended == 0
@@ -80,14 +80,14 @@ def test_it_holds_if_nothing_is_found(vsync: Spoken, trace: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "message"),
     [
-        ("cluster:fails", "it raised AttributeError"),
-        ("cluster:yields_a_number", "expected that it yields a sentence"),
-        ("cluster:nothing", "expected a function called 'nothing', but cluster"),
-        ("elsewhere:nothing", "expected a module to import"),
+        ("cluster:fails", "the function raised AttributeError"),
+        ("cluster:yields_a_number", "yielded 3, but must yield a sentence"),
+        ("cluster:nothing", "has no function 'nothing'"),
+        ("elsewhere:nothing", "cannot import elsewhere"),
     ],
 )
-def test_a_mistake_in_it_is_told(vsync: Spoken, trace: Path, name: str, message: str) -> None:
-    """What is wrong with the function is told as the user's own."""
+def test_a_bug_in_it_is_reported(vsync: Spoken, trace: Path, name: str, message: str) -> None:
+    """What is wrong with the function is reported as the user's own."""
     ended = vsync("check", str(trace), "--guarantee", name)
     assert ended == 2
     assert message in vsync.out + vsync.err

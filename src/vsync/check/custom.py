@@ -1,7 +1,7 @@
-"""Guarantees of one's own: a function over the events of a trace, named `module:function`.
+"""Custom guarantees: a user's function over the events of a trace, named `module:function`.
 
-The function gets all events, in an order in which each message is multicast before it is delivered. If they break the
-guarantee, it yields a sentence and the events that the sentence is about. Its docstring is the rule that verdicts show.
+The function gets all events, in an order in which each message is multicast before it is delivered. If they violate the
+guarantee, it yields a sentence and the events that the sentence is about. Its docstring is shown as the rule.
 """
 
 import sys
@@ -11,7 +11,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from vsync.check.histories import Happening, Histories
+from vsync.check.histories import Histories, Observation
 from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.errors import InputError
 from vsync.traces.format import ServiceEvent
@@ -21,17 +21,17 @@ YIELDS: Final = 'a sentence with the events that it is about, as in: yield f"{ev
 SHOWN_MAX: Final = 100
 
 
-class OwnGuarantee(Checker):
+class CustomGuarantee(Checker):
     """A guarantee that a function decides, over all events of a trace."""
 
     needs = ()
     concerns = ()
-    question = "the trace has no events"
+    unexercised = "the trace has no events"
     across_groups = True
     own = True
     function: ClassVar[Function]
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
         raise AssertionError("the function sees all events together")
 
 
@@ -47,42 +47,38 @@ def register(name: str) -> None:
     try:
         imported = import_module(module)
     except ImportError as problem:
-        raise InputError(f"{name}: expected a module to import, but: {problem}: correct the name") from None
+        raise InputError(f"{name}: cannot import {module} ({problem}): correct the name") from None
     except (Exception, SystemExit) as problem:
-        raise InputError(
-            f"{name}: expected a module that can be imported, but {_raised(problem)}: correct it"
-        ) from None
+        raise InputError(f"{name}: importing {module} raised {_describe(problem)}") from None
     found = getattr(imported, function, None)
     if not callable(found):
         where = getattr(imported, "__file__", None) or "a part of Python"
-        raise InputError(
-            f"{name}: expected a function called {function!r}, but {module} ({where}) has none: correct it"
-        )
+        raise InputError(f"{name}: {module} ({where}) has no function {function!r}: correct the name")
     rule = found.__doc__ or f"(The docstring of {function} would say the rule here.)"
     members = {"function": staticmethod(found), "formula": f"own!{name}", "__doc__": rule}
-    GUARANTEES[name] = type(function, (OwnGuarantee,), members)
+    GUARANTEES[name] = type(function, (CustomGuarantee,), members)
 
 
-def own_violation(name: str, events: Sequence[ServiceEvent]) -> Violation | None:
+def custom_violation(name: str, events: Sequence[ServiceEvent]) -> Violation | None:
     """Returns the first violation that the function finds in a trace. Raises InputError if the function fails."""
     checker = GUARANTEES[name]
-    assert issubclass(checker, OwnGuarantee), "another guarantee has a checker"
+    assert issubclass(checker, CustomGuarantee), "another guarantee has a checker"
     try:
         found = next(iter(checker.function(tuple(events)) or ()), None)
     except (Exception, SystemExit) as problem:
-        raise InputError(f"{name}: expected a function over the events, but {_raised(problem)}: correct it") from None
+        raise InputError(f"{name}: the function raised {_describe(problem)}") from None
     if found is None:
         return None
     sentence, *about = found if isinstance(found, tuple) else (found,)
     if not isinstance(sentence, str) or not about or not all(isinstance(event, ServiceEvent) for event in about):
-        raise InputError(f"{name}: expected that it yields {YIELDS}; came {str(found)[:SHOWN_MAX]}")
+        raise InputError(f"{name}: the function yielded {str(found)[:SHOWN_MAX]}, but must yield {YIELDS}")
     lines = [event.line for event in about]
     return Violation(guarantee=name, line=lines[-1], others=tuple(sorted({*lines} - {lines[-1]})), sentence=sentence)
 
 
-def _raised(problem: BaseException) -> str:
-    """Returns what a user's code raised, and where."""
+def _describe(problem: BaseException) -> str:
+    """Describes an exception in the user's code, with the place where it was raised."""
     if isinstance(problem, SyntaxError):
-        return f"it raised SyntaxError: {problem}"
+        return f"SyntaxError: {problem}"
     place = traceback.extract_tb(problem.__traceback__)[-1]
-    return f"it raised {type(problem).__name__}: {problem} ({Path(place.filename).name}, line {place.lineno})"
+    return f"{type(problem).__name__}: {problem} ({Path(place.filename).name}, line {place.lineno})"

@@ -1,4 +1,4 @@
-"""What the sieve finds.
+"""The result of the prefilter.
 
 Spec: VSProperties.
 """
@@ -10,14 +10,14 @@ from typing import Final
 from vsync.traces.format import DEFAULT_GROUP
 
 KEPT_MAX: Final = 10
-"""Of so many violations of a guarantee in a group, the messages are kept."""
+"""The messages of at most this many violations are kept for each guarantee and group."""
 
 Key = tuple[str, str]
 """A group and a guarantee."""
 
 
 class Suspects:
-    """By group and guarantee: ``cases`` in which it is put to the test, and how many ``times`` it is broken."""
+    """The suspected `messages`; and by group and guarantee, the `cases` that exercise it and the `times` it fails."""
 
     def __init__(self, excluded: Container[str]) -> None:
         self.excluded = excluded
@@ -27,16 +27,16 @@ class Suspects:
         self.kinds: dict[str, set[str]] = defaultdict(set)
         self.messages: set[int] = set()
         self.samples: dict[str, set[int]] = defaultdict(set)
-        """By group: messages that have an event of each kind, so that a part with them is judged at all."""
+        """By group: messages with an event of each kind, without which the checker would skip a guarantee."""
         self.lost: dict[str, int] = {}
-        """By group: a message that its sender never delivers. Without one, a breach of Atomicity is mere delay."""
-        self.has_doubles = False
+        """By group: a message that its sender never delivers. Without one, Atomicity fails only through delay."""
+        self.has_duplicates = False
         """Whether a process delivers a message twice."""
-        self.tangled = ""
-        """Why the sieve may have missed something."""
+        self.inconclusive = ""
+        """Why the prefilter may have missed something; empty if it cannot have."""
 
     def add(self, guarantee: str, messages: Iterable[int], group: str = DEFAULT_GROUP, view: int = 0) -> None:
-        """Notes one violation, which these messages show. They are looked at only if they are kept."""
+        """Records one violation, which these messages show. They are iterated only if they are kept."""
         if guarantee not in self.excluded:
             self.times[group, guarantee] += 1
             if view:
@@ -45,10 +45,10 @@ class Suspects:
                 self.messages.update(messages)
 
     def shown(self) -> set[int]:
-        """The messages that the judges get."""
+        """Returns the messages that the checker gets."""
         samples = (self.samples[group] for group, _ in self.times)
         return self.messages.union(self.lost.values(), *samples) if self.times else set()
 
     def asks(self, *guarantees: str) -> bool:
-        """Whether any of these is to be judged."""
+        """Whether any of these guarantees is to be checked."""
         return not all(name in self.excluded for name in guarantees)

@@ -2,10 +2,10 @@
 
 A process sees a failure when it installs a view without a member that has crashed in that group, and had not asked to
 leave it. Two failures come one after the other if the process has multicast or delivered something between them.
-Otherwise, they may be one: a machine that fails takes several processes along.
+Otherwise, they may be one: a host that fails takes several processes with it.
 
 The order is a graph of who fails after whom. It has an edge for each two failures that a process sees next to each
-other, so its size depends on the number of crashes, and not on that of messages. Both judges use it.
+other, so its size depends on the number of crashes, and not on that of messages. The prefilter uses it, too.
 
 Spec: VSGroups!FailureOrder. Paper: Birman and Joseph 1987, section 2.4.
 """
@@ -15,7 +15,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from vsync.check.histories import Happening, Histories
+from vsync.check.histories import Histories, Observation
 from vsync.check.properties import Checker, Violation, guarantee
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 
@@ -58,7 +58,7 @@ class _Observer:
     compared: bool = False
     """Whether two of them came one after the other."""
     waiting: int = 0
-    """How many exclusions it has seen of which it is open whether they are failures."""
+    """How many exclusions it has seen that may yet turn out to be failures."""
 
 
 class Failures:
@@ -76,11 +76,11 @@ class Failures:
 
     @property
     def cases(self) -> int:
-        """How often one process could have seen another order than those before it."""
+        """How often a process could have seen a different order than earlier processes."""
         return max(0, self._compared - 1)
 
     def installed(self, event: Installed, done: int) -> Sequence[Step]:
-        """Notes a view of a process that has multicast and delivered `done` messages; returns a circle, if any."""
+        """Notes a view of a process that has multicast and delivered `done` messages; returns a cycle, if any."""
         observer = self._observers[event.process]
         before = observer.views.get(event.group)
         observer.views[event.group] = event.view
@@ -89,15 +89,15 @@ class Failures:
         for name in sorted({*before.members} - {*event.view.members}):
             seen = _Seen(by=event.process, failed=name, line=event.line, done=done)
             if name in self._crashed:
-                if self._has_failed(name, event.group, before.id) and (circle := self._sees(seen)):
-                    return circle
+                if self._has_failed(name, event.group, before.id) and (cycle := self._sees(seen)):
+                    return cycle
             elif before.id > self._observers[name].left.get(event.group, 0):
                 self._excluded[name].append((seen, event.group, before.id))
                 observer.waiting += 1
         return ()
 
     def left(self, event: Left) -> None:
-        """Notes that a process has left a group: who excludes it for that sees no failure."""
+        """Records that a process has left a group, so that its exclusion from it is not a failure."""
         own = self._observers[event.process]
         view = own.views.pop(event.group, None)
         if view is None:
@@ -110,7 +110,7 @@ class Failures:
                 self._observers[seen.by].waiting -= 1
 
     def crashed(self, event: Crashed) -> Sequence[Step]:
-        """Notes that a process has crashed, which others may have seen already; returns a circle, if any."""
+        """Notes that a process has crashed, which others may have seen already; returns a cycle, if any."""
         name, leaving = event.process, event.leaving or ()
         own = self._observers.pop(name, None)
         views = own.views.items() if own else ()
@@ -119,8 +119,8 @@ class Failures:
             self._observers[name] = own
         for seen, group, before in self._excluded.pop(name, ()):
             self._observers[seen.by].waiting -= 1
-            if self._has_failed(name, group, before) and (circle := self._sees(seen)):
-                return circle
+            if self._has_failed(name, group, before) and (cycle := self._sees(seen)):
+                return cycle
         return ()
 
     def _has_failed(self, name: str, group: str, before: int) -> bool:
@@ -129,7 +129,7 @@ class Failures:
         return last is not None and last <= before
 
     def _sees(self, seen: _Seen) -> Sequence[Step]:
-        """Adds a failure to those that a process has seen; returns a circle, if any."""
+        """Adds a failure to those that a process has seen; returns a cycle, if any."""
         observer = self._observers[seen.by]
         if seen.failed in observer.known:
             return ()
@@ -152,10 +152,10 @@ class Failures:
         if not observer.waiting:
             kept = sorted({each.done for each in own})[-2:]
             observer.failures = [each for each in own if each.done in kept]
-        return next((circle for one, two in pairs if (circle := self._circle(one.failed, two.failed))), ())
+        return next((cycle for one, two in pairs if (cycle := self._cycle(one.failed, two.failed))), ())
 
-    def _circle(self, end: str, start: str) -> Sequence[Step]:
-        """Returns a shortest circle through a new edge, or nothing."""
+    def _cycle(self, end: str, start: str) -> Sequence[Step]:
+        """Returns a shortest cycle through a new edge, or nothing."""
         ways: dict[str, tuple[Step, ...]] = {start: ()}
         for name in (queue := [start]):
             for other, step in self._after.get(name, {}).items():
@@ -171,26 +171,26 @@ class FailureOrder(Checker):
 
     needs = ("install", "crash")
     concerns = ("install", "leave", "crash")
-    question = "no two processes see failures one after the other"
+    unexercised = "no two processes see failures one after the other"
     across_groups = True
 
     def __init__(self) -> None:
         super().__init__()
         self._failures = Failures()
 
-    def check(self, now: Happening, histories: Histories) -> Violation | None:
-        circle = noted(self._failures, now.event, len(now.process.deliveries) + len(now.process.multicasts))
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
+        cycle = noted(self._failures, now.event, len(now.process.deliveries) + len(now.process.multicasts))
         self.cases = self._failures.cases
-        if not circle:
+        if not cycle:
             return None
-        lines = {line for step in circle for line in step.lines}
+        lines = {line for step in cycle for line in step.lines}
         crash = f"; {now.event.process} crashes (line {now.event.line})" if isinstance(now.event, Crashed) else ""
-        violation = self.violation("; ".join(map(str, circle)) + crash, now.event)
+        violation = self.violation("; ".join(map(str, cycle)) + crash, now.event)
         return attrs.evolve(violation, others=tuple(sorted(lines - {now.event.line})))
 
 
 def noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
-    """Notes an event of a process that has multicast and delivered `done` messages; returns a circle, if any."""
+    """Notes an event of a process that has multicast and delivered `done` messages; returns a cycle, if any."""
     match event:
         case Installed():
             return failures.installed(event, done)
@@ -201,12 +201,12 @@ def noted(failures: Failures, event: ServiceEvent, done: int) -> Sequence[Step]:
     return ()
 
 
-def circle_in(events: Iterable[ServiceEvent]) -> Sequence[Step]:
-    """Returns the first circle in these events. Raises LookupError if there is none."""
+def cycle_in(events: Iterable[ServiceEvent]) -> Sequence[Step]:
+    """Returns the first cycle in these events. Raises LookupError if there is none."""
     failures, done = Failures(), Counter[str]()
     for event in events:
         done[event.process] += isinstance(event, Multicasted | Delivered)
-        circle = noted(failures, event, done[event.process])
-        if circle:
-            return circle
-    raise LookupError("there is no circle")
+        cycle = noted(failures, event, done[event.process])
+        if cycle:
+            return cycle
+    raise LookupError("there is no cycle")

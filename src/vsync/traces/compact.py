@@ -1,10 +1,11 @@
-"""A whole trace as arrays of numbers: some ten bytes for an event, and no object.
+"""A whole trace as arrays of integers, without an object for each event.
 
-Messages are numbered as they first appear. Each process has the numbers of what it has delivered, in order. Only the
-rare events stay objects: installs, leaves, crashes, states and gaps. The others can be read again by their lines.
+Messages are numbered in the order of their first appearance. Each process has arrays with the numbers and lines of what
+it delivered, multicast and was told is stable. Only the rare events remain objects: installs, leaves, crashes and
+states. The others can be read again by their lines.
 
-Ordinary lines go from the decoder straight into the arrays. Whatever is new or odd goes through the ``TraceReader``
-first, so both refuse the same.
+Ordinary lines take a fast path from the decoder into the arrays. Anything new or unusual goes through the `TraceReader`
+first, so both reject the same input.
 
 Spec: VSProperties, "Histories". Paper: 2.4.
 """
@@ -39,18 +40,18 @@ from vsync.traces.format import (
     ToldSafe,
     TraceReader,
 )
-from vsync.traces.names import AtHand, Pages, Shelf
-from vsync.traces.rows import Row, Rows
+from vsync.traces.message_numbers import Cache, PackedNumbers, PagedNumbers
+from vsync.traces.rows import Row, RowDecoder
 
-AT_HAND_MAX = 10_000
-"""For so many lines, the number of a message stays in a dict. After that, it is looked up on the shelf."""
+CACHED_LINES_MAX = 10_000
+"""For how many lines the number of a message stays in a dict; later it is looked up in `PackedNumbers`."""
 _PRIMITIVES: Final = {None: CBCAST} | {name: name for name in PRIMITIVES}
 NOBODY: Final = -1
 """The sender of a message whose multicast is not recorded."""
 
 
 class Route(Struct, frozen=True, gc=False):
-    """Where a message goes, and how."""
+    """The destinations and the primitive of a message."""
 
     group: str
     to: tuple[str, ...] | None = None
@@ -66,36 +67,36 @@ class Column:
         self.messages, self.lines = array("I"), array("I")
 
     def before(self, line: float) -> int:
-        """How many of them stand before a line."""
+        """Returns how many of the events come before a line."""
         return bisect_left(self.lines, line)
 
     def between(self, first: float, last: float) -> array[int]:
-        """The messages of those between two lines."""
+        """Returns the messages of the events between two lines."""
         return self.messages[bisect_left(self.lines, first) : bisect_left(self.lines, last)]
 
 
 class Log:
-    """What one process has recorded. ``turns`` are its installs, its leaves and its crash; ``gaps`` are lines."""
+    """What one process recorded. `changes` are its installs, its leaves and its crash; `gaps` are line numbers."""
 
-    __slots__ = ("gaps", "got", "latest", "name", "number", "safe", "sent", "turns")
+    __slots__ = ("changes", "delivered", "gaps", "latest", "name", "number", "safe", "sent")
 
     def __init__(self, name: str, number: int) -> None:
         self.name, self.number = name, number
-        self.got, self.sent, self.safe = Column(), Column(), Column()
-        self.turns: list[Installed | Left | Crashed] = []
+        self.delivered, self.sent, self.safe = Column(), Column(), Column()
+        self.changes: list[Installed | Left | Crashed] = []
         self.gaps: list[int] = []
         self.latest = NOBODY  # while the file is read: the greatest number that it has multicast or delivered
 
     @property
     def has_crashed(self) -> bool:
         """Whether the log ends with a crash."""
-        return bool(self.turns) and isinstance(self.turns[-1], Crashed)
+        return bool(self.changes) and isinstance(self.changes[-1], Crashed)
 
 
-class Ledger:
-    """The logs of all processes, and for each message its route, its sender, and the sender that receivers are told.
+class CompactTrace:
+    """The logs of all processes; and for each message its route, its sender, and the sender that its receivers report.
 
-    Errors: ``InputError``, as for the reader.
+    Raises InputError for whatever the reader rejects.
     """
 
     def __init__(self, reader: TraceReader) -> None:
@@ -104,41 +105,45 @@ class Ledger:
         self._route_numbers: dict[Route, int] = {}
         self.route = array("I")
         self.sender: list[int] = []
-        self.told: list[str | None] = []
+        self.reported_sender: list[str | None] = []
         self.states: list[Stated] = []
-        self.twice: list[int] = []  # the messages that are multicast again
-        self.mistold: set[int] = set()  # those whose receivers are told different senders
+        self.duplicates: list[int] = []  # the messages that are multicast again
+        self.conflicting_senders: set[int] = set()  # the messages whose receivers report different senders
         self.kinds: Counter[str] = Counter()
         self.in_order = True
-        """Whether no multicast is of a message mentioned before. Then each has a greater number than its causes."""
-        self.after, self.above = array("I"), array("I")
-        """For each message, if so: how many its sender had delivered before; the least number above all its causes."""
-        self._numbers: AtHand = {}
-        self._plain: dict[str | None, int] = {}  # by group: its usual route
-        self._shelf, self._pages = Shelf(), Pages()
+        """Whether each multicast is the first mention of its message. Then causes have smaller numbers than effects."""
+        self.delivered_before, self.cause_bound = array("I"), array("I")
+        """If so, for each message: how many its sender had delivered, and a number above all its causes."""
+        self._numbers: Cache = {}
+        self._default_routes: dict[str | None, int] = {}  # by group
+        self._packed, self._pages = PackedNumbers(), PagedNumbers()
         self._running: dict[str, Log] = {}
         self._senders: dict[str, str] = {}
         self._known: dict[tuple[Any, ...], int] = {}  # routes by their fields, as the file has them
         self._installs: dict[tuple[Any, ...], Installed] = {}  # by group, number and members of a view
-        maker, cleared, count = Rows(), 0, 0
-        for first, rows, objects in reader.rows(maker):
-            self._enter(reader, maker.classes, first, rows, objects)
-            if first > cleared + max(AT_HAND_MAX, len(self._numbers)):
-                self._put_away(count)
+        decoder, cleared, count = RowDecoder(), 0, 0
+        for first, rows, objects in reader.rows(decoder):
+            self._enter(reader, decoder.classes, first, rows, objects)
+            if first > cleared + max(CACHED_LINES_MAX, len(self._numbers)):
+                self._empty_cache(count)
                 cleared, count = first, len(self.sender)
-        del self._numbers, self._shelf, self._pages, self._installs
+        del self._numbers, self._packed, self._pages, self._installs
         self._route_numbers = {}
         for log in self.logs.values():
-            if Installed in map(type, log.turns):
+            if Installed in map(type, log.changes):
                 reader.has_had(Installed.kind, log.name)
-            for kind, column in ((Delivered.kind, log.got), (Multicasted.kind, log.sent), (ToldSafe.kind, log.safe)):
+            for kind, column in (
+                (Delivered.kind, log.delivered),
+                (Multicasted.kind, log.sent),
+                (ToldSafe.kind, log.safe),
+            ):
                 if column.lines:
                     self.kinds[kind] += len(column.lines)
                     reader.has_had(kind, log.name)
         reader.finish()
 
     def number_of(self, route: Route) -> int:
-        """The number of a route."""
+        """Returns the number of a route, and adds the route if it is new."""
         numbers, routes = self._route_numbers, self.routes
         if not numbers:  # they are dropped when the file is read, and seldom needed again
             numbers.update((each, number) for number, each in enumerate(routes))
@@ -147,13 +152,13 @@ class Ledger:
         return number
 
     def mentions(self) -> Iterator[tuple[int, int]]:
-        """The line and the message of each event about a message."""
+        """Yields the line and the message of each event about a message."""
         for log in self.logs.values():
-            for column in (log.sent, log.got, log.safe):
+            for column in (log.sent, log.delivered, log.safe):
                 yield from zip(column.lines, column.messages, strict=True)
 
-    def until_gaps(self) -> Ledger:
-        """A copy in which each log ends at its first gap."""
+    def until_gaps(self) -> CompactTrace:
+        """Returns a copy in which each log ends at its first gap."""
         other, routes = copy.copy(self), self.routes
         other.logs, other.sender, other.route = dict(self.logs), self.sender[:], self.route[:]
         ends = {log.name: log.gaps[0] for log in self.logs.values() if log.gaps}
@@ -161,10 +166,10 @@ class Ledger:
         for name, end in ends.items():
             whole = self.logs[name]
             log = other.logs[name] = Log(name, whole.number)
-            log.gaps, log.turns = [end], [turn for turn in whole.turns if turn.line < end]
+            log.gaps, log.changes = [end], [change for change in whole.changes if change.line < end]
             for m in whole.sent.messages[whole.sent.before(end) :]:
                 other.sender[m], other.route[m] = NOBODY, self.number_of(Route(routes[self.route[m]].group))
-            for column, of in ((log.got, whole.got), (log.sent, whole.sent), (log.safe, whole.safe)):
+            for column, of in ((log.delivered, whole.delivered), (log.sent, whole.sent), (log.safe, whole.safe)):
                 column.messages, column.lines = of.between(0, end), of.lines[: of.before(end)]
         return other
 
@@ -176,44 +181,56 @@ class Ledger:
         rows: list[Row],
         objects: list[dict[str, Any]],
     ) -> None:
-        """Enters some lines. A lookup fails for each value that the reader has not yet found right.
+        """Adds a block of lines. The fast path raises KeyError for any value that the reader has not yet validated.
 
-        Each kind of row has a branch of its own, because Python is fastest where an expression meets only one class.
+        Each kind of row has its own branch, because CPython specializes an expression that meets only one class.
         """
-        running, numbers, known, plain, shelf = self._running, self._numbers, self._known, self._plain, self._shelf
-        route, sender, told, after, above = self.route, self.sender, self.told, self.after, self.above
+        running, numbers, known, default_route, packed = (
+            self._running,
+            self._numbers,
+            self._known,
+            self._default_routes,
+            self._packed,
+        )
+        route, sender, reported_sender, delivered_before, cause_bound = (
+            self.route,
+            self.sender,
+            self.reported_sender,
+            self.delivered_before,
+            self.cause_bound,
+        )
         deliver, multicast, safe = classes[Delivered.kind], classes[Multicasted.kind], classes[ToldSafe.kind]
         mark, install = classes[Marked.kind], classes[Installed.kind]
         for line, row in enumerate(rows, first):
             try:
                 if type(row) is deliver:
                     log = running[row.process]
-                    column = log.got
+                    column = log.delivered
                     if (m := numbers[row.group].get(row.message)) is None:
                         m = self._number(row.group, row.message)
                     if m > log.latest:
                         log.latest = m
-                    if row.sender is not None and row.sender != told[m]:
-                        if told[m] is not None:
+                    if row.sender is not None and row.sender != reported_sender[m]:
+                        if reported_sender[m] is not None:
                             raise KeyError
-                        told[m] = self._senders[row.sender]
+                        reported_sender[m] = self._senders[row.sender]
                 elif type(row) is multicast:
                     log, names, name = running[row.process], numbers[row.group], row.message
                     column = log.sent
-                    way = known[row.group, row.primitive] if row.to is None else self._listed(row)
+                    route_number = known[row.group, row.primitive] if row.to is None else self._listed(row)
                     if type(name) is not str or not name:
                         raise KeyError
-                    count = len(told)
+                    count = len(reported_sender)
                     if self.in_order or (m := names.get(name)) is None:
-                        m = names[name] = shelf.setdefault(plain[row.group], name, count)
+                        m = names[name] = packed.setdefault(default_route[row.group], name, count)
                     if m != count:
-                        self._sent_late(m, log, way)
+                        self._multicast_of_known_message(m, log, route_number)
                     else:
-                        route.append(way)
+                        route.append(route_number)
                         sender.append(log.number)
-                        told.append(None)
-                        after.append(len(log.got.lines))
-                        above.append(log.latest + 1)
+                        reported_sender.append(None)
+                        delivered_before.append(len(log.delivered.lines))
+                        cause_bound.append(log.latest + 1)
                         log.latest = m
                 elif type(row) is safe:
                     column = running[row.process].safe
@@ -223,7 +240,7 @@ class Ledger:
                     self.kinds[Marked.kind] += 1
                     continue
                 elif type(row) is install:
-                    self._installed_too(line, row)
+                    self._install_known_view(line, row)
                     continue
                 else:
                     raise KeyError
@@ -236,47 +253,47 @@ class Ledger:
             if (event := reader.event(line, fields)) and not isinstance(event, (Stepped, Moved)):
                 self._take(event, fields)
 
-    def _put_away(self, first: int) -> None:
-        """Keeps nothing at hand. If a multicast is missing from this number on, the log that has it may still come."""
+    def _empty_cache(self, first: int) -> None:
+        """Empties the cache. If a multicast from number `first` on is missing, a page is kept for its log."""
         if NOBODY in self.sender[first:]:
             self._pages.write(self._numbers, first)
-        self._pages.put_back()
+        self._pages.reset()
         self._installs.clear()
         for names in self._numbers.values():
             names.clear()
 
-    def _installed_too(self, line: int, row: Row) -> None:
-        """Enters an install of a view that the reader has found right at another process."""
+    def _install_known_view(self, line: int, row: Row) -> None:
+        """Adds an install of a view that the reader has validated at another process."""
         log, number, members = self._running[row.process], row.view["id"], row.view["members"]
         if type(number) is not int or not number or type(members) is not list or row.came_with is not None:
             raise KeyError
         other = self._installs[row.group, number, *members]
-        log.turns.append(Installed(line=line, process=log.name, view=other.view, group=other.group))
+        log.changes.append(Installed(line=line, process=log.name, view=other.view, group=other.group))
         self.kinds[Installed.kind] += 1
 
     def _number(self, group: str | None, name: object) -> int:
-        """The number of a message. One that is new has no multicast so far."""
-        names, plain = self._numbers[group], self._plain[group]
+        """Returns the number of a message. A new message has no multicast yet."""
+        names, default_route = self._numbers[group], self._default_routes[group]
         if type(name) is not str or not name:
             raise KeyError
-        m = names[name] = self._shelf.setdefault(plain, name, len(self.told))
-        if m == len(self.told):
-            self.route.append(plain)
+        m = names[name] = self._packed.setdefault(default_route, name, len(self.reported_sender))
+        if m == len(self.reported_sender):
+            self.route.append(default_route)
             self.sender.append(NOBODY)
-            self.told.append(None)
-            self.after.append(0)
-            self.above.append(0)
+            self.reported_sender.append(None)
+            self.delivered_before.append(0)
+            self.cause_bound.append(0)
         else:
             self._pages.take(m, self._numbers)
         return m
 
-    def _sent_late(self, m: int, log: Log, route: int) -> None:
+    def _multicast_of_known_message(self, m: int, log: Log, route: int) -> None:
         """Notes the multicast of a message that has been mentioned before."""
         self.in_order = False
         if self.sender[m] == NOBODY:
             self.sender[m], self.route[m] = log.number, route
         else:
-            self.twice.append(m)
+            self.duplicates.append(m)
 
     def _listed(self, row: Row) -> int:
         if type(row.to) is not list or row.group is not None:
@@ -306,32 +323,32 @@ class Ledger:
         elif isinstance(event, Stated):
             self.states.append(event)
         elif isinstance(event, (Installed, Left, Crashed)):
-            log.turns.append(event)
+            log.changes.append(event)
             if isinstance(event, Installed):
                 self._installs[event.group or None, event.view.id, *event.view.members] = event
             elif isinstance(event, Crashed):
                 del self._running[log.name]
 
     def _mention(self, event: Delivered | Multicasted | ToldSafe, fields: dict[str, Any], log: Log) -> None:
-        group, count = event.group or None, len(self.told)
+        group, count = event.group or None, len(self.reported_sender)
         if group not in self._numbers:
-            self._numbers[group], self._plain[group] = {}, self.number_of(Route(event.group))
+            self._numbers[group], self._default_routes[group] = {}, self.number_of(Route(event.group))
         m = self._number(group, event.message)
         column = log.safe
         if isinstance(event, Delivered):
-            column, log.latest = log.got, max(log.latest, m)
+            column, log.latest = log.delivered, max(log.latest, m)
             if event.sender is not None:
-                if self.told[m] not in (None, event.sender):
-                    self.mistold.add(m)
-                self.told[m] = self._senders[event.sender] = event.sender
+                if self.reported_sender[m] not in (None, event.sender):
+                    self.conflicting_senders.add(m)
+                self.reported_sender[m] = self._senders[event.sender] = event.sender
         elif isinstance(event, Multicasted):
             column, route = log.sent, self.number_of(Route(event.group, event.to, event.primitive))
             if event.to is None:
                 self._known[group, fields.get("primitive")] = route
             if m == count:
                 self.sender[m], self.route[m] = log.number, route
-                self.after[m], self.above[m], log.latest = len(log.got.lines), log.latest + 1, m
+                self.delivered_before[m], self.cause_bound[m], log.latest = len(log.delivered.lines), log.latest + 1, m
             else:
-                self._sent_late(m, log, route)
+                self._multicast_of_known_message(m, log, route)
         column.messages.append(m)
         column.lines.append(event.line)

@@ -1,0 +1,195 @@
+"""Normalizes a trace: keeps what can be held against a system, given its profile and the gaps in its logs.
+
+The formulas of the specification are about complete histories of one primary component. Normalization turns a trace
+into such histories. It adds no event, and the Python checker and TLC both get the result:
+
+- A message about which a gap may hide something is moved to a group without views, so only its order is checked.
+- A delivery is excused if its multicast may be in a gap (`Unsent`).
+- If the profile lets multicasts wait for a later view, one that has waited belongs to no view (`Queued`).
+- If the profile orders ABCASTs for every process that delivers them, they count as uniform.
+
+Spec: VSProperties, VSGroups.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Collection, Iterator
+from operator import attrgetter
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+from msgspec.structs import asdict, replace
+
+from vsync.check import gaps
+from vsync.check.explain_words import listed
+from vsync.check.profiles import PRIMARY, CheckPlan
+from vsync.errors import InputError
+from vsync.traces.compact import NOBODY, CompactTrace, Route
+from vsync.traces.format import (
+    ABCAST,
+    UNIFORM,
+    Crashed,
+    Delivered,
+    Header,
+    Installed,
+    Multicasted,
+    Queued,
+    ServiceEvent,
+    Unsent,
+    open_trace,
+)
+from vsync.traces.groups import AboutMessage
+from vsync.traces.spans import spans_of
+
+VIEW_UNKNOWN: Final = "(view unknown)"
+"""The suffix of the group that holds the messages about which a gap may hide something."""
+NEED_ALL_INSTALLS: Final = ("PrimaryComponentMembership", "AgreementOnSuccessors", "TransitionalSet", "FailureOrder")
+"""The guarantees that an install may seem to break if another one is missing."""
+NAMED_MAX: Final = 5
+
+
+class NormalizedTrace:
+    """The messages of a compact trace with their routes and spans, and the guarantees that cannot be checked on them.
+
+    `truncated` says that the file ends in the middle of a line, so any log may end early. `numbered` says that the
+    system numbered its views itself.
+    """
+
+    def __init__(
+        self,
+        path: Path | str,
+        compact: CompactTrace,
+        header: Header,
+        plan: CheckPlan,
+        *,
+        truncated: bool,
+        numbered: bool = True,
+    ) -> None:
+        self.path = path
+        self.compact, self.route, self.excluded = compact, compact.route, dict(plan.excluded)
+        self.groups = spans_of(compact, self.route)
+        self.recorded = self.groups
+        """The spans with all recorded messages, including those that a gap affects."""
+        hidden = gaps.Hidden(compact, numbered=numbered)
+        self.incomplete = {*header.incomplete} if isinstance(header.incomplete, tuple) else set()
+        """The processes whose logs are incomplete."""
+        if "minimised" not in header.configuration:
+            for spans in self.groups.values():
+                gaps.note_late_starts(compact, spans)
+                self.incomplete.update(gaps.ending_early(compact, spans))
+        logs = compact.logs.values()
+        self.incomplete.update(log.name for log in logs if log.gaps or (truncated and not log.has_crashed))
+        self.has_gaps = any(log.gaps for log in logs)
+        for spans in self.groups.values() if self.has_gaps else ():
+            hidden.look_at(spans)
+        self.hidden_count = len(hidden.messages)
+        self._all_incomplete = header.incomplete is True
+        self._reroute(hidden.messages, plan.one_order)
+        self.routes = compact.routes
+        self.queued = self._take_out_queued() if plan.queues else set()
+        if hidden.installs:
+            self.excluded = dict.fromkeys(NEED_ALL_INSTALLS, "a gap in a log may hide a view") | self.excluded
+        if plan.profile != PRIMARY and any(move.came_with is None for move in self._moves()):
+            self.excluded.setdefault("TransitionalSet", 'the installs do not say who "came_with" each process')
+
+    def is_excused(self, m: int) -> bool:
+        """Whether the multicast of a message is missing, and may be in a missing part of a log."""
+        reported_sender = self.compact.reported_sender[m]
+        return self.compact.sender[m] == NOBODY and (
+            self._all_incomplete or (reported_sender in self.incomplete if reported_sender else bool(self.incomplete))
+        )
+
+    def notes(self) -> Iterator[str]:
+        """Yields sentences about what is missing from the logs, if it affects the result."""
+        compact = self.compact
+        unsent = NOBODY in compact.sender and compact.kinds[Multicasted.kind]
+        excused = sum(map(self.is_excused, range(len(compact.sender)))) if unsent else 0
+        if not (excused or self.has_gaps):
+            return
+        names = sorted(self.incomplete)
+        who = listed([*names[:NAMED_MAX], *([f"{len(names) - NAMED_MAX} more"] if names[NAMED_MAX:] else [])])
+        yield f"The log{'s' if names[1:] else ''} of {who} {'are' if names[1:] else 'is'} missing or incomplete."
+        if excused:
+            yield f"Not checked: who multicast {excused:,} of the messages, and in which order."
+        if self.hidden_count:
+            yield f"Not checked: who delivered {self.hidden_count:,} of the messages, and in which view."
+
+    def membership_events(self) -> list[ServiceEvent]:
+        """Returns the installs, leaves, crashes and states.
+
+        A crash after a gap is left out, because what the process lacked at its crash may be in the gap.
+        """
+        logs = self.compact.logs.values()
+        changes = [change for log in logs for change in log.changes if not (log.gaps and isinstance(change, Crashed))]
+        return [*changes, *self.compact.states]
+
+    def events(self, messages: Collection[int] | None = None) -> list[ServiceEvent]:
+        """Returns the membership events and the events of these messages, or of all, in the order of the file."""
+        about = (event for _, event in self.events_about(messages))
+        return sorted([*self.membership_events(), *about], key=attrgetter("line"))
+
+    def events_about(self, messages: Collection[int] | None) -> Iterator[tuple[int, ServiceEvent]]:
+        """Reads the events of these messages, or of all, from the file again; yields each with its message."""
+        if messages is not None and not messages:
+            return
+        wanted = {line: m for line, m in self.compact.mentions() if messages is None or m in messages}
+        with open_trace(self.path) as reader:
+            for line, fields in reader.on_lines(wanted):
+                if not isinstance(event := reader.event(line, fields), AboutMessage):
+                    raise InputError(f"{self.path} changed while it was being checked: check a copy of it")
+                yield wanted[line], self._normalize(event, wanted[line])
+
+    def _normalize(self, event: AboutMessage, m: int) -> AboutMessage:
+        """Returns an event about message `m` as the checkers are to see it."""
+        route, kind, changes = self.routes[self.route[m]], type(event), dict[str, Any]()
+        if self.route[m] != self.compact.route[m]:
+            changes = asdict(route) if kind is Multicasted else {"group": route.group}
+        if kind is Multicasted and m in self.queued:
+            kind = Queued
+        elif kind is Delivered and self.is_excused(m):
+            kind = Unsent
+        elif not changes:
+            return event
+        return kind(**attrs.asdict(event, recurse=False) | changes)
+
+    def _reroute(self, hidden: set[int], one_order: bool) -> None:
+        compact = self.compact
+        if one_order or hidden:
+            routes = [
+                replace(r, primitive=UNIFORM) if one_order and r.primitive == ABCAST else r for r in compact.routes
+            ]
+            self.route = array("I", map([*map(compact.number_of, routes)].__getitem__, compact.route))
+            for m in hidden:
+                route = routes[compact.route[m]]
+                self.route[m] = compact.number_of(
+                    Route(f"{route.group} {VIEW_UNKNOWN}".lstrip(), None, route.primitive)
+                )
+        if hidden:
+            self.groups = spans_of(compact, self.route)
+
+    def _take_out_queued(self) -> set[int]:
+        queued, sent_in = set[int](), [0] * len(self.route)
+        for spans in self.groups.values():
+            for span in spans:
+                for m in span.sent:
+                    sent_in[m] = span.view.id
+            late = set[int]()
+            for span in spans:
+                number = span.view.id
+                late.update([m for m in span.delivered if sent_in[m] and sent_in[m] != number])
+                queued.update(() if number else span.sent)
+            for span in spans if late else ():  # a message delivered in its sending view has not waited
+                late -= {m for m in late.intersection(span.delivered) if sent_in[m] == span.view.id}
+            queued |= late
+            for span in spans:
+                for m in span.sent:
+                    sent_in[m] = 0
+        for span in (span for spans in self.groups.values() for span in spans if not queued.isdisjoint(span.sent)):
+            others = array("I", (m for m in span.sent if m not in queued))
+            span.queued, span.sent = len(span.sent) - len(others), others
+        return queued
+
+    def _moves(self) -> Iterator[Installed]:
+        return (s.end for spans in self.groups.values() for s in spans if s.view.id and isinstance(s.end, Installed))

@@ -1,0 +1,75 @@
+"""The prefilter for single messages, and for the order of failures.
+
+Spec: VSProperties (DeliveryIntegrity, NoDuplication, SenderIntegrity), VSGroups (FailureOrder). Paper: 2.4.
+"""
+
+from bisect import bisect_left
+from operator import attrgetter
+
+from vsync.check.failure_order import Failures, noted
+from vsync.check.normalized import NormalizedTrace
+from vsync.check.prefilter.suspects import Suspects
+from vsync.traces.compact import NOBODY
+from vsync.traces.format import DEFAULT_GROUP, Installed
+
+
+def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
+    """Finds messages that are invented, duplicated or attributed to the wrong sender, and cycles of failures."""
+    compact = normalized.compact
+    names, receiver = [*compact.logs], [NOBODY] * len(compact.sender)
+    deliveries = 0
+    for log in compact.logs.values():
+        number = log.number
+        deliveries += len(log.delivered.messages)
+        for m in log.delivered.messages:
+            if receiver[m] == number:
+                found.has_duplicates = True
+                found.add("NoDuplication", [m])
+            receiver[m] = number
+    for m in compact.duplicates:
+        found.add("NoDuplication", [m])
+        found.inconclusive = "several multicasts have one name"
+    found.samples[DEFAULT_GROUP].update(
+        next((log.sent.messages[:1] for log in compact.logs.values() if log.sent.lines), ())
+    )
+    sent, named, conflicting_senders = 0, 0, compact.conflicting_senders
+    for m, sender, reported_sender, last in zip(
+        range(len(receiver)), compact.sender, compact.reported_sender, receiver, strict=True
+    ):
+        if last == NOBODY:
+            continue
+        if sender == NOBODY:
+            if not normalized.is_excused(m):
+                found.add("DeliveryIntegrity", [m])
+            continue
+        sent += 1
+        if reported_sender is not None:
+            named += 1
+            if reported_sender != names[sender] or m in conflicting_senders:
+                found.add("SenderIntegrity", [m])
+    found.cases[DEFAULT_GROUP, "DeliveryIntegrity"] = sent if NOBODY in compact.sender else deliveries
+    found.cases[DEFAULT_GROUP, "SenderIntegrity"] = named
+    found.cases[DEFAULT_GROUP, "NoDuplication"] = deliveries + len(compact.sender) - compact.sender.count(NOBODY)
+    _scan_failures(normalized, found)
+
+
+def _scan_failures(normalized: NormalizedTrace, found: Suspects) -> None:
+    """Two failures are ordered only if a message lies between them, so those messages are the suspects."""
+    failures, logs = Failures(), normalized.compact.logs
+    # A process without messages orders no failures. It matters only if a process with messages sees it fail.
+    busy = [log for log in logs.values() if log.delivered.lines or log.sent.lines] if found.asks("FailureOrder") else []
+    views = {change.view.members for log in busy for change in log.changes if isinstance(change, Installed)}
+    names = {log.name for log in busy}.union(*views)
+    for event in sorted(
+        [event for event in normalized.membership_events() if event.process in names], key=attrgetter("line")
+    ):
+        log = logs[event.process]
+        done = bisect_left(log.delivered.lines, event.line) + bisect_left(log.sent.lines, event.line)
+        if cycle := noted(failures, event, done):
+            between = [
+                logs[step.by].delivered.between(*step.lines) or logs[step.by].sent.between(*step.lines)
+                for step in cycle
+            ]
+            found.add("FailureOrder", [messages[0] for messages in between])
+            break
+    found.cases[DEFAULT_GROUP, "FailureOrder"] = failures.cases

@@ -1,0 +1,296 @@
+"""The prefilter for the guarantees about the messages of a view.
+
+Nearly all of them depend on what a process *lacks*: what others have multicast or delivered in a view, and it has not
+delivered there. In a trace that is nearly correct, those sets are small.
+
+Spec: VSProperties, "Multicast" and "Order". Paper: 2.4, 3.1.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from math import inf
+
+from vsync.check.normalized import NormalizedTrace
+from vsync.check.prefilter.causal_order import Causes
+from vsync.check.prefilter.suspects import Suspects
+from vsync.check.prefilter.total_order import TotalOrder, only
+from vsync.traces.format import GBCAST, UNIFORM, Installed, View
+from vsync.traces.spans import Span, by_view
+
+SPANS_MAX = 100
+"""If processes install one view repeatedly and it has more spans than this, only the first of each is scanned."""
+
+
+class ViewDelivery:
+    """Scans the groups of a trace, view by view.
+
+    Sets of messages are stored as marks in arrays. Each view and each span gets a new mark, greater than all before.
+    """
+
+    def __init__(self, normalized: NormalizedTrace, found: Suspects, causes: Causes, order: TotalOrder) -> None:
+        self.compact, self.found, self.causes, self.order = normalized.compact, found, causes, order
+        self.is_gbcast = order.flags(GBCAST)
+        self.is_ordered = order.flags(GBCAST, UNIFORM)  # within its view
+        self.has_ordered = 1 in self.is_ordered
+        self.delivered_in = [0] * len(normalized.route)
+        self.sent_in, self.marked, self.safe_in = (array("I", [0]) * len(normalized.route) for _ in range(3))
+        self.cases: defaultdict[str, int] = defaultdict(int)  # in the present group
+        self.mark = self.start = self.view = 0
+        self.group = ""
+        self.in_view: dict[int, array[int]] = {}  # by the mark of a view
+
+    def scan(self, group: str, spans: list[Span]) -> None:
+        """Finds the suspects of one group."""
+        self.group, views = group, by_view(spans)
+        busy = [span for span in spans if span.delivered or span.sent or span.safe]
+        for kind, name in (("deliver", "delivered"), ("multicast", "sent"), ("safe", "safe")):
+            if sample := next((getattr(span, name) for span in busy if getattr(span, name)), None):
+                self.found.kinds[group].add(kind)
+                self.found.samples[group].add(sample[0])
+        if not any(views):
+            return
+        self.found.kinds[group].add("install")
+        if not busy:
+            return
+        self.start, self.mark = self.mark + 1, self.mark + len(views)
+        self.numbers = dict(enumerate(views, self.start))
+        self._mark(views)
+        self.strays: set[int] = set()  # the messages that are multicast or delivered in more than one view
+        members: set[str] = set()
+        for mark, number in self.numbers.items():
+            self.view = number
+            own = views[self.view]
+            if not members.issubset(own[0].view.members):
+                self.cases["CleanFailure"] += sum(len(span.delivered) for span in own)
+            members.update(own[0].view.members)
+            self._place(mark, own)
+        self.stray_at: dict[tuple[str, int], int] = {}  # by process and stray: the first line of the stay that has it
+        for span in busy if self.strays else ():
+            for m in self.strays.intersection(span.delivered):
+                self.stray_at.setdefault((span.log.name, m), span.first)
+        self.ended = {span.first for span in busy if span.view.id and span.end}
+        self.with_safe = [span for span in busy if span.safe]
+        for mark, number in self.numbers.items():
+            self.view = number
+            self._scan_view(mark, views[self.view])
+        while self.cases:
+            guarantee, cases = self.cases.popitem()
+            self.found.cases[group, guarantee] += cases
+
+    def _add(self, guarantee: str, messages: Iterable[int]) -> None:
+        self.found.add(guarantee, messages, self.group, self.view)
+
+    def _each(self, guarantee: str, messages: Iterable[int]) -> None:
+        for m in sorted(messages) if self.found.asks(guarantee) else ():
+            self._add(guarantee, [m])
+
+    # -- In which view a message is
+
+    def _mark(self, views: dict[int, list[Span]]) -> None:
+        sent_in, safe_in, start = self.sent_in, self.safe_in, self.start
+        for mark, own in enumerate(views.values(), start):
+            for span in own:
+                for m in span.sent:
+                    sent_in[m] = mark
+                for m in span.safe:
+                    safe_in[m] = start
+
+    def _place(self, mark: int, spans: list[Span]) -> None:
+        sent_in, delivered_in, start = self.sent_in, self.delivered_in, self.start
+        first = sent = 0
+        self.in_view[mark] = in_view = array("I")
+        for span in spans:
+            for m in span.delivered:
+                if delivered_in[m] == mark:
+                    continue
+                if delivered_in[m] < start:
+                    first += 1
+                else:
+                    self.strays.add(m)
+                    self._add("SameViewDelivery", [m])
+                    self._each("GBCASTOrder", only(self.is_gbcast, [m]))
+                delivered_in[m] = mark
+                in_view.append(m)
+                if sent_in[m] == mark:
+                    sent += 1
+                elif sent_in[m] >= start:
+                    self.strays.add(m)
+                    self._add("SendingViewDelivery", [m])
+            if self.strays:
+                for m in self.strays.intersection(span.delivered):
+                    is_late = 0 < self.numbers.get(sent_in[m], 0) < self.view
+                    if is_late and self.causes.logs[self.compact.sender[m]].name not in span.view.members:
+                        self._add("CleanFailure", [m])
+        deliveries = sum([len(span.delivered) for span in spans])
+        self.cases["InitialViewEvent"] += deliveries + sum([len(span.sent) for span in spans])
+        self.cases["SameViewDelivery"] += deliveries - first
+        self.cases["SendingViewDelivery"] += deliveries if sent == first else sent
+
+    # -- What a process lacks
+
+    def _scan_view(self, mark: int, spans: list[Span]) -> None:
+        if len({span.log for span in spans}) < len(spans) and self.view:
+            self.found.inconclusive = "a process installs one view twice"
+            spans = [*{span.log: span for span in reversed(spans)}.values()] if len(spans) > SPANS_MAX else spans
+        in_view = self.in_view.pop(mark)
+        ordered = only(self.is_ordered, in_view) if self.has_ordered else ()
+        uniform = only(self.order.is_uniform, ordered)
+        if ordered:
+            self._scan_order(spans, has_uniform=bool(uniform), has_gbcasts=len(uniform) < len(ordered))
+        if not self.view:
+            for span in spans:
+                self._each("InitialViewEvent", (*span.delivered, *span.sent))
+                if span.safe:
+                    self._safe_outside_views(span)
+            return
+        delivered_in, sent_in, safe_in, start, has_cause = (
+            self.delivered_in,
+            self.sent_in,
+            self.safe_in,
+            self.start,
+            self.causes.has_cause,
+        )
+        undelivered = [m for span in spans for m in span.sent if delivered_in[m] != mark]
+        everything = in_view + self._new(in_view, undelivered) if undelivered else in_view
+        stable = array("I", [m for m in everything if safe_in[m] == start] if self.with_safe else ())
+        lacks = {span: self._lacking(span, everything) for span in spans if span.end}
+        together: dict[object, list[Span]] = defaultdict(list)
+        firsts = {span.sent[0] for span in spans if span.sent}
+        for span, lacking in lacks.items():
+            for m in span.delivered:
+                if m not in firsts and sent_in[m] == mark:
+                    self.cases["ReliableFIFO"] += 1
+                    break
+            for m in span.delivered:
+                if sent_in[m] == mark and has_cause(m):
+                    self.cases["ReliableCausal"] += 1
+                    break
+            if lacking and (span.next or not span.log.gaps) and self.found.asks("ReliableFIFO", "ReliableCausal"):
+                self._skipped(mark, span, lacking)
+            if span.next and everything:
+                self._departs(span, lacking, uniform, stable)
+            if isinstance(span.end, Installed):
+                together[span.end.view.id, frozenset(span.view.members), frozenset(span.end.view.members)].append(span)
+        for some in together.values():
+            self.cases["VirtualSynchrony"] += len(some) - 1
+            sets = [lacks[span] for span in some]
+            if any(sets):
+                self._each("VirtualSynchrony", set.union(*sets) - set.intersection(*sets))
+            self.order.scan_together(self.group, some)
+        if stable:
+            self._crashed_without(spans, stable, {span.log.name for span, lacking in lacks.items() if not lacking})
+
+    def _new(self, known: Iterable[int], *others: Sequence[int]) -> array[int]:
+        """Returns the messages of `others` that are not in `known`, each once."""
+        mark = self.mark = self.mark + 1
+        marked, new = self.marked, array("I")
+        for m in known:
+            marked[m] = mark
+        for messages in others:
+            for m in messages:
+                if marked[m] != mark:
+                    marked[m] = mark
+                    new.append(m)
+        return new
+
+    def _lacking(self, span: Span, everything: Sequence[int]) -> set[int]:
+        has_all = len(span.delivered) == len(everything) and not self.found.has_duplicates
+        return set() if has_all else {*self._new(span.delivered, everything)}
+
+    def _when(self, span: Span, m: int) -> float:
+        """Returns the first line of the span in which the process delivered a message that it lacks here."""
+        return self.stray_at.get((span.log.name, m), inf)
+
+    def _departs(self, span: Span, lacking: set[int], uniform: Sequence[int], stable: Sequence[int]) -> None:
+        self.cases["Atomicity"] += bool(span.sent)
+        self.cases["UniformAgreement"] += len(uniform)
+        self.cases["SafeIndication"] += len(stable)
+        if lacking := lacking and {m for m in lacking if self._when(span, m) > span.first}:
+            own = lacking.intersection(span.sent)
+            self._each("Atomicity", own)
+            if lost := [m for m in own if self._when(span, m) == inf]:
+                self.found.lost.setdefault(self.group, lost[0])
+            self._each("UniformAgreement", lacking.intersection(uniform))
+            self._each("SafeIndication", lacking.intersection(stable))
+
+    def _skipped(self, mark: int, span: Span, lacking: set[int]) -> None:
+        """Finds messages that the process lacks, though it has a later one, when it leaves this or a later view."""
+        sender, depth = self.compact.sender, self.causes.depth
+        times = {m: self._when(span, m) for m in lacking if self.sent_in[m] == mark}
+        had = [m for m in span.delivered if self.sent_in[m] == mark]
+        for now in sorted({span.first, *(time for time in times.values() if time > span.first and time in self.ended)}):
+            had += [m for m, time in times.items() if time <= now]
+            times = {m: time for m, time in times.items() if time > now}
+            if times and had:
+                latest = {sender[m]: m for m in sorted(had, key=depth.__getitem__)}
+                for m in sorted(times):
+                    if depth[m] < depth[latest.get(sender[m], m)]:
+                        self._add("ReliableFIFO", [m, latest[sender[m]]])
+                for chain in self.causes.among(times, latest.values()) if self.found.asks("ReliableCausal") else ():
+                    self._add("ReliableCausal", chain)
+            had = []
+
+    def _safe_outside_views(self, span: Span) -> None:
+        log, stable = span.log, {*span.safe}
+        if self.compact.in_order and {self.compact.sender[m] for m in stable} == {log.number}:
+            return
+        safe, last = zip(log.safe.messages, log.safe.lines, strict=True), span.last
+        early = [(m, at) for m, at in safe if m in stable and span.first < at < last]
+        for column in (log.sent, log.delivered):
+            if early:
+                seen = {
+                    m: line for m, line in zip(column.messages[::-1], column.lines[::-1], strict=True) if m in stable
+                }
+                early = [(m, at) for m, at in early if at < seen.get(m, inf)]
+        self._each("SafeIndication", [m for m, _ in early])
+
+    def _crashed_without(self, spans: list[Span], stable: Sequence[int], have_all: set[str]) -> None:
+        """Finds messages that were reported as stable in a view, and that a crashed member lacks."""
+        own = {span.log.name: span.delivered for span in spans}
+        views: set[View] = {span.view for span in spans}
+        for name in sorted({name for view in views for name in view.members} - have_all):
+            log = self.compact.logs.get(name)
+            if log is None or not log.has_crashed or log.gaps:
+                continue
+            if lacking := {m for m in self._new(own.get(name, ()), stable) if (name, m) not in self.stray_at}:
+                for span in self.with_safe:
+                    if name in span.view.members:
+                        self._each("SafeIndication", lacking.intersection(span.safe))
+
+    # -- Order
+
+    def _scan_order(self, spans: list[Span], *, has_uniform: bool, has_gbcasts: bool) -> None:
+        sequences = [(span.delivered, only(self.is_ordered, span.delivered)) for span in spans if span.delivered]
+        if has_uniform and self.found.asks("ReliableTotalOrder"):
+            uniform = (only(self.order.is_uniform, ordered) if has_gbcasts else ordered for _, ordered in sequences)
+            *others, longest = sorted(uniform, key=len)
+            self.cases["ReliableTotalOrder"] += sum(map(len, others))
+            for delivered in (*others, self._new([], longest)):
+                if delivered != longest[: len(delivered)]:
+                    self._add(
+                        "ReliableTotalOrder", next(c for c in zip(delivered, longest, strict=False) if c[0] != c[1])
+                    )
+            self._each("ReliableTotalOrder", longest[len(delivered) :][:1])
+        firsts: dict[int, tuple[Sequence[int], int, int]] = {}
+        for each, ordered in sequences if has_gbcasts else ():
+            self._before_gbcasts(each, only(self.is_gbcast, ordered) if has_uniform else ordered, firsts)
+
+    def _before_gbcasts(
+        self, delivered: Sequence[int], gbcasts: Sequence[int], firsts: dict[int, tuple[Sequence[int], int, int]]
+    ) -> None:
+        """Compares what a process delivered between two GBCASTs with what their first receiver did."""
+        since, place = 0, -1
+        for m in gbcasts:
+            place = delivered.index(m, place + 1)
+            other, begin, end = firsts.setdefault(m, (delivered, since, place))
+            if other is not delivered or end != place:
+                self.cases["GBCASTOrder"] += 1
+                mine, theirs = delivered[since:place], other[begin:end]
+                differs = place != end or (mine != theirs and {*mine} != {*theirs})
+                if differs and (odd := {*delivered[:place]} ^ {*other[:end]}):
+                    self._add("GBCASTOrder", [m, min(odd)])
+                    return
+            since = place

@@ -1,0 +1,175 @@
+"""Reads a stream of JSON objects, one on each line, with error messages that name the line."""
+
+import io
+import json
+from collections.abc import Callable, Collection, Iterator
+from itertools import islice
+from typing import Any, BinaryIO, Final, NoReturn
+
+import msgspec
+
+from vsync.errors import InputError
+from vsync.traces.rows import Row, RowDecoder
+from vsync.traces.saved import MARK, unreadable
+
+LINE_BYTES_MAX: Final = 16 * 1024 * 1024
+CHUNK_BYTES: Final = 1 << 14
+SHOWN_MAX: Final = 60
+
+
+class JsonLines:
+    """Reads the objects of a stream. An incomplete last line is ignored, and sets `truncated`."""
+
+    def __init__(self, stream: BinaryIO, name: str) -> None:
+        self.name = name
+        self.truncated = False
+        self._stream = stream
+        self._line = 0
+
+    @property
+    def lines(self) -> int:
+        """How many lines have been read."""
+        return self._line
+
+    def objects(self) -> Iterator[tuple[int, dict[str, Any]]]:
+        """Yields the number and the JSON object of each further line, without checking its fields."""
+        while (fields := self._next_object()) is not None:
+            yield self._line, fields
+
+    def chunks(self) -> Iterator[tuple[int, list[dict[str, Any]]]]:
+        """Yields the same as `objects`, but faster: the number of a line, and the objects from there on in a list."""
+        for done, data in self._blocks():
+            yield from self._chunks_of(done, data)
+
+    def rows(self, decoder: RowDecoder) -> Iterator[tuple[int, list[Row], list[dict[str, Any]]]]:
+        """Yields the same as `chunks`, with rows. The objects are included unless the rows have all their fields."""
+        for done, data in self._blocks():
+            if len(data) <= LINE_BYTES_MAX and (rows := decoder.of_lines(data)):
+                yield done + 1, rows, []
+                self._line = done + len(rows)
+            else:
+                for first, objects in self._chunks_of(done, data):
+                    yield first, decoder.of_objects(objects), objects
+
+    def on_lines(self, lines: Collection[int]) -> Iterator[tuple[int, dict[str, Any]]]:
+        """Yields the objects on the given later lines, which an earlier pass has validated."""
+        for line in sorted(lines):
+            raw = next(islice(self._stream, line - self._line - 1, None), b"")
+            self._line = line
+            yield line, self._object(raw) or {}
+
+    def _blocks(self) -> Iterator[tuple[int, bytes]]:
+        """Yields how many lines have been read, and the next block of whole lines."""
+        while data := self._read(self._stream.read, CHUNK_BYTES):
+            yield self._line, data + self._read(self._stream.readline, LINE_BYTES_MAX + 1)
+
+    def _chunks_of(self, done: int, data: bytes) -> Iterator[tuple[int, list[dict[str, Any]]]]:
+        if objects := self._at_once(data):
+            yield done + 1, objects
+            self._line = done + len(objects)
+            return
+        for self._line, raw in enumerate(io.BytesIO(data), start=done + 1):
+            if (fields := self._object(raw)) is not None:
+                yield self._line, [fields]
+
+    def _next_object(self) -> dict[str, Any] | None:
+        """Returns the JSON object on the next line that is not blank, or None at the end of the trace."""
+        while raw := self._read(self._stream.readline, LINE_BYTES_MAX + 1):
+            self._line += 1
+            if (fields := self._object(raw)) is not None:
+                return fields
+        return None
+
+    def _object(self, raw: bytes) -> dict[str, Any] | None:
+        if len(raw) > LINE_BYTES_MAX:
+            self._refuse(f"the line is longer than {LINE_BYTES_MAX} bytes", "write one event on each line")
+        try:
+            return self._parse(raw) if raw.strip() else None
+        except _NotJson as problem:
+            if raw.endswith(b"\n"):
+                self._refuse(str(problem), "write one event on each line, as JSON in UTF-8")
+            self.truncated = True
+            return None
+
+    def _at_once(self, data: bytes) -> list[dict[str, Any]]:
+        """Returns the objects on these lines; none if a line is blank or wrong, or if a key may be there twice."""
+        try:
+            objects = [*map(_OBJECTS.decode, io.BytesIO(data))]
+            colons = data.count(b":")
+            has_all = colons == sum(map(len, objects)) or colons == msgspec.json.encode(objects).count(b":")
+        except (msgspec.DecodeError, ValueError, RecursionError):
+            return []
+        return objects if has_all and len(data) <= LINE_BYTES_MAX else []
+
+    def _read(self, read: Callable[[int], bytes], most: int) -> bytes:
+        try:
+            return read(most)
+        except unreadable() as problem:
+            reason = getattr(problem, "strerror", None) or str(problem)
+            raise InputError(f"{self.name}: cannot read the file: {reason}") from problem
+
+    def _parse(self, raw: bytes) -> dict[str, Any]:
+        try:
+            text = raw.decode("utf-8")
+        except UnicodeDecodeError as problem:
+            raise _NotJson(f"byte {problem.start + 1} is not UTF-8") from problem
+        try:
+            fields = _decoded(text)
+            if "\\u" in text:
+                json.dumps(fields, ensure_ascii=False).encode("utf-8")
+        except UnicodeEncodeError:
+            self._refuse("a string contains half of a surrogate pair", "write characters outside the BMP as UTF-8")
+        except (ValueError, RecursionError) as problem:
+            if raw.startswith(MARK):
+                return self._parse(raw.removeprefix(MARK))
+            place = getattr(problem, "pos", 0)
+            where = f" from character {place + 1} on" if place >= SHOWN_MAX else ""
+            raise _NotJson(f"{quoted(text.strip())} is not valid JSON{where}") from problem
+        if not isinstance(fields, dict):
+            self._refuse(f"{quoted(text.strip())} is not a JSON object", "write one event on each line, as an object")
+        if text.count('":') > len(fields) and "event" in fields:
+            self._refuse_duplicate_keys(text, fields)
+        return fields
+
+    def _refuse_duplicate_keys(self, text: str, fields: dict[str, Any]) -> None:
+        """Rejects a service event with a duplicate key, since either value could be meant."""
+        view = fields.get("view") or fields.get("payload")
+        if isinstance(view, dict) and text.count('":') == len(fields) + len(view):
+            return
+
+        def checked(pairs: list[tuple[str, Any]]) -> None:
+            keys = [key for key, _ in pairs]
+            if len(set(keys)) < len(keys):
+                duplicate = next(key for key in keys if keys.count(key) > 1)
+                self._refuse(f'the key "{duplicate}" appears twice', "remove one of them")
+
+        json.loads(text, object_pairs_hook=checked)
+
+    def _refuse(self, problem: str, remedy: str) -> NoReturn:
+        raise InputError(f"{self.name}: line {self._line}: {problem}: {remedy}")
+
+
+_DECODER: Final = json.JSONDecoder(parse_constant=lambda word: _reject_constant(word))
+
+_OBJECTS: Final = msgspec.json.Decoder(dict)
+
+
+def _decoded(text: str) -> Any:
+    """Decodes JSON; the slower decoder says where it is wrong."""
+    try:
+        return _OBJECTS.decode(text)
+    except msgspec.DecodeError:
+        return _DECODER.decode(text)
+
+
+class _NotJson(Exception):
+    """A line is not JSON: it is wrong or incomplete."""
+
+
+def _reject_constant(word: str) -> NoReturn:
+    raise ValueError(f"{word} is not JSON")
+
+
+def quoted(text: str) -> str:
+    """Returns `text` on one line, shortened if it is long."""
+    return ascii(text if len(text) <= SHOWN_MAX else text[:SHOWN_MAX] + "...")

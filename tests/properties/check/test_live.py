@@ -1,0 +1,38 @@
+"""The live checker reports a violation at the line that causes it, and rejects what it cannot check."""
+
+import pytest
+
+from vsync.check import LiveChecker
+from vsync.errors import InputError
+from vsync.traces.format import Header
+
+VIEW = {"id": 1, "members": ["p"]}
+
+
+def test_a_violation_is_reported_once_at_its_line() -> None:
+    """Protocol steps count as lines, too."""
+    checker, delivery = LiveChecker(Header()), {"event": "deliver", "process": "p", "message": "a"}
+    lines = [
+        {"event": "install", "process": "p", "view": VIEW},
+        {"event": "multicast", "process": "p", "message": "a"},
+        {"action": "Flush!Confirm", "process": "p"},
+        *[delivery] * 3,
+    ]
+    found = [[(each.guarantee, each.line) for each in checker.observe(line)] for line in lines]
+    assert found == [[], [], [], [], [("NoDuplication", 6)], []]
+    assert checker.result().first_events == {("", "NoDuplication"): 6}
+
+
+def test_only_what_the_header_claims_is_checked() -> None:
+    """A view that lacks its own process violates only SelfInclusion."""
+    line = {"event": "install", "process": "q", "view": VIEW}
+    assert LiveChecker(Header()).observe(line)
+    assert not LiveChecker(Header(guarantees=("FIFO",))).observe(line)
+
+
+def test_traces_that_need_normalizing_are_rejected() -> None:
+    """Another profile, or views without numbers, need the whole file."""
+    with pytest.raises(InputError, match="check_file"):
+        LiveChecker(Header(profile="fifo"))
+    with pytest.raises(InputError, match='line 2: the view has no "id"'):
+        LiveChecker(Header()).observe({"event": "install", "process": "p", "view": {"members": ["p"]}})

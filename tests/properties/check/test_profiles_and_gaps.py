@@ -1,0 +1,89 @@
+"""Logs of other systems are checked against their profile, and missing events are not reported as violations."""
+
+from __future__ import annotations
+
+import sys
+from importlib import import_module
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from support.short_logs import CASES, CROSSED, HEARSAY, trace
+from vsync.check.checker import check_file
+from vsync.check.examination import FileCheck
+from vsync.check.explain import explanation
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize(("logs", "header", "broken"), CASES)
+def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
+    """All commands say the same."""
+    assert [each.guarantee for each in check_file(trace(logs, **header)).violations] == broken.split()
+    for command in ("check", "explain", "show"):
+        assert vsync(command, "t.jsonl") == bool(broken)
+        assert broken in vsync.out
+
+
+def test_tlc_agrees_on_all_of_these_and_takes_a_long_trace_in_parts(vsync) -> None:
+    """The part with the violation is among them."""
+    for number, (logs, header, _) in enumerate(CASES):
+        trace(logs, f"{number}.jsonl", **header)
+    many = [f"m{k}" for k in range(300)]
+    trace(f"p 1:pq {' '.join(f'^{m} {m}' for m in many)} | q 1:pq {' '.join(many[1:])} m0", "long.jsonl")
+    vsync("check", "--spec", "--json", ".")
+    assert [(each["disagreement"], each["error"]) for each in vsync.json["files"]] == [(None, None)] * (len(CASES) + 1)
+    assert "FIFO" in str(vsync.json["files"][-1]["spec"]["violated"])
+    assert vsync("check", "--spec", "--prefix", "2", trace("p 1:pq !b a | q 1:pq !a")) == 0
+
+
+def test_a_verdict_for_ci(vsync) -> None:
+    """It counts, has a row for each view, insists on what is required, and is written as XML."""
+    assert vsync("check", trace("p 1:pq !a a !b b 2:pq | q 1:pq 2:pq"), "--views", "--json", "--junit", "r.xml") == 1
+    first, _ = vsync.json["files"][0]["views"]
+    assert (first["deliveries"], first["violations"]) == ({"p": 2, "q": 0}, {"VirtualSynchrony": 2})
+    assert [each.get("name") for each in ElementTree.parse("r.xml").findall(".//*[failure]")] == ["VirtualSynchrony"]
+    assert vsync("check", "t.jsonl", "--profile", "fifo") == 0
+    assert vsync("check", "t.jsonl", "--profile", "fifo", "--require", "VirtualSynchrony") == 1
+    assert "2 of VirtualSynchrony" in vsync.out
+    assert vsync("check", trace(CROSSED), "--require", "VirtualSynchrony", "--junit", "r.xml") == 2
+    assert ElementTree.parse("r.xml").getroot().get("errors") == "1"
+    assert vsync("check", trace(CROSSED, profile="best")) == vsync("check", trace("p 1:p :p")) == 2
+
+
+def test_zstandard(vsync) -> None:
+    """A file that is cut off is refused."""
+    zstd = import_module("compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd")
+    packed = zstd.compress(Path(trace(HEARSAY, "plain")).read_bytes())
+    for data, code in ((packed, 1), (packed[:-9], 2), (packed[:6] + bytes(50), 2)):
+        Path("T.JSONL.ZST").write_bytes(data)
+        assert vsync("check", ".") == code
+        assert "defect" not in vsync.err
+
+
+def test_a_gap_is_no_violation_where_views_have_no_numbers(tmp_path):
+    path = trace("p :pq !a a | q :pq gap a", str(tmp_path / "t.jsonl"), profile="same-view")
+    assert FileCheck(path).check_result.accepted
+
+
+def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_checker() -> None:
+    checked = FileCheck(trace(HEARSAY))
+    (violation,) = checked.check_result.violations
+    assert explanation(checked.record(), violation).because
+    assert explanation(checked.record(), violation, events_max=3).however == violation.sentence
+
+
+@pytest.mark.parametrize(("logs", "header", "broken"), [case for case in CASES if case[2]])
+def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
+    assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1
+    assert broken in [each.guarantee for each in check_file("small.jsonl").violations]
+
+
+def test_of_many_messages_with_one_name_only_that_is_checked() -> None:
+    check_result = check_file(trace("p 1:pq" + " !a a" * 60 + " 2:pq | q 1:pq 2:pq"))
+    assert [each.guarantee for each in check_result.violations] == ["NoDuplication"]
+    assert "one name" in next(each.reason for each in check_result.findings if each.guarantee == "VirtualSynchrony")
