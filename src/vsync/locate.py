@@ -1,6 +1,6 @@
-"""Finds the specification, the traces and the tests' state machines, and says how to install missing packages.
+"""Finds the specification, traces, manual and stateful tests, and says how to install missing packages.
 
-A wheel contains copies of these directories, so `pip install` is the whole set-up. A checkout uses the originals.
+A wheel contains copies of these directories, so `pip install` is all that is needed. A checkout uses the originals.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ PACKAGE = Path(__file__).resolve().parent
 
 
 def spec_directory() -> Path:
-    """Returns the directory of the specification. Raises EngineError if the installation has none."""
+    """Return the directory of the specification. Raises EngineError if the installation has none."""
     return _locate("spec")
 
 
 def module_folders(directory: Path | None = None) -> tuple[Path, ...]:
-    """Returns `directory` and its folders with TLA+ modules; without an argument, those of the specification.
+    """Return `directory` and its folders with TLA+ modules; without an argument, those of the specification.
 
     They are TLC's library path, so TLC finds each module by its name.
     """
@@ -31,42 +31,40 @@ def module_folders(directory: Path | None = None) -> tuple[Path, ...]:
 
 
 def spec_file(name: str) -> Path:
-    """Returns the file of the specification with this name, in any folder. Raises EngineError if there is none."""
+    """Return the file of the specification with this name, in any folder. Raises EngineError if there is none."""
     found = next(spec_directory().rglob(name), None)
     if found is None:
-        raise EngineError(
-            f"expected {name} in {spec_directory()}, but it is not there: install this version of vsync again"
-        )
+        raise EngineError(f"{name} is missing from {spec_directory()}: reinstall vsync")
     return found
 
 
 def traces_directory() -> Path:
-    """Returns the directory of the traces and scenarios. Raises EngineError if the installation has none."""
+    """Return the directory of the traces and scenarios. Raises EngineError if the installation has none."""
     return _locate("traces")
 
 
 def docs_directory() -> Path:
-    """Returns the directory of the manual. Raises EngineError if the installation has none."""
+    """Return the directory of the manual. Raises EngineError if the installation has none."""
     return _locate("docs")
 
 
 def examples_directory() -> Path:
-    """Returns the directory of the small application that `vsync examples` writes beside the traces."""
+    """Return the directory of the small applications that `vsync examples` writes beside the traces."""
     return PACKAGE / "examples"
 
 
 def remedy_for(missing: Path | str) -> str:
-    """Returns what to do about a file that is not there: have it written, if it is one of the sample traces."""
+    """Return what to do about a missing file, which depends on whether it is one of the samples."""
     path = Path(missing)
     try:
         known = path.parts[:1] == ("traces",) and (traces_directory().parent / path).exists()
     except EngineError:
         known = False
-    return "vsync examples . writes it here" if known else "check the path"
+    return "run `vsync examples DIR` to get the samples, then work in DIR" if known else "check the path"
 
 
 def tests_directory() -> Path:
-    """Returns the directory with the tests' state machines, which contains the package `models`.
+    """Return the directory with the tests' state machines, which contains the package `models`.
 
     Raises EngineError if the installation has none.
     """
@@ -74,7 +72,7 @@ def tests_directory() -> Path:
 
 
 def how_to_install(*packages: str) -> str:
-    """Returns a message that these Python packages are missing, with the command that installs them.
+    """Return a message that these Python packages are missing, with the command that installs them.
 
     The command asks for the versions that the project requires, if these are known.
     """
@@ -93,7 +91,7 @@ def how_to_install(*packages: str) -> str:
 
 
 def _locate(name: str, package: Path = PACKAGE) -> Path:
-    """Returns the wheel's copy of directory `name` if `package` has one, else the checkout's own."""
+    """Return the wheel's copy of directory `name` if `package` has one, else the checkout's own."""
     installed = package / "_data" / name
     if installed.is_dir():
         return installed
@@ -101,6 +99,6 @@ def _locate(name: str, package: Path = PACKAGE) -> Path:
     if (checkout / "pyproject.toml").is_file() and (checkout / name).is_dir():
         return checkout / name
     raise EngineError(
-        f"expected the directory {name}/ at {installed} (installed) or {checkout / name} (source checkout), "
-        "but neither is there: install this version of vsync again, or run from a complete checkout"
+        f"the directory {name}/ is missing, both at {installed} (installed) and at {checkout / name} (checkout): "
+        "reinstall vsync, or run it from a complete checkout"
     )

@@ -1,131 +1,196 @@
-"""`vsync replay`: makes a recorded run again, and compares each line with the trace.
+"""`vsync replay`: repeats a recorded run, and compares it with its trace (`vsync.sim.replay`).
 
-`--step` shows each move with the actions that it caused, the variables that they changed, and the events that processes
-saw. On a terminal it waits for a key after each move. The verdict is "violated" if the replay differs from the trace or
-an assertion of a protocol fails, and "not judged" if there is nothing to replay, or if another version of the protocols
-recorded the trace and its replay differs.
+`--step` shows the trace as it was recorded, whichever version wrote it: each move with the events that it caused. On a
+terminal it waits for a key after each move. A trace without moves can be stepped through, but not repeated.
 
-JSON: `file`, `moves` and `lines` (the numbers replayed), `truncated` (whether the last line is incomplete),
-`difference` (null, or `line`, `expected` and `came`, each the object of a line or null), `failure` (null, or `line` and
-`sentence`: the exception in a protocol); with `--step` also `steps`, a list of objects with `line`, `at_ms`, `words`,
-`move` (its object) and `lines` (the objects of the lines that it produced).
-
-Paper: 2.4.
+JSON: `file`; `result` ("exact", "equivalent", "departed", "differs" or "failed"); `release` (the version that recorded
+the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many of them no longer apply) and `lines`
+(how many the replay produced); `truncated` (whether the last line is incomplete); `difference` (null, or the first line
+that differs: `line`, `expected` and `came`, the last two each a line or null); `departure` (the same for the first
+service event that differs, if another version recorded the trace); `failure` (null, or `line` and `sentence`). With
+`--step` also `steps`, a list of objects with `line`, `at_ms`, `words`, `move`, `recorded` (the lines that follow it in
+the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null).
 """
 
 import argparse
 import sys
 from collections.abc import Iterator
+from itertools import chain
 from typing import Any
 
 import attrs
 from rich.text import Text
 
-from vsync.cli.layout import command, suggested
+from vsync.cli.layout import command, counted, suggested
+from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.steps import Storyteller, in_words
+from vsync.cli.replay_steps import StepFormatter, describe_event, describe_step
 from vsync.cli.terminal import Terminal
 from vsync.sim.campaign import REAL_NODES
-from vsync.sim.moves import move_as_json
-from vsync.sim.replay import Step, replay
-from vsync.traces.format import STANDARD_STREAM, TraceReader, of_other_protocols, open_trace
+from vsync.sim.comparison import Difference
+from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step
+from vsync.traces.format import STANDARD_STREAM, Header, TraceReader, open_trace
 
-DESCRIPTION = "Run a recorded run again, and compare every line with the record."
-EXAMPLES = ("vsync replay run.jsonl", "vsync replay run.jsonl --step")
-PROMPT = "Enter: on, a number: so many, a: all, q: no more > "
+DESCRIPTION = (
+    "Repeat a recorded run, and compare it with its trace. If this version of vsync recorded the trace, every line "
+    "must be the same.\n\n"
+    "A trace of another version is repeated as far as its moves still apply. Its protocol steps may differ, so the "
+    "events of each process are compared, and the command says where the run departs from them."
+)
+EXAMPLES = ("vsync replay run.jsonl", "vsync replay run.jsonl --step", "vsync replay run.jsonl --step --variables")
+EXIT_CODES = {
+    0: "the run is the same; for a trace of another version, every process observes the same events",
+    1: "the run fails, or differs from a trace of this version",
+    2: "the run departs from a trace of another version without a fault, or the trace cannot be repeated",
+}
+PROMPT = "Enter: next move, N: the next N, a: all, q: skip to the result > "
+EXITS = {
+    ReplayResult.EXACT: Exit.HOLDS,
+    ReplayResult.EQUIVALENT: Exit.HOLDS,
+    ReplayResult.DEPARTED: Exit.NOT_CHECKED,
+    ReplayResult.DIFFERS: Exit.VIOLATED,
+    ReplayResult.FAILED: Exit.VIOLATED,
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    parser.add_argument("file", metavar="FILE", help="a trace of vsync simulate, or - for standard input")
-    parser.add_argument("--step", action="store_true", help="show each move and what it changes; Enter shows the next")
+    """Declare the arguments of the command."""
+    parser.add_argument("file", metavar="FILE", help="a trace of vsync simulate or scenario, or - for standard input")
+    parser.add_argument("--step", action="store_true", help="show each move and its events; Enter shows the next")
+    parser.add_argument("--actions", action="store_true", help="with --step: also show the protocol actions")
+    parser.add_argument(
+        "--variables", action="store_true", help="with --step: also show the actions and the variables that they change"
+    )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
-    told: list[dict[str, Any]] = []
-    moves, lines = 0, 0
-    last: Step | None = None
-    pace = _pace(arguments)
-    storyteller = Storyteller()
+    """Run the command."""
+    refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
+    formatter = StepFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
+    pager = _pager(arguments)
+    steps: list[dict[str, Any]] = []
     with open_trace(arguments.file) as reader:
         if reader.header.configuration.get(REAL_NODES):
-            return _on_nodes(reader, terminal, step=arguments.step)
-        for last in replay(reader):
-            moves, lines = moves + 1, lines + 1 + len(last.lines)
-            if arguments.step and terminal.json:
-                told.append(_step_as_json(last))
-            elif arguments.step:
-                story = storyteller.tell(last)
-                if next(pace):
-                    terminal.show(story)
-        truncated, name = reader.truncated, reader.name
-        other = "" if last is None or last.exact else of_other_protocols(reader.header)
-    assert last is not None, "a trace without moves has been refused"
-    fields = {
-        "file": name,
-        "moves": moves,
-        "lines": lines,
-        "truncated": truncated,
-        "difference": attrs.asdict(last.difference) if last.difference else None,
-        "failure": {"line": last.line, "sentence": last.error} if last.error else None,
-    }
-    terminal.show(
-        Text(f"{name}: not judged. {other}", style="yellow") if other else _sentence(last, name, moves, lines)
-    )
-    if truncated:
-        terminal.show(Text("The last line stops in its middle: replayed up to there.", style="yellow"))
+            from vsync.cli.dev.nodes import replay_nodes
+
+            return replay_nodes(reader, terminal, step=arguments.step)
+        replay = Replay(reader)
+        try:
+            for step in replay:
+                if arguments.step and terminal.json:
+                    steps.append(_step_as_json(step))
+                elif arguments.step and next(pager):
+                    terminal.show(formatter.step(step))
+        except NoMoves as error:
+            if arguments.step and not terminal.json and error.first:
+                for line in chain([error.first], reader.objects()):
+                    for text in formatter.lines([line]):
+                        if next(pager):
+                            terminal.show(text)
+            raise
+    terminal.show(*_summary(replay, reader))
     if not arguments.step and arguments.file != STANDARD_STREAM:
-        step = command("vsync", "replay", "--step", arguments.file)
-        terminal.show(Text(), suggested({step: "tells each move, and what it changes"}, terminal.columns))
-    if arguments.step and terminal.json:
-        fields["steps"] = told
-    verdict = Exit.HOLDS if last.exact else Exit.NOT_JUDGED if other else Exit.VIOLATED
-    return Outcome(exit=verdict, fields=fields)
+        stepping = command("vsync", "replay", "--step", arguments.file)
+        terminal.show(Text(), suggested({stepping: "shows each move and its events"}, terminal.columns))
+    fields = _as_json(replay, reader) | ({"steps": steps} if arguments.step and terminal.json else {})
+    return Outcome(exit=EXITS[replay.result()], fields=fields)
 
 
-def _sentence(last: Step, name: str, moves: int, lines: int) -> Text:
-    if last.error:
-        how = "and it differs from the record" if last.difference else "as in the record"
-        return Text(
-            f"{name}: the move at line {last.line} ({in_words(last.move)}) ends in an error, {how}: {last.error}",
-            style="bold red",
-        )
-    if last.difference:
-        where = f"after the move at line {last.line} ({in_words(last.move)})"
-        return Text(f"{name}: the replay differs {where}: {last.difference}", style="bold red")
-    return Text(f"{name}: {moves} moves made again, {lines} lines as recorded.", style="green")
+# -- The result -----------------------------------------------------------------------------------
 
 
-def _on_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outcome:
-    """Makes a run of whole nodes again from its seed. It has no moves; its steps are the faults and the nodes' logs."""
-    from vsync.dev.nodes.campaign import replay_nodes
-
-    recorded, difference = replay_nodes(reader)
-    if step:
-        terminal.show(*map(Text, recorded.timeline))
-    failure = "" if difference else recorded.run.failure
-    if difference:
-        terminal.show(Text(f"{reader.name}: the run differs in {difference}.", style="bold red"))
-    elif failure:
-        terminal.show(Text(f"{reader.name}: the same run again, and it fails: {failure}.", style="bold red"))
+def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
+    name, result = reader.name, replay.result()
+    if step := replay.failed:
+        how = "unlike in the trace" if step.difference else "as in the trace"
+        yield Text(f"{name}: {_the_move(step)} fails, {how}: {step.error}", style="bold red")
+    elif failure := _failure(replay):
+        yield Text(f"{name}: the replay fails: {failure['sentence']}", style="bold red")
+    elif result is ReplayResult.EXACT:
+        yield Text(f"{name}: {counted(replay.moves, 'move')} repeated, {replay.lines} lines as recorded.", "green")
+    elif result is ReplayResult.DIFFERS and (step := replay.first_different):
+        yield Text(f"{name}: the replay differs after {_the_move(step)}, at {step.difference}", style="bold red")
+    elif departure := replay.departure():
+        yield Text(f"{name}: the replay departs from the trace {_describe(departure)}.", style="yellow")
+        yield Text("This is not a fault: the replay is a different run, which violates no guarantee.")
     else:
-        terminal.show(Text(f"{reader.name}: the same run again, all {recorded.run.lines} lines.", style="green"))
-    fields = {
+        yield Text(f"{name}: every process observes the same events as recorded.", style="green")
+    if not replay.is_strict and result is not ReplayResult.EXACT:
+        yield from _other_version(replay, reader.header)
+    if reader.truncated:
+        yield Text("The last line of the trace is incomplete, so the replay stops before it.", style="yellow")
+
+
+def _other_version(replay: Replay, header: Header) -> Iterator[Text]:
+    version = (
+        f"vsync {getattr(header, 'release', None)}"
+        if getattr(header, "release", None)
+        else "an earlier version of vsync"
+    )
+    difference = replay.first_different and replay.first_different.difference
+    differs = f"; the lines first differ at line {difference.line}" if difference else ""
+    yield Text(f"The trace was recorded by {version}{differs}.")
+    made = f"{replay.moves - replay.skipped} of {counted(replay.moves, 'move')} were repeated"
+    step = replay.first_skipped
+    yield Text(f"{made}; the first skipped is {_the_move(step)}: {step.skipped}." if step else f"{made}.")
+
+
+def _the_move(step: Step) -> str:
+    return f"the move at line {step.line} ({describe_step(step)})"
+
+
+def _describe(departure: Difference) -> str:
+    recorded, replayed = (describe_event(each) if each else "" for each in (departure.expected, departure.came))
+    if not recorded:
+        return f"at line {departure.line}: {replayed}, which the trace does not have"
+    instead = f"in the replay {replayed}" if replayed else "not in the replay"
+    return f"at line {departure.line}: in the trace {recorded}, but {instead}"
+
+
+def _failure(replay: Replay) -> dict[str, Any] | None:
+    if replay.failed:
+        return {"line": replay.failed.line, "sentence": replay.failed.error}
+    if replay.result() is not ReplayResult.FAILED:
+        return None
+    violation = replay.check_result().violations[0]
+    return {"line": None, "sentence": f"{violation.guarantee} is violated: {violation.sentence}"}
+
+
+def _as_json(replay: Replay, reader: TraceReader) -> dict[str, Any]:
+    difference = replay.first_different and replay.first_different.difference
+    departure = replay.departure()
+    return {
         "file": reader.name,
-        "moves": 0,
-        "lines": recorded.run.lines - 1,
+        "result": str(replay.result()),
+        "release": getattr(reader.header, "release", None),
+        "moves": replay.moves,
+        "skipped": replay.skipped,
+        "lines": replay.lines,
         "truncated": reader.truncated,
         "difference": attrs.asdict(difference) if difference else None,
-        "failure": {"line": recorded.run.lines, "sentence": failure} if failure else None,
-        **({"steps": [], "timeline": list(recorded.timeline)} if step else {}),
+        "departure": attrs.asdict(departure) if departure else None,
+        "failure": _failure(replay),
     }
-    return Outcome(exit=Exit.VIOLATED if difference or failure else Exit.HOLDS, fields=fields)
 
 
-def _pace(arguments: argparse.Namespace) -> Iterator[bool]:
-    """Yields for each step whether it is to be shown, and asks in between where somebody can answer."""
-    interactive = arguments.file != "-" and sys.stdin.isatty() and sys.stdout.isatty() and not arguments.json
+def _step_as_json(step: Step) -> dict[str, Any]:
+    return {
+        "line": step.line,
+        "at_ms": step.at_ms,
+        "words": describe_step(step),
+        "move": {name: value for name, value in step.fields.items() if name not in ("at_ms", "clock_ms")},
+        "recorded": [fields for _, fields in step.recorded],
+        "lines": [fields for _, fields in step.lines],
+        "skipped": step.skipped or None,
+    }
+
+
+# -- Stepping -------------------------------------------------------------------------------------
+
+
+def _pager(arguments: argparse.Namespace) -> Iterator[bool]:
+    """Yield for each step whether to show it. On a terminal, ask the user between the steps."""
+    interactive = arguments.file != STANDARD_STREAM and sys.stdin.isatty() and sys.stdout.isatty()
     ahead = 0
     while True:
         yield True
@@ -150,13 +215,3 @@ def _ask() -> str:
         return input(PROMPT).strip().lower()
     except EOFError:
         return "q"
-
-
-def _step_as_json(step: Step) -> dict[str, Any]:
-    return {
-        "line": step.line,
-        "at_ms": step.at_ms,
-        "words": in_words(step.move),
-        "move": move_as_json(step.move),
-        "lines": [fields for _, fields in step.lines],
-    }

@@ -1,11 +1,46 @@
 """Old names of the simulator."""
 
+from functools import wraps
+from typing import Any
+
+from vsync.compat.values import ATTRS_FIELDS
+
 MODULES: dict[str, str] = {
-    "sim.outset": "sim.initial_world",
+    "cli.steps": "cli.replay_steps",
+    "cli.story": "cli.scenario_timeline",
     "sim.midst": "sim.crash_points",
+    "sim.outset": "sim.initial_world",
+    "sim.rest": "sim.quiescence",
+    "sim.seen": "sim.observations",
+    "sim.sentences": "sim.scenario_steps",
     "sim.storm": "sim.fault_phase",
 }
 
 NAMES: dict[str, dict[str, object]] = {
-    "sim.simulation": {"Outcome.judgement": "check_result"},
+    "sim.moves": {"Found": "Bootstrap", "StartFounder": "StartInitialSite"},
+    "sim.network": {"Datagram.__attrs_attrs__": ATTRS_FIELDS},
+    "sim.scenario": {"Numbered": "NumberedStep"},
+    "sim.simulation": {"Simulation.storm": "fault_phase"},
+    "sim.stage": {
+        "Performance": "ScenarioResult",
+        "ScenarioResult.judgement": "check_result",
+        "ScenarioRunner.judge": "checker",
+        "ScenarioRunner.seen": "observed",
+        "ScenarioRunner.vain": "unused_holds",
+        "Stage": "ScenarioRunner",
+        "Unmet.came": "reason",
+        "perform": "run_scenario",
+    },
+    "sim.world": {f"{name}.__attrs_attrs__": ATTRS_FIELDS for name in ("Sent", "BulkOpened", "TimerSet")},
 }
+
+
+def accept_old_keyword(cls: Any, old: str, new: str) -> None:
+    """Let the constructor of a class take an argument under its old name, too."""
+    init = cls.__init__
+
+    @wraps(init)
+    def __init__(self: object, *args: Any, **kwargs: Any) -> None:
+        init(self, *args, **{new if name == old else name: value for name, value in kwargs.items()})
+
+    cls.__init__ = __init__

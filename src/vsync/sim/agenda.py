@@ -1,12 +1,13 @@
 """The agenda: a queue of events in virtual time, which drives a world.
 
 The agenda makes each move, and schedules the consequences: packets arrive after a random latency, in the order of their
-channel; datagrams may be lost, duplicated, reordered or damaged; timers go off at a random time between their limits.
+channel; datagrams may be lost, duplicated, reordered or damaged; timers fire at a random time between their limits.
 
 A site can be paused or slow. Packets and timers for a paused site wait until it resumes, and its processes do nothing.
 A slow site takes them one at a time, at fixed intervals.
 
-See `vsync.sim.moves`.
+`FixedAgenda` draws nothing: it serves measurements and sample runs, which need constant latencies.
+
 Paper: Birman and Joseph 1987, section 2.1.
 """
 
@@ -22,11 +23,12 @@ from typing import Any, TypeVar
 
 from attrs import define, field
 
+from vsync.effects import SetTimer
 from vsync.sim import moves
 from vsync.sim.configuration import Configuration
 from vsync.sim.moves import Move
 from vsync.sim.network import Channel
-from vsync.sim.world import BulkOpened, News, Sent, TimerSet, World
+from vsync.sim.world import BulkOpened, Pending, Sent, TimerSet, World
 from vsync.site.linked_site import LINK
 from vsync.types import Address
 from vsync.wire.link_format import DATAGRAM_BYTES_MAX
@@ -49,7 +51,11 @@ class Backlog:
 class Agenda:
     """The scheduled events of a world.
 
-    Arguments: the world; the configuration of the network; the random generator; ``counts``, which counts the moves.
+    Args:
+        world: The world to drive.
+        configuration: The latency of the network, and the fault rates of its datagrams.
+        chance: The random generator.
+        counts: Counts the moves by name.
     """
 
     def __init__(self, world: World, configuration: Configuration, chance: Random, counts: Counter[str]) -> None:
@@ -59,8 +65,8 @@ class Agenda:
         self.counts = counts
         self.now_ms = 0
         self.entries: list[_Entry] = []
-        self.entered = 0
-        self.of_links = 0  # how many entries are datagrams or timers of links
+        self.sequence = 0
+        self.link_entries = 0  # how many entries are datagrams or timers of links
         self.arrival_ms: dict[Channel, int] = {}  # the arrival time of the last packet sent
         self.held_until_ms: dict[Channel, int] = {}  # no packet arrives before this time
         self.clogged: dict[Channel, int] = {}  # the additional latency
@@ -70,19 +76,19 @@ class Agenda:
     @property
     def is_done(self) -> bool:
         """Whether no events are left, except those of links, which never end."""
-        return len(self.entries) == self.of_links
+        return len(self.entries) == self.link_entries
 
     def processes(self) -> list[Address]:
-        """The processes whose sites are not paused."""
+        """Return the processes whose sites are not paused."""
         processes, paused = self.world.processes(), self.world.paused
         return [process for process in processes if process.at not in paused] if paused else processes
 
     def memberships(self) -> list[tuple[Address, Address]]:
-        """The memberships, as pairs of process and group, of processes whose sites are not paused."""
+        """Return the memberships, as pairs of process and group, of processes whose sites are not paused."""
         return [key for key in self.world.memberships() if key[0].at not in self.world.paused]
 
     def operational(self) -> list[Address]:
-        """The sites that are in a view and not paused."""
+        """Return the sites that are in a view and not paused."""
         sites, paused = self.world.operational(), self.world.paused
         return [site for site in sites if site not in paused] if paused else sites
 
@@ -93,15 +99,29 @@ class Agenda:
     def at(self, time_ms: int, what: Callable[[], None], *, site: Address | None = None, of_link: bool = False) -> None:
         """Schedule an event.
 
-        Arguments: the time; the function to call; the site that takes the event, later if it is paused or slow;
-        ``of_link``, whether the event is ignored by ``is_done``.
+        Args:
+            time_ms: When it happens.
+            what: The function to call.
+            site: The site that handles the event. The event is deferred while that site is paused or slow.
+            of_link: Whether ``is_done`` ignores the event.
         """
-        self._enter(time_ms, call, what, site, of_link)
+        self._push(time_ms, call, what, site, of_link)
 
-    def _enter(self, time_ms: int, what: Callable[[T], None], about: T, site: Address | None, of_link: bool) -> None:
-        self.entered += 1
-        self.of_links += of_link
-        heappush(self.entries, (time_ms, self.entered, what, about, site, of_link))
+    def _push(self, time_ms: int, what: Callable[[T], None], about: T, site: Address | None, of_link: bool) -> None:
+        self.sequence += 1
+        self.link_entries += of_link
+        heappush(self.entries, (time_ms, self.sequence, what, about, site, of_link))
+
+    # -- Random choices -------------------------------------------------------------------------
+
+    def _latency_ms(self) -> int:
+        return self._between(1, self.configuration.latency_ms_max)
+
+    def _timer_ms(self, timer: SetTimer) -> int:
+        return self._between(timer.min_ms, timer.max_ms)
+
+    def _bulk_breaks(self) -> bool:
+        return self.chance.random() < 0.5
 
     def _between(self, least: int, most: int) -> int:
         """Draw a number, as ``randint`` does, but without its checks: there is one for each packet and timer."""
@@ -112,17 +132,17 @@ class Agenda:
 
     # -- Paused and slow sites ------------------------------------------------------------------
 
-    def hold_up(self, site: Address, step_ms: int | None) -> None:
+    def throttle(self, site: Address, step_ms: int | None) -> None:
         """Make a site slow, so that it takes one event every ``step_ms``; or pause it, if that is None."""
         self.backlogs[site] = Backlog(step_ms)
 
-    def let_go(self, site: Address) -> None:
-        """Let a site take all waiting events, and work normally again."""
+    def unthrottle(self, site: Address) -> None:
+        """Let a site handle its backlog, and run at full speed again."""
         waiting = self.backlogs.pop(site).waiting
         while waiting:
             waiting.popleft()()
 
-    def _put_off(self, site: Address, what: Callable[[], None]) -> None:
+    def _defer(self, site: Address, what: Callable[[], None]) -> None:
         backlog = self.backlogs[site]
         backlog.waiting.append(what)
         if len(backlog.waiting) == 1:
@@ -142,16 +162,16 @@ class Agenda:
 
     # -- Moves and their consequences -----------------------------------------------------------
 
-    def go_on(self, until_ms: int) -> None:
+    def run_until(self, until_ms: int) -> None:
         """Carry out the events up to this time, in order."""
         entries = self.entries
         while entries and entries[0][0] <= until_ms:
             time_ms, _, what, about, site, of_link = heappop(entries)
             if time_ms > self.now_ms:
                 self.now_ms = time_ms
-            self.of_links -= of_link
+            self.link_entries -= of_link
             if self.backlogs and site is not None and site in self.backlogs:
-                self._put_off(site, partial(what, about))
+                self._defer(site, partial(what, about))
             else:
                 what(about)
             if self.watchers:
@@ -159,26 +179,35 @@ class Agenda:
                     watcher()
         self.now_ms = until_ms
 
+    def run_until_done(self) -> None:
+        """Carry out events until ``is_done``. With failure detectors that never happens."""
+        while not self.is_done:
+            self.run_until(self.entries[0][0])
+
+    go_on = run_until  # TEMPORARY
+    hold_up = throttle  # TEMPORARY
+    let_go = unthrottle  # TEMPORARY
+
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
         self.counts[COUNTED[type(move)]] += 1
-        if news := self.world.make(move, at_ms=self.now_ms):
-            self._schedule(news)
+        if pending := self.world.make(move, at_ms=self.now_ms):
+            self._schedule(pending)
 
-    def _schedule(self, all_news: list[News]) -> None:
+    def _schedule(self, consequences: list[Pending]) -> None:
         """Schedule the consequences of a move."""
-        for news in all_news:
-            if type(news) is Sent:
-                self.schedule_arrival(news.source, news.destination, news.datagram)
-            elif type(news) is TimerSet:
-                timer, owner = news.timer, news.owner
-                due_ms = self.now_ms + self._between(timer.min_ms, timer.max_ms)
-                self._enter(due_ms, self._fire, (owner, timer.timer), owner, timer.timer.startswith(LINK))
-            elif type(news) is BulkOpened:
-                self._schedule_blocks(news)
+        for pending in consequences:
+            if type(pending) is Sent:
+                self.schedule_arrival(pending.source, pending.destination, pending.datagram)
+            elif type(pending) is TimerSet:
+                timer, owner = pending.timer, pending.owner
+                due_ms = self.now_ms + self._timer_ms(timer)
+                self._push(due_ms, self._fire, (owner, timer.timer), owner, timer.timer.startswith(LINK))
+            elif type(pending) is BulkOpened:
+                self._schedule_blocks(pending)
 
     def hold(self, channel: Channel, delay_ms: int) -> None:
-        """Delay the packets under way in a channel, and those behind them."""
+        """Delay the packets in flight in a channel, and those behind them."""
         until_ms = max(self.arrival_ms.get(channel, 0), self.now_ms + delay_ms)
         self.arrival_ms[channel] = self.held_until_ms[channel] = until_ms
 
@@ -188,25 +217,21 @@ class Agenda:
         A datagram may overtake them; then it delays no others.
         """
         channel = source, destination
-        arrival_ms = self.now_ms + self._latency_ms(channel)
+        arrival_ms = self.now_ms + self._latency_ms() + (self.clogged.get(channel, 0) if self.clogged else 0)
         if datagram is None or not (percent := self.configuration.reordering) or self.chance.random() * 100 >= percent:
             if (earliest_ms := self.arrival_ms.get(channel, 0)) > arrival_ms:
                 arrival_ms = earliest_ms
             else:
                 self.arrival_ms[channel] = arrival_ms
-        self.entered += 1
+        self.sequence += 1
         if datagram is None:
-            heappush(self.entries, (arrival_ms, self.entered, self._arrive, channel, destination, False))
+            heappush(self.entries, (arrival_ms, self.sequence, self._arrive, channel, destination, False))
         else:
-            self.of_links += 1
-            heappush(self.entries, (arrival_ms, self.entered, self._datagram, datagram, destination, True))
-
-    def _latency_ms(self, channel: Channel) -> int:
-        latency_ms = self._between(1, self.configuration.latency_ms_max)
-        return latency_ms + self.clogged.get(channel, 0) if self.clogged else latency_ms
+            self.link_entries += 1
+            heappush(self.entries, (arrival_ms, self.sequence, self._datagram, datagram, destination, True))
 
     def _datagram(self, number: int) -> None:
-        """Let a datagram arrive, or lose, duplicate or damage it."""
+        """Let a datagram arrive, or lose, duplicate or corrupt it."""
         datagram = self.world.datagrams.in_flight.get(number)
         if datagram is None:
             return  # lost by a crash or a cut
@@ -229,7 +254,7 @@ class Agenda:
         if channel not in world.network.channels or (world.cut and channel in world.cut):
             return  # lost by a crash, or held back until the cut is healed
         if self.held_until_ms and self.held_until_ms.get(channel, 0) > self.now_ms + self.configuration.latency_ms_max:
-            self._enter(self.held_until_ms[channel], self._arrive, channel, channel[1], False)
+            self._push(self.held_until_ms[channel], self._arrive, channel, channel[1], False)
         else:
             self.make(_arrival(channel))
 
@@ -238,16 +263,12 @@ class Agenda:
         time_ms = self.now_ms
         arrive = partial(self._arrive_block, moves.ArriveBlock(process=opened.process, group=opened.group))
         for _ in range(opened.blocks):
-            time_ms += self._block_ms()
+            time_ms += self._latency_ms()
             self.at(time_ms, arrive, site=opened.process.at)
-        if self.chance.random() < 0.5:
+        if self._bulk_breaks():
             breaks = moves.BreakBulk(process=opened.process, group=opened.group, kept=self.chance.random() < 0.5)
             breaks_ms = self.chance.randint(self.now_ms, time_ms)
             self.at(breaks_ms, partial(self._arrive_block, breaks), site=opened.process.at)
-
-    def _block_ms(self) -> int:
-        """How long the next block of a state takes."""
-        return self.chance.randint(1, self.configuration.latency_ms_max)
 
     def _arrive_block(self, move: moves.ArriveBlock | moves.BreakBulk) -> None:
         if (move.process, move.group) in self.world.bulk:
@@ -256,6 +277,30 @@ class Agenda:
     def _fire(self, timer: tuple[Address, str]) -> None:
         if timer in self.world.timers:
             self.make(_firing(timer))
+
+
+class FixedAgenda(Agenda):
+    """An agenda without randomness: every packet takes the same time, and the only faults are the caller's moves.
+
+    Args:
+        world: The world to drive.
+        latency_ms: The latency of every packet, datagram and block of state.
+        late_timers: Whether timers fire at their latest time, instead of their earliest.
+    """
+
+    def __init__(self, world: World, *, latency_ms: int = 1, late_timers: bool = False) -> None:
+        network = Configuration(latency_ms_max=latency_ms, loss=0, duplication=0, reordering=0, corruption=0)
+        super().__init__(world, network, Random(0), Counter())
+        self.late_timers = late_timers
+
+    def _latency_ms(self) -> int:
+        return self.configuration.latency_ms_max
+
+    def _timer_ms(self, timer: SetTimer) -> int:
+        return timer.max_ms if self.late_timers else timer.min_ms
+
+    def _bulk_breaks(self) -> bool:
+        return False
 
 
 @lru_cache(maxsize=1 << 10)  # the same few moves are made again and again

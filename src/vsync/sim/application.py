@@ -4,7 +4,7 @@ The state of a member is the set of messages that it has delivered, including th
 it joined. The order of the messages does not matter. So if virtual synchrony holds and state transfers are correct, all
 members have the same state at the same view.
 
-For a transfer, the state is cut into blocks of different sizes. A trace contains a digest of it.
+For a transfer, the state is split into blocks of different sizes. A trace contains a digest of it.
 
 Spec: StateTransfer (``state``).
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
@@ -40,17 +40,17 @@ class State(Protocol):
         """Apply a message that the process delivers in the group."""
 
     def blocks(self) -> Blocks:
-        """The state, cut into blocks."""
+        """Return the state, split into blocks."""
 
     def digest(self) -> str:
-        """The digest of the state for the trace; equal states have equal digests."""
+        """Return the digest of the state for the trace; equal states have equal digests."""
 
 
 class Applications:
     """Makes the states of the processes. This class makes ``ReplicatedState`` objects; others may derive from it.
 
     ``state_bytes`` is the size of a block of zeros that is a part of each state, and makes it large. With
-    ``own_cuts``, the sizes of the blocks depend on the machine of the member.
+    ``own_cuts``, the sizes of the blocks depend on the site of the member.
     """
 
     def __init__(self, state_bytes: int = 0, *, own_cuts: bool = False) -> None:
@@ -91,7 +91,7 @@ class ReplicatedState:
         self.delivered.add(str(message.id))
 
     def blocks(self) -> Blocks:
-        """The state, cut into blocks."""
+        """Return the state, split into blocks."""
         left = sorted(self.delivered)
         blocks = []
         for size in cycle(self.sizes):
@@ -108,9 +108,9 @@ class ReplicatedState:
         try:
             text = "\n".join(block.decode("ascii") for block in blocks[: -1 if zeros else None] if block)
         except UnicodeDecodeError as error:
-            raise InputError(f"expected blocks of names of messages; {blocks!r} came") from error
+            raise InputError(f"the blocks of this state are not ASCII message names: {blocks!r}") from error
         return cls(text.split("\n") if text else (), origin, zeros)
 
     def digest(self) -> str:
-        """The digest of the state for the trace; equal sets of messages have equal digests."""
+        """Return the digest of the state for the trace; equal sets of messages have equal digests."""
         return hashlib.sha256("\n".join(sorted(self.delivered)).encode()).hexdigest()[:16]

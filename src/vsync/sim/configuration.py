@@ -20,12 +20,12 @@ Validator = Callable[[Any, Any, Any], None]
 
 
 def _between(least: int, most: int) -> Validator:
-    """Accept a whole number within these bounds. Only one that is refused goes through the validators of attrs."""
+    """Return a validator for integers in a range. Only invalid values reach the slower validators of attrs."""
     refuse: Validator = validators.and_(validators.instance_of(int), validators.ge(least), validators.le(most))
     return lambda of, field, value: None if type(value) is int and least <= value <= most else refuse(of, field, value)
 
 
-#: What a field accepts that counts something.
+#: The validator of a field that counts something.
 COUNT = _between(0, 1_000_000)
 _PERCENT = _between(0, 90)
 _SOME = _between(1, 1000)
@@ -33,28 +33,54 @@ _SOME = _between(1, 1000)
 
 @frozen(kw_only=True)
 class Configuration:
-    """The size of a simulated system, and how often each event and fault happens.
+    """The size of a simulated system, and how often each request and fault happens in the fault phase of a run.
 
-    Size: ``sites``; ``groups``; ``processes``, each a member of ``memberships`` groups from the beginning; ``clients``,
-    processes that are in no group.
+    Attributes:
+        sites: Sites in the first view.
+        processes: Processes that join groups at the start, spread over the sites.
+        clients: Processes that are in no group.
+        groups: Number of groups.
+        memberships: How many groups each process joins.
+        multicasts: Number of CBCASTs.
+        abcasts: Number of ABCASTs.
+        uniform: Number of uniform ABCASTs.
+        gbcasts: Number of GBCASTs.
+        configurations: How often a group is configured.
+        flushes: Calls of ``flush``.
+        process_crashes: How many processes crash.
+        site_crashes: How many sites crash.
+        wrong_suspicions: How often a running site is suspected.
+        joins: How often a new or running process joins a group later.
+        additions: How often a member adds another process to its group.
+        leaves: How often a process leaves a group.
+        kills: How often a group is killed.
+        recoveries: How often a crashed site restarts, or a new one starts.
+        delays: How often the packets in a channel are delayed.
+        storm_ms: Length of the fault phase, in virtual milliseconds.
+        latency_ms_max: Highest latency of a packet, in virtual milliseconds.
+        with_state: Percentage of joiners that ask for the group's state.
+        bulk_bytes_min: States of at least this size use a bulk channel.
+        migrations: How often a member moves to another site: a new process joins there, then the old one leaves.
+        detector: Whether sites detect failures by heartbeats. Otherwise the simulator decides who is suspected.
+        cuts: How often some sites are partitioned from others for a while.
+        isolations: How often one site is partitioned from all others for a while.
+        clogs: How often a channel is slow for a while.
+        pauses: How often a site is paused for a while.
+        overloads: How often a site is slow for a while.
+        flush_crashes: How many sites crash in the middle of a flush.
+        transfer_crashes: How many sites crash in the middle of a state transfer.
+        links: Whether packets travel over links, as datagrams.
+        loss: Percentage of datagrams that are lost.
+        duplication: Percentage of datagrams that are duplicated.
+        reordering: Percentage of datagrams that may overtake others.
+        corruption: Percentage of datagrams that are corrupted.
+        all_steps: Whether the steps of links and failure detectors are recorded, too. Traces get much longer.
+        burst_max: The most multicasts that a process makes in a row, which its site may batch.
+        wide_links: Whether links use large datagrams and fewer acknowledgements, as those of nodes do.
 
-    The following fields say how often something happens during the stormy phase, which lasts ``storm_ms`` of virtual
-    time:
-
-    - requests of processes: ``multicasts`` (CBCASTs), ``abcasts``, ``uniform`` (uniform ABCASTs), ``gbcasts``,
-      ``configurations``, ``flushes``, ``joins``, ``leaves``, ``kills``; ``additions`` (a member adds another process);
-      ``migrations`` (a member moves to another site: a new process joins there, then the old one leaves);
-    - crashes: ``process_crashes``, ``site_crashes``, ``flush_crashes`` (in the middle of a flush), ``transfer_crashes``
-      (in the middle of a state transfer); ``recoveries`` of sites;
-    - sites that work but seem to have failed: ``wrong_suspicions``, ``pauses``, ``overloads`` (a site is slow);
-    - the network: ``delays`` of packets, ``clogs`` (a channel is slow), ``cuts`` (some sites are cut off from others),
-      ``isolations`` (a site is cut off from all others).
-
-    ``with_state`` is the percentage of joiners that get the group's state. States of at least ``bulk_bytes_min`` bytes
-    go through a separate channel. With ``detector``, sites detect failures by heartbeats; otherwise the simulator does.
-    With ``links``, packets go over links and datagrams, and ``loss``, ``duplication``, ``reordering`` and
-    ``corruption`` are percentages of the datagrams. With ``all_steps``, the steps of links and failure detectors are
-    recorded, too, which makes traces much longer.
+    Raises:
+        TypeError: If a value has the wrong type.
+        ValueError: If a number is out of range.
     """
 
     sites: int = field(default=4, validator=_SOME)
@@ -96,19 +122,31 @@ class Configuration:
     reordering: int = field(default=10, validator=_PERCENT)
     corruption: int = field(default=1, validator=_PERCENT)
     all_steps: bool = field(default=False, validator=validators.instance_of(bool))
+    burst_max: int = field(default=4, validator=_SOME)
+    wide_links: bool = field(default=True, validator=validators.instance_of(bool))
 
     @classmethod
     def from_json(cls, given: dict[str, Any]) -> Configuration:
-        """Read what ``attrs.asdict`` gives.  Raises ``InputError`` if a field is unknown or out of range."""
+        """Make a configuration from a JSON object, such as the one in the header of a trace.
+
+        Args:
+            given: Values by field name. Missing fields get their defaults.
+
+        Returns:
+            The configuration.
+
+        Raises:
+            InputError: If a field is unknown, or its value is invalid.
+        """
         known = {each.name for each in attrs.fields(cls)}
         if unknown := sorted(set(given) - known):
-            raise InputError(f"a configuration has the fields {', '.join(sorted(known))}; {unknown} came")
+            raise InputError(f"unknown configuration field {unknown[0]!r}; the fields are {', '.join(sorted(known))}")
         try:
             return cls(**given)
         except (TypeError, ValueError) as error:
-            raise InputError(f"the configuration is not usable: {error.args[0]}") from error
+            raise InputError(f"invalid configuration: {error.args[0]}") from error
 
 
 def limits_of(configuration: Mapping[str, Any]) -> Limits:
-    """The limits of state transfers in a run with this configuration, which is given as in the header of a trace."""
+    """Return the limits of state transfers for a configuration, given as in the header of a trace."""
     return Limits(window=2, bulk_bytes_min=int(configuration.get("bulk_bytes_min", BULK_BYTES_MIN)))

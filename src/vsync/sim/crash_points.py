@@ -1,6 +1,6 @@
-"""Finds the unfinished operations of a site or process: crashes are most dangerous in the middle of them.
+"""Finds the operations that a site or process has in progress: a crash is most dangerous in the middle of one.
 
-Spec: Flush (a view is known and not installed), StateTransfer (a state is asked for and not complete).
+Spec: Flush (a view is known but not installed), StateTransfer (a state is requested but not complete).
 Paper: Birman and Joseph 1987, sections 3.2 and 4.
 """
 
@@ -20,18 +20,21 @@ JOINER: Final = "waiting for a state"
 """A member at the site waits for the state of a group."""
 
 
-def is_amid(site: Site, midsts: Collection[str], process: Address | None = None) -> bool:
-    """Whether one of these operations of a site, or of one of its processes, is unfinished."""
-    if FLUSH in midsts and process is None and 0 < site.multicasts.current < site.multicasts.known:
+def is_in_progress(site: Site, operations: Collection[str], process: Address | None = None) -> bool:
+    """Return whether a site, or the given process of it, has one of these operations in progress."""
+    if FLUSH in operations and process is None and 0 < site.multicasts.current < site.multicasts.known:
         return True
-    if DONOR in midsts or JOINER in midsts:
+    if DONOR in operations or JOINER in operations:
         for member in site.transfers.members.values():
-            is_so = (member.asked and DONOR in midsts) or (member.waits and JOINER in midsts)
-            if is_so and process in (None, member.who):
+            matches = (member.asked and DONOR in operations) or (member.waits and JOINER in operations)
+            if matches and process in (None, member.who):
                 return True
     return False
 
 
-def midst_of(site: Site, process: Address | None = None) -> list[str]:
-    """The unfinished operations of a site, or of one of its processes. A flush is an operation of the site only."""
-    return [what for what in (FLUSH, DONOR, JOINER) if is_amid(site, (what,), process)]
+def operations_in_progress(site: Site, process: Address | None = None) -> list[str]:
+    """Return the operations that a site, or one of its processes, has in progress. Only sites flush."""
+    return [operation for operation in (FLUSH, DONOR, JOINER) if is_in_progress(site, (operation,), process)]
+
+
+midst_of = operations_in_progress  # TEMPORARY

@@ -1,4 +1,4 @@
-"""The stormy phase of a simulation: requests of processes and faults, at random times.
+"""The fault phase of a simulation: requests of processes and faults, at random times.
 
 Processes multicast to groups and lists, call ``flush``, join, leave, and move to other sites. Crashed sites come back
 as new incarnations. The faults are in `vsync.sim.faults`.
@@ -10,7 +10,7 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 
 from vsync.sim import moves
@@ -22,12 +22,15 @@ from vsync.types import Address, Kind
 #: The credentials of all groups in the simulation.
 CREDENTIALS = "member"
 
+#: The share of the occasions to multicast on which a process may make several multicasts in a row.
+BURST_SHARE = 0.3
 
-class Storm:
-    """The stormy phase of a run.
+#: The share of the runs whose bursts mix the kinds of multicast. A site batches only those of one kind.
+MIXED_SHARE = 0.3
 
-    Arguments: the agenda, on which everything is scheduled; the faults.
-    """
+
+class FaultPhase:
+    """Schedules the requests of the processes, and the ``faults``, on the agenda of a run."""
 
     def __init__(self, agenda: Agenda, faults: Faults) -> None:
         self.agenda = agenda
@@ -39,12 +42,14 @@ class Storm:
         self.numbers: Counter[Address] = Counter()
         self.tickets = 0
         self.payloads = 0
-        self.moving: dict[tuple[Address, Address], Address] = {}  # by new process and group: the old one, which leaves
+        self.migrations: dict[
+            tuple[Address, Address], Address
+        ] = {}  # by new process and group: the old one, which leaves
 
-    def found(self) -> None:
-        """Start the sites and processes, and found the groups."""
+    def bootstrap(self) -> None:
+        """Start the sites and processes, and create the groups."""
         sites = tuple(self._next_site(number) for number in range(1, self.configuration.sites + 1))
-        self.agenda.make(moves.Found(sites=sites))
+        self.agenda.make(moves.Bootstrap(sites=sites))
         for number in range(self.configuration.processes + self.configuration.clients):
             process = self._next_process(sites[number % len(sites)])
             self.agenda.make(moves.StartProcess(process=process))
@@ -52,7 +57,7 @@ class Storm:
                 self._join_groups(process, self.configuration.memberships)
 
     def _join_groups(self, process: Address, how_many: int) -> None:
-        """Let a process join some of the groups, or found those that do not exist."""
+        """Let a process join some of the groups, or create those that do not exist."""
         names = [f"group {number}" for number in range(1, self.configuration.groups + 1)]
         for name in sorted(self.chance.sample(names, min(how_many, len(names)))):
             if process in self.agenda.processes():  # it may have crashed in between
@@ -64,17 +69,32 @@ class Storm:
 
     def plan(self) -> None:
         """Schedule all requests and faults of the phase at random times."""
-        for what, times in self._planned().items():
-            for _ in range(times):
-                self.agenda.at(self.chance.randint(1, self.configuration.storm_ms), what)
+        events: list[Callable[[], None]] = [partial(self._multicast, burst) for burst in self._bursts()]
+        events += [what for what, times in self._planned().items() for _ in range(times)]
+        for event in events:
+            self.agenda.at(self.chance.randint(1, self.configuration.storm_ms), event)
+
+    def _bursts(self) -> Iterator[list[str]]:
+        """Split the multicasts of the run into bursts, and yield the kinds of the multicasts in each."""
+        given = self.configuration
+        counts = {
+            "cbcast": given.multicasts,
+            "abcast": given.abcasts,
+            "uniform": given.uniform,
+            "gbcast": given.gbcasts,
+        }
+        kinds = [kind for kind, count in counts.items() for _ in range(count)]
+        if self.chance.random() < MIXED_SHARE:
+            self.chance.shuffle(kinds)
+        start = 0
+        while start < len(kinds):
+            size = self.chance.randint(1, given.burst_max) if self.chance.random() < BURST_SHARE else 1
+            yield kinds[start : start + size]
+            start += size
 
     def _planned(self) -> dict[Callable[[], None], int]:
-        """How often each request and fault happens."""
+        """Return how often each other request and each fault happens."""
         return {
-            partial(self._multicast, "cbcast"): self.configuration.multicasts,
-            partial(self._multicast, "abcast"): self.configuration.abcasts,
-            partial(self._multicast, "uniform"): self.configuration.uniform,
-            partial(self._multicast, "gbcast"): self.configuration.gbcasts,
             self._configure: self.configuration.configurations,
             self._flush: self.configuration.flushes,
             self.faults.crash_process: self.configuration.process_crashes,
@@ -92,19 +112,27 @@ class Storm:
             self.faults.clog: self.configuration.clogs,
             self.faults.pause: self.configuration.pauses,
             self.faults.overload: self.configuration.overloads,
-            partial(self.faults.crash_amid, FLUSH): self.configuration.flush_crashes,
-            partial(self.faults.crash_amid, DONOR, JOINER): self.configuration.transfer_crashes,
+            partial(self.faults.crash_during, FLUSH): self.configuration.flush_crashes,
+            partial(self.faults.crash_during, DONOR, JOINER): self.configuration.transfer_crashes,
         }
 
-    def _multicast(self, kind: str) -> None:
+    def _multicast(self, kinds: list[str]) -> None:
+        """Let a process make multicasts in a row, as on a node: all but the last one announce ``more``."""
         process = self.agenda.choose(self.agenda.processes())
         if process is None:
             return
         to = self._destinations(process)
-        believed = tuple((g, self.world.look_up(process, g)) for g in to if g.kind is Kind.GROUP)
-        self.payloads += 1
-        payload = f"m{self.payloads}"
-        self.agenda.make(moves.Multicast(process=process, to=to, payload=payload, kind=kind, cached=believed))
+        for number, kind in enumerate(kinds, start=1):
+            if number > 1 and process not in self.world.processes():
+                return  # it has crashed in the middle of the burst
+            if number > 1 and self.chance.random() < 0.2:
+                to = self._destinations(process)
+            cached = tuple((g, self.world.look_up(process, g)) for g in to if g.kind is Kind.GROUP)
+            self.payloads += 1
+            payload, more = f"m{self.payloads}", number < len(kinds)
+            self.agenda.make(
+                moves.Multicast(process=process, to=to, payload=payload, kind=kind, cached=cached, more=more)
+            )
 
     def _destinations(self, process: Address) -> tuple[Address, ...]:
         """Choose destinations: usually a group of the process, sometimes another group, or a mixed list."""
@@ -163,7 +191,8 @@ class Storm:
         if (moving := self.agenda.choose(sharing)) is None:
             return
         site = self.agenda.choose([site for site in self.agenda.operational() if site != moving[0].at])
-        if site is None or (group := self.world.sites[site].groups.directory.get(moving[1])) is None:
+        groups = self.world.sites[site].all_groups() if site else []
+        if site is None or (group := next((each for each in groups if each.address == moving[1]), None)) is None:
             return
         process = self._next_process(site)
         self.agenda.make(moves.StartProcess(process=process))
@@ -171,18 +200,18 @@ class Storm:
             process=process, name=group.name, credentials=CREDENTIALS, create=False, with_state=True
         )
         self.agenda.make(joins)
-        self.moving[process, group.address] = moving[0]
+        self.migrations[process, group.address] = moving[0]
 
-    def leave_behind(self) -> None:
-        """Let processes leave that have moved to another site."""
-        for (process, group), old in list(self.moving.items()):
+    def finish_migrations(self) -> None:
+        """Let each migrating member leave once its successor has joined."""
+        for (process, group), old in list(self.migrations.items()):
             if (process, group) in self.world.within and old.at not in self.world.paused:
-                del self.moving[process, group]
+                del self.migrations[process, group]
                 if (old, group) in self.world.within:
                     self.agenda.make(moves.LeaveGroup(process=old, group=group))
 
     def _recover(self) -> None:
-        """Start a crashed site again, or a new site if none has crashed."""
+        """Restart a crashed site, or a new site if none has crashed."""
         down = sorted(number for number in self.incarnations if all(site.site != number for site in self.world.sites))
         number = self.agenda.choose(down) or max(self.incarnations) + 1
         contacts = tuple(self.world.operational())

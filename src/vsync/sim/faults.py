@@ -1,6 +1,6 @@
-"""The faults of the stormy phase: one method for each kind, which chooses its victims at random.
+"""The faults of the fault phase: one method for each kind, which chooses its victims at random.
 
-Processes and sites crash; sites also crash in the middle of a step, a flush or a state transfer. Working sites are
+Processes and sites crash; sites also crash in the middle of a step, a flush or a state transfer. Running sites are
 suspected, paused or slow. Packets are delayed, channels are slow or cut, and sites are isolated or partitioned.
 ``end`` ends the faults that last.
 
@@ -17,11 +17,11 @@ from typing import Final
 from vsync.protocols.failure_detector import Pace
 from vsync.sim import moves
 from vsync.sim.agenda import Agenda
-from vsync.sim.crash_points import DONOR, FLUSH, JOINER, is_amid
+from vsync.sim.crash_points import DONOR, FLUSH, JOINER, is_in_progress
 from vsync.sim.network import Channel
 from vsync.types import Address
 
-#: For each fault, the counts of a run that belong to it.
+#: For each fault, the counts of a run that belong to it. The names are keys of the JSON output.
 FAULTS: Final[Mapping[str, tuple[str, ...]]] = {
     "process crashes": ("move crash_process",),
     "site crashes": ("move crash_site", "move crash_during"),
@@ -48,7 +48,7 @@ FAULTS: Final[Mapping[str, tuple[str, ...]]] = {
 
 
 def faults_of(counts: Mapping[str, int]) -> dict[str, int]:
-    """How often each fault happened in a run with these counts."""
+    """Return how often each fault happened in a run with these counts."""
     return {name: sum(counts.get(counted, 0) for counted in parts) for name, parts in FAULTS.items()}
 
 
@@ -62,21 +62,21 @@ class Faults:
         self.ended = False
 
     def end(self) -> None:
-        """Heal all channels, and let all sites work normally. Who was to crash in its next step crashes now.
+        """Heal all channels, and resume all sites. A site that was to crash in its next step crashes now.
 
-        Whatever crashes later does so between two steps.
+        Later crashes happen between two steps.
         """
         self.ended = True
         self._heal(sorted(self.world.cut))
         self.agenda.clogged.clear()
         self.agenda.watchers.clear()
         for site in sorted(self.agenda.backlogs):
-            self._go_on(site)
+            self._resume(site)
         for site in sorted(self.world.crash_after):
             self.agenda.make(moves.CrashSite(site=site))
 
     def _victims(self) -> list[Address]:
-        """The sites that may fail."""
+        """Return the sites that may fail."""
         return sorted(self.world.sites)
 
     # -- Crashes --------------------------------------------------------------------------------
@@ -91,19 +91,19 @@ class Faults:
         if site := self.agenda.choose(self._victims()):
             self._crash(site)
 
-    def crash_amid(self, *midsts: str) -> None:
+    def crash_during(self, *operations: str) -> None:
         """Wait until a site is in the middle of one of these operations, and crash it a few steps later."""
         steps = self.chance.randint(1, 12)
 
-        def strike() -> None:
+        def watch() -> None:
             nonlocal steps
-            amid = [site for site in self._victims() if is_amid(self.world.sites[site], midsts)]
-            steps -= bool(amid)
-            if amid and not steps:
-                self.agenda.watchers.remove(strike)
-                self._crash(self.chance.choice(amid))
+            busy = [site for site in self._victims() if is_in_progress(self.world.sites[site], operations)]
+            steps -= bool(busy)
+            if busy and not steps:
+                self.agenda.watchers.remove(watch)
+                self._crash(self.chance.choice(busy))
 
-        self.agenda.watchers.append(strike)
+        self.agenda.watchers.append(watch)
 
     def _crash(self, site: Address) -> None:
         if self.chance.random() < 0.5 and not self.ended:
@@ -119,9 +119,9 @@ class Faults:
     # -- Sites that seem to have failed ---------------------------------------------------------
 
     def suspect_wrongly(self) -> None:
-        """Let a site suspect another one that works; sometimes it withdraws the suspicion."""
+        """Let a site suspect another running one; sometimes it withdraws the suspicion."""
         site = self.agenda.choose(self.agenda.operational())
-        view = self.world.sites[site].views.view if site else None
+        view = self.world.sites[site].agreed_view() if site else None
         if site is None or view is None:
             return
         if suspected := self.agenda.choose([other for other in view.sites if other != site]):
@@ -133,15 +133,15 @@ class Faults:
 
     def trust(self, site: Address, suspected: Address) -> None:
         """Let a site withdraw a suspicion, if it has it."""
-        if site in self.world.sites and suspected in self.world.sites[site].views.suspects:
+        if site in self.world.sites and suspected in self.world.sites[site].suspects():
             self.agenda.make(moves.Trust(site=site, suspected=suspected))
 
     def pause(self) -> None:
         """Pause a site for a while; the others may exclude it in the meantime."""
-        if site := self._free_site():
+        if site := self._unthrottled_site():
             self.agenda.make(moves.Pause(site=site))
-            self.agenda.hold_up(site, None)
-            self.agenda.at(self.agenda.now_ms + self.chance.randint(50, 2000), partial(self._go_on, site))
+            self.agenda.throttle(site, None)
+            self.agenda.at(self.agenda.now_ms + self.chance.randint(50, 2000), partial(self._resume, site))
 
     def overload(self) -> None:
         """Make a site slow for a while: at most so slow that it just cannot keep up.
@@ -149,30 +149,30 @@ class Faults:
         This limit follows from the events that always come: the heartbeats of the other sites and, over links, the
         acknowledgements of its own heartbeats.
         """
-        if site := self._free_site():
+        if site := self._unthrottled_site():
             others = max(1, len(self.world.sites) - 1) * (2 if self.world.links else 1)
             step_ms = self.chance.randint(1, max(1, 5 * Pace().period_ms // (4 * others)))
             lasts_ms = self.chance.randint(200, 5000)
             self.agenda.make(moves.Overload(site=site, step_ms=step_ms, lasts_ms=lasts_ms))
-            self.agenda.hold_up(site, step_ms)
-            self.agenda.at(self.agenda.now_ms + lasts_ms, partial(self._go_on, site))
+            self.agenda.throttle(site, step_ms)
+            self.agenda.at(self.agenda.now_ms + lasts_ms, partial(self._resume, site))
 
-    def _free_site(self) -> Address | None:
+    def _unthrottled_site(self) -> Address | None:
         return self.agenda.choose([site for site in self._victims() if site not in self.agenda.backlogs])
 
-    def _go_on(self, site: Address) -> None:
+    def _resume(self, site: Address) -> None:
         if site in self.world.paused:
-            views = [self.world.sites[other].views.current for other in self.agenda.operational()]
-            latest = max(views, key=lambda view: view.id, default=None)
+            views = [self.world.sites[other].agreed_view() for other in self.agenda.operational()]
+            latest = max(filter(None, views), key=lambda view: view.id, default=None)
             self.agenda.counts["excluded in a pause"] += latest is not None and site not in latest.sites
             self.agenda.make(moves.Resume(site=site))
         if site in self.agenda.backlogs:
-            self.agenda.let_go(site)
+            self.agenda.unthrottle(site)
 
     # -- Links ----------------------------------------------------------------------------------
 
     def delay(self) -> None:
-        """Delay the packets under way from one site to another."""
+        """Delay the packets in flight from one site to another."""
         datagrams = self.world.datagrams.in_flight.values()
         busy = sorted({(datagram.source, datagram.destination) for datagram in datagrams})
         if channel := self.agenda.choose(self.world.network.arriving() or busy):
@@ -198,26 +198,26 @@ class Faults:
         self.agenda.clogged.pop(channel, None)
 
     def cut(self) -> None:
-        """Cut two sites off from each other for a while, or partition all sites; sometimes in one direction only."""
+        """Cut the link between two sites for a while, or partition all sites; sometimes one way only."""
         sites = sorted(self.world.sites)
         if len(sites) < 2:
             return
         self.chance.shuffle(sites)
         if self.chance.random() < 0.5:
-            self._cut_off(sites[:1], sites[1:2], "link")
+            self._partition(sites[:1], sites[1:2], "link")
         else:
             middle = self.chance.randint(1, len(sites) - 1)
-            self._cut_off(sites[:middle], sites[middle:], "halves")
+            self._partition(sites[:middle], sites[middle:], "halves")
 
     def isolate(self) -> None:
-        """Cut a site off from all others for a while; sometimes in one direction only."""
+        """Partition one site from all others for a while; sometimes one way only."""
         sites = sorted(self.world.sites)
         if len(sites) > 1:
             one = [self.chance.choice(sites)]
             others = [site for site in sites if site not in one]
-            self._cut_off(*(one, others) if self.chance.random() < 0.5 else (others, one), "site")
+            self._partition(*(one, others) if self.chance.random() < 0.5 else (others, one), "site")
 
-    def _cut_off(self, one: list[Address], other: list[Address], what: str) -> None:
+    def _partition(self, one: list[Address], other: list[Address], what: str) -> None:
         channels = [(source, destination) for source in sorted(one) for destination in sorted(other)]
         both = self.chance.random() < 0.7
         if both:
@@ -229,7 +229,7 @@ class Faults:
         self.agenda.at(self.agenda.now_ms + self._cut_ms(), partial(self._heal, channels))
 
     def _cut_ms(self) -> int:
-        """How long the next cut lasts."""
+        """Return how long the next cut lasts."""
         return self.chance.randint(200, 2000)
 
     def _heal(self, channels: list[Channel]) -> None:

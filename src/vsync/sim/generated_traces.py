@@ -10,7 +10,6 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-import subprocess
 import sys
 from pathlib import Path
 from typing import Final
@@ -64,6 +63,8 @@ def _read_manifest(path: Path) -> tuple[str, list[str]]:
 
 def _generate() -> list[str]:
     """Write the traces, and return their paths inside `traces/`."""
+    import subprocess  # a browser has none, and imports this package
+
     search_path = os.pathsep.join(filter(None, [str(PACKAGE.parent), os.environ.get("PYTHONPATH")]))
     done = subprocess.run(
         [sys.executable, "-P", "-m", "vsync", "dev", "recorded", "--write", "--json"],

@@ -7,16 +7,12 @@ steps; the comparison ignores them.
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
 from collections.abc import Iterable
 from pathlib import Path
 
+from vsync.sim.comparison import EventComparison
 from vsync.sim.world import Line
 from vsync.traces.format import open_trace
-from vsync.traces.writer import encoded
-
-SHOWN_MAX = 200
-"""How many characters of an event a message shows."""
 
 
 def golden_path(scenario_file: Path) -> Path:
@@ -35,22 +31,12 @@ def golden_difference(golden: Path, lines: Iterable[Line]) -> str:
     Raises:
         InputError: If the golden trace cannot be read.
     """
-    actual: defaultdict[str, deque[Line]] = defaultdict(deque)
-    for event in service_events(lines):
-        actual[event["process"]].append(event)
+    comparison = EventComparison()
     with open_trace(golden) as reader:
-        for number, expected in reader.objects():
-            if "event" not in expected:
-                continue
-            process = str(expected.get("process"))
-            found = actual[process].popleft() if actual[process] else None
-            if found is None or encoded(found) != encoded(expected):
-                instead = _shown(found) if found else f"no further event of {process}"
-                return f"line {number} of {golden.name} is {_shown(expected)}, but the run has {instead}"
-    extra = next((events[0] for events in actual.values() if events), None)
-    return f"the run has an event that {golden.name} lacks: {_shown(extra)}" if extra else ""
-
-
-def _shown(event: Line) -> str:
-    text = encoded(event).decode().strip()
-    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
+        for number, fields in reader.objects():
+            comparison.add_expected(number, fields)
+        end = reader.lines + 1
+    for fields in lines:
+        comparison.add_actual(end, fields)
+    difference = comparison.first_difference()
+    return f"the run differs from {golden.name} at {difference}" if difference else ""

@@ -1,7 +1,4 @@
-"""The world at the outset of a run, as its configuration says. A replay begins with the same world.
-
-Paper: Birman and Joseph 1987, section 2.1.
-"""
+"""Builds the world in which a run starts, from its configuration. A replay starts in the same world."""
 
 from __future__ import annotations
 
@@ -17,9 +14,10 @@ from vsync.sim.world import Line, World
 def world_of(
     configuration: Mapping[str, Any], *, recording: bool = True, on_line: Callable[[Line], None] | None = None
 ) -> World:
-    """The world of a run with this configuration, which is given as in the header of a trace; it has no sites yet.
+    """Return an empty world for a configuration, given as in the header of a trace.
 
-    The other arguments are those of ``World``.
+    A missing key has the meaning that it had before it was introduced, so old headers keep theirs. The other arguments
+    are those of ``World``.
     """
     return World(
         recording=recording,
@@ -27,9 +25,10 @@ def world_of(
         on_line=on_line,
         pace=Pace() if configuration.get("detector") else None,
         links=bool(configuration.get("links")),
+        wide_links=bool(configuration.get("wide_links")),
         limits=limits_of(configuration),
         applications=Applications(
             state_bytes=int(configuration.get("state_bytes", 0)), own_cuts=bool(configuration.get("own_cuts"))
         ),
-        goes_on=bool(configuration.get("nodes")),
+        records_errors=bool(configuration.get("nodes")),  # `simulate --nodes` of version 0.1.0
     )

@@ -15,21 +15,26 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from vsync.compat import keep_old_names
 from vsync.errors import InputError, VsyncError
 from vsync.symbol_table import SymbolTable
 from vsync.types import Address
 
 
+class ImpossibleMove(InputError):
+    """A move cannot be made in the present state of the world, for instance because its site has crashed."""
+
+
 @frozen(kw_only=True)
-class Found:
+class Bootstrap:
     """The system starts with these sites."""
 
     sites: tuple[Address, ...]
 
 
 @frozen(kw_only=True)
-class StartFounder:
-    """One of the sites with which the system starts begins to run; the others may do so earlier or later."""
+class StartInitialSite:
+    """One of the sites of the first view starts; the others may start earlier or later."""
 
     site: Address
     sites: tuple[Address, ...]
@@ -45,7 +50,7 @@ class Arrive:
 
 @frozen(kw_only=True)
 class Delay:
-    """The packets under way from one site to another are delayed by this time."""
+    """The packets in flight from one site to another are delayed by this time."""
 
     source: Address
     destination: Address
@@ -54,7 +59,7 @@ class Delay:
 
 @frozen(kw_only=True)
 class ArriveBlock:
-    """The next block of a group's state arrives at a joiner, through its separate channel."""
+    """The next block of a group's state arrives at a joiner, through its bulk channel."""
 
     process: Address
     group: Address
@@ -62,7 +67,7 @@ class ArriveBlock:
 
 @frozen(kw_only=True)
 class BreakBulk:
-    """The separate channel to a joiner breaks; the joiner keeps the received blocks, or loses them."""
+    """The bulk channel to a joiner breaks; the joiner keeps the received blocks, or loses them."""
 
     process: Address
     group: Address
@@ -98,7 +103,7 @@ class DuplicateDatagram:
 
 @frozen(kw_only=True)
 class DamageDatagram:
-    """The datagram with this number is cut to some bytes, and one bit of these is flipped."""
+    """The datagram with this number is truncated to ``left`` bytes, and one of its bits is flipped."""
 
     source: Address
     destination: Address
@@ -158,7 +163,7 @@ class Overload:
 
 @frozen(kw_only=True)
 class Fire:
-    """A timer of a site goes off."""
+    """A timer of a site fires."""
 
     owner: Address
     timer: str
@@ -181,7 +186,7 @@ class StartSite:
 
 @frozen(kw_only=True)
 class CreateGroup:
-    """A process founds a group with this name."""
+    """A process creates a group with this name."""
 
     process: Address
     name: str
@@ -190,7 +195,7 @@ class CreateGroup:
 
 @frozen(kw_only=True)
 class JoinGroup:
-    """A process asks to join the group with this name; with ``create``, it founds the group if there is none."""
+    """A process asks to join the group with this name; with ``create``, it creates the group if there is none."""
 
     process: Address
     name: str
@@ -238,7 +243,8 @@ class ConfigureGroup:
 class Multicast:
     """A process multicasts a message or text to groups and processes.
 
-    ``cached`` has the numbers of the group views that it knows, which may be stale.
+    ``cached`` has the numbers of the group views that it knows, which may be stale. ``more`` announces that its
+    next move is another multicast, so that the site can batch them; nodes do that for consecutive calls.
     """
 
     process: Address
@@ -246,6 +252,7 @@ class Multicast:
     payload: str | SymbolTable
     kind: str = "cbcast"
     cached: tuple[tuple[Address, int], ...] = ()
+    more: bool = False
 
 
 @frozen(kw_only=True)
@@ -309,15 +316,15 @@ class Trust:
 
 
 Move = (
-    Found | StartFounder | Arrive | Delay | ArriveBlock | BreakBulk | ArriveDatagram | LoseDatagram | DuplicateDatagram
-    | DamageDatagram | Cut | Heal | Clog | Pause | Resume | Overload | Fire | StartProcess | StartSite
-    | CreateGroup | JoinGroup | AddMember | LeaveGroup | KillGroup | ConfigureGroup | Multicast | CallFlush
-    | CallWrongly | CrashProcess | CrashSite | CrashDuring | Suspect | Trust
+    Bootstrap | StartInitialSite | Arrive | Delay | ArriveBlock | BreakBulk | ArriveDatagram | LoseDatagram
+    | DuplicateDatagram | DamageDatagram | Cut | Heal | Clog | Pause | Resume | Overload | Fire
+    | StartProcess | StartSite | CreateGroup | JoinGroup | AddMember | LeaveGroup | KillGroup | ConfigureGroup
+    | Multicast | CallFlush | CallWrongly | CrashProcess | CrashSite | CrashDuring | Suspect | Trust
 )  # fmt: skip
 
 MOVES: dict[str, type[Any]] = {
-    "found": Found, "start_founder": StartFounder, "arrive": Arrive, "delay": Delay, "arrive_block": ArriveBlock,
-    "break_bulk": BreakBulk,
+    "found": Bootstrap, "start_founder": StartInitialSite, "arrive": Arrive, "delay": Delay,
+    "arrive_block": ArriveBlock, "break_bulk": BreakBulk,
     "arrive_datagram": ArriveDatagram, "lose_datagram": LoseDatagram, "duplicate_datagram": DuplicateDatagram,
     "damage_datagram": DamageDatagram, "cut": Cut, "heal": Heal, "clog": Clog, "pause": Pause, "resume": Resume,
     "overload": Overload, "fire": Fire, "start_process": StartProcess,
@@ -328,12 +335,13 @@ MOVES: dict[str, type[Any]] = {
     "crash_process": CrashProcess, "crash_site": CrashSite, "crash_during": CrashDuring,
     "suspect": Suspect, "trust": Trust,
 }  # fmt: skip
+Found = Bootstrap  # TEMPORARY
 _DIGEST = "digest "
 _NAMES = {kind: name for name, kind in MOVES.items()}
 
 
 def acting_site(move: Move) -> Address | None:
-    """The site that acts in a move, itself or through a process; None if no existing site does."""
+    """Return the site that acts in a move, itself or through a process; None if no existing site does."""
     if type(move) is ArriveDatagram or type(move) is Arrive:
         return move.destination
     if type(move) is Fire:
@@ -345,22 +353,24 @@ def acting_site(move: Move) -> Address | None:
 
 
 def move_name(move: Move) -> str:
-    """The name of a kind of move in a trace."""
+    """Return the name that a trace uses for this kind of move."""
     return _NAMES[type(move)]
 
 
 def move_as_json(move: Move) -> dict[str, Any]:
-    """The move as it appears in a trace: ``{"move": name, field: value, ...}``."""
+    """Return the move as it appears in a trace: ``{"move": name, field: value, ...}``."""
     fields = {name: _plain(value) for name, value in attrs.asdict(move, recurse=False).items()}
     if isinstance(move, CreateGroup | JoinGroup):
-        fields["credentials"] = concealed(move)
+        fields["credentials"] = credentials_digest(move)
+    elif isinstance(move, Multicast) and not move.more:
+        del fields["more"]
     return {"move": move_name(move)} | fields
 
 
-def concealed(move: CreateGroup | JoinGroup) -> str:
-    """What stands for the credentials in a trace, and is used in their place, so that the trace can be replayed.
+def credentials_digest(move: CreateGroup | JoinGroup) -> str:
+    """Return the digest that replaces the credentials, both in the trace and in the call, so that a replay matches.
 
-    Credentials are shown to nobody. This is a digest of them with the name of the group; of a digest, it is the same.
+    A trace must not reveal credentials. The digest covers the name of the group, too; a digest is returned unchanged.
     """
     if not move.credentials or move.credentials.startswith(_DIGEST):
         return move.credentials
@@ -368,15 +378,20 @@ def concealed(move: CreateGroup | JoinGroup) -> str:
 
 
 def move_from_json(line: dict[str, Any]) -> Move:
-    """Read a move from a line of a trace.  Raises ``InputError`` if it is no valid move."""
+    """Read a move from a line of a trace.
+
+    Raises:
+        InputError: If the move is unknown, or a field is missing or invalid.
+    """
     kind = MOVES.get(str(line.get("move")))
     if kind is None:
-        raise InputError(f"a move is one of {', '.join(MOVES)}; {line.get('move')!r} came")
+        raise InputError(f"unknown move {line.get('move')!r}; the moves are {', '.join(MOVES)}")
+    given = {"more": False} | line
     try:
-        fields = {field.name: _READ[field.name](line[field.name]) for field in attrs.fields(kind)}
+        fields = {field.name: _READ[field.name](given[field.name]) for field in attrs.fields(kind)}
     except (KeyError, TypeError, ValueError, VsyncError) as error:
         names = ", ".join(field.name for field in attrs.fields(kind))
-        raise InputError(f"the move {line['move']} has the fields {names}; {line} came") from error
+        raise InputError(f"the move {line['move']} has a missing or invalid field; its fields are {names}") from error
     move: Move = kind(**fields)
     return move
 
@@ -405,8 +420,10 @@ _READ: dict[str, Any] = (
     dict.fromkeys(("sites", "contacts", "to"), _addresses)
     | dict.fromkeys(("source", "destination", "owner", "process", "site", "suspected", "group", "other"), Address.parse)
     | dict.fromkeys(("delay_ms", "lasts_ms", "step_ms", "ticket", "effects", "datagram", "left", "bit"), int)
-    | dict.fromkeys(("create", "with_state", "kept"), bool)
+    | dict.fromkeys(("create", "with_state", "kept", "more"), bool)
     | dict.fromkeys(("timer", "name", "credentials", "key", "value", "kind", "call"), str)
     | {"payload": _payload}
     | dict.fromkeys(("lost", "cached"), _pairs)
 )
+
+keep_old_names(__name__)

@@ -1,6 +1,6 @@
 """The networks between sites: a reliable FIFO channel for each ordered pair of sites, or datagrams.
 
-When a site crashes, its last packets may be lost, and all packets under way to it are lost. Datagrams have numbers, by
+When a site crashes, its last packets may be lost, and all packets in flight to it are lost. Datagrams have numbers, by
 which the environment names the one that arrives or is lost. The networks choose nothing themselves.
 
 Spec: Network, with the guarantees "fifo" and "lossy".
@@ -15,14 +15,16 @@ from collections.abc import Callable
 from msgspec import Struct
 from msgspec.structs import replace
 
+from vsync.compat import keep_old_names
 from vsync.messages import Payload
+from vsync.sim.moves import ImpossibleMove
 from vsync.types import Address
 
 Channel = tuple[Address, Address]
 
 
 class Network:
-    """The packets under way, by channel (source, destination)."""
+    """The packets in flight, by channel (source, destination)."""
 
     def __init__(self) -> None:
         self.channels: dict[Channel, deque[Payload]] = {}
@@ -34,23 +36,24 @@ class Network:
         packets.append(payload)
 
     def arriving(self) -> list[Channel]:
-        """The channels with packets under way, sorted."""
+        """Return the channels with packets in flight, sorted."""
         return sorted(channel for channel, packets in self.channels.items() if packets)
 
     def take(self, source: Address, destination: Address) -> Payload:
         """Remove the next packet of a channel and return it.  Spec: Network!Take."""
-        packets = self.channels[source, destination]
+        if (packets := self.channels.get((source, destination))) is None:
+            raise ImpossibleMove(f"no packet is in flight from {source} to {destination}")
         packet = packets.popleft()
         if not packets:
             del self.channels[source, destination]
         return packet
 
     def waiting(self, source: Address, destination: Address) -> int:
-        """The number of packets under way in a channel."""
+        """Return the number of packets in flight in a channel."""
         return len(self.channels.get((source, destination), ()))
 
     def deafen(self, site: Address) -> None:
-        """Lose what is under way to a crashed site.  Spec: Network!Deafened."""
+        """Lose what is in flight to a crashed site.  Spec: Network!Deafened."""
         for channel in [channel for channel in self.channels if channel[1] == site]:
             del self.channels[channel]
 
@@ -64,7 +67,7 @@ class Network:
 
 
 class Datagram(Struct, frozen=True, kw_only=True, gc=False):
-    """A datagram that is under way."""
+    """A datagram that is in flight."""
 
     source: Address
     destination: Address
@@ -72,7 +75,7 @@ class Datagram(Struct, frozen=True, kw_only=True, gc=False):
 
 
 class DatagramNetwork:
-    """The datagrams under way, by their numbers, which count from 1."""
+    """The datagrams in flight, by their numbers, which count from 1."""
 
     def __init__(self) -> None:
         self.in_flight: dict[int, Datagram] = {}
@@ -86,16 +89,18 @@ class DatagramNetwork:
 
     def take(self, number: int) -> Datagram:
         """Remove the datagram with this number and return it.  Spec: Network!Take."""
-        return self.in_flight.pop(number)
+        datagram = self._find(number)
+        del self.in_flight[number]
+        return datagram
 
     def duplicate(self, number: int) -> int:
         """Duplicate a datagram and return the number of the copy.  Spec: Network!Faulty."""
-        datagram = self.in_flight[number]
+        datagram = self._find(number)
         return self.send(datagram.source, datagram.destination, datagram.data)
 
     def damage(self, number: int, left: int, bit: int) -> None:
-        """Cut a datagram to this many bytes, and flip one bit of them."""
-        datagram = self.in_flight[number]
+        """Truncate a datagram to this many bytes, and flip one of its bits."""
+        datagram = self._find(number)
         data = bytearray(datagram.data[:left])
         if data:
             place, bit = divmod(bit % (8 * len(data)), 8)
@@ -103,13 +108,21 @@ class DatagramNetwork:
         self.in_flight[number] = replace(datagram, data=bytes(data))
 
     def deafen(self, site: Address) -> None:
-        """Lose what is under way to a crashed site.  Spec: Network!Deafened."""
+        """Lose what is in flight to a crashed site.  Spec: Network!Deafened."""
         self._lose(lambda datagram: datagram.destination == site)
 
     def cut(self, source: Address, destination: Address) -> None:
-        """Lose the datagrams under way from one site to another."""
+        """Lose the datagrams in flight from one site to another."""
         self._lose(lambda datagram: (datagram.source, datagram.destination) == (source, destination))
+
+    def _find(self, number: int) -> Datagram:
+        if (datagram := self.in_flight.get(number)) is None:
+            raise ImpossibleMove(f"datagram {number} is not in flight")
+        return datagram
 
     def _lose(self, is_lost: Callable[[Datagram], bool]) -> None:
         for number in [number for number, datagram in self.in_flight.items() if is_lost(datagram)]:
             del self.in_flight[number]
+
+
+keep_old_names(__name__)

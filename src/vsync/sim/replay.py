@@ -1,99 +1,237 @@
-"""Replay: makes the moves of a recorded run again, and compares the new trace with the recorded one.
+"""Replay: makes the moves of a recorded run again, and compares the result with the trace.
 
-The world uses neither a clock nor random numbers, so the same moves give the same lines, byte for byte in canonical
-form. The first line that differs ends the replay.
+A world uses neither a clock nor random numbers. So if this version of vsync recorded the trace, the same moves must
+give the same lines, and the first line that differs ends the replay.
 
-If the last line of the trace is incomplete, the replay stops there, and further lines of the world are no difference.
+Another version may have taken other protocol steps and sent other packets, which is no fault. Its trace is read to the
+end. Moves that no longer apply, such as the arrival of a packet that is no longer sent, are skipped. The replay is then
+a valid run of its own, so it must keep the guarantees. It *departs* from the trace at the first service event that a
+process does not observe again, in the same order.
 
-See `vsync.sim.moves`. Paper: 2.4.
+If the last line of the trace is incomplete, the replay stops before it, and further lines are not a difference.
 """
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterator
-from typing import Any
 
+import attrs
 from attrs import frozen
 
-from vsync.errors import InputError, VsyncError
+from vsync import __version__
+from vsync.check.live import LiveChecker
+from vsync.check.results import CheckResult
+from vsync.errors import InputError, LocalProtocolError, VsyncError
+from vsync.sim import moves
+from vsync.sim.comparison import Difference as Difference
+from vsync.sim.comparison import EventComparison, NumberedLine, first_difference
 from vsync.sim.initial_world import world_of
-from vsync.sim.moves import Move, move_as_json, move_from_json
+from vsync.sim.moves import ImpossibleMove, Move, move_as_json, move_from_json
 from vsync.sim.world import Line
-from vsync.traces.format import TraceReader
-from vsync.traces.writer import encoded
+from vsync.traces.format import PROMISED, PROTOCOLS, Header, TraceReader
 
-Numbered = tuple[int, Line]
+_ON_DATAGRAMS = (moves.ArriveDatagram, moves.LoseDatagram, moves.DuplicateDatagram, moves.DamageDatagram)
 
 
-@frozen(kw_only=True)
-class Difference:
-    """The first difference between a trace and its replay.
+class NoMoves(InputError):
+    """A trace has no moves, so its run cannot be made again. ``first`` is the line that has been read already."""
 
-    ``expected`` is the recorded content of ``line``, and ``came`` that of the replay; None means that there is no line.
-    """
+    def __init__(self, name: str, first: NumberedLine | None) -> None:
+        super().__init__(
+            f"{name} has no moves, so its run cannot be repeated. Record one with `vsync simulate` without "
+            "--service-only, or with `vsync scenario -o DIR`"
+        )
+        self.first = first
 
-    line: int
-    expected: Line | None
-    came: Line | None
 
-    def __str__(self) -> str:
-        return f"line {self.line}: expected {_shown(self.expected)}, but came {_shown(self.came)}"
+class ReplayResult(enum.StrEnum):
+    """How a replay compares with its trace."""
+
+    EXACT = "exact"
+    """Every line is the same."""
+    EQUIVALENT = "equivalent"
+    """Another version recorded the trace. Protocol steps differ, but every process observes the same events."""
+    DEPARTED = "departed"
+    """Another version recorded the trace, and some process observes other events. No guarantee is violated."""
+    DIFFERS = "differs"
+    """This version recorded the trace, and a line differs: the code or the trace has been changed."""
+    FAILED = "failed"
+    """A move raised an exception, or the replay of another version's trace violates a guarantee."""
 
 
 @frozen(kw_only=True)
 class Step:
-    """One replayed move.
+    """One move of a trace, and what happened when it was made again.
 
-    ``line`` is its line in the trace; ``at_ms`` its virtual time, if recorded; ``lines`` are the lines that the move
-    produced; ``error`` describes the exception that it raised, if any.
+    Attributes:
+        line: The number of the move's line in the trace.
+        fields: That line.
+        move: The move, or None if another version recorded it in a form that this one cannot read.
+        recorded: The lines that follow the move in the trace.
+        lines: The lines that the move produced in the replay.
+        difference: The first line in which these two differ.
+        skipped: Why the move was not made, if it was not.
+        error: The exception that the move raised, if any.
     """
 
     line: int
-    move: Move
-    at_ms: int | None
-    lines: tuple[Numbered, ...]
-    difference: Difference | None
-    error: str
+    fields: Line
+    move: Move | None
+    recorded: tuple[NumberedLine, ...]
+    lines: tuple[NumberedLine, ...] = ()
+    difference: Difference | None = None
+    skipped: str = ""
+    error: str = ""
+
+    @property
+    def at_ms(self) -> int | None:
+        """The virtual time of the move, if it is recorded."""
+        at_ms = self.fields.get("at_ms")
+        return at_ms if isinstance(at_ms, int) else None
 
     @property
     def exact(self) -> bool:
-        """Whether the replay of this move is the same as the record."""
-        return self.difference is None and not self.error
+        """Whether the move was made, and had exactly the recorded consequences."""
+        return self.difference is None and not self.error and not self.skipped
+
+
+def is_from_this_version(header: Header) -> bool:
+    """Return whether this version of vsync recorded a trace, so that its replay has to be exact."""
+    return getattr(header, "release", __version__) == __version__ and header.protocols == PROTOCOLS
+
+
+class Replay:
+    """The replay of one trace. Iterate over it once for its steps; the attributes describe the steps so far.
+
+    Args:
+        reader: The open trace.
+
+    Attributes:
+        is_strict: Whether this version of vsync recorded the trace.
+        moves: How many moves were read.
+        lines: How many lines the replay has produced, including its moves.
+        skipped: How many moves were skipped.
+        first_skipped: The first step that was skipped.
+        first_different: The first step whose lines differ from the trace.
+        failed: The step that raised an exception.
+
+    Raises:
+        NoMoves: During the iteration, if the trace does not start with a move.
+        InputError: During the iteration, if a line is invalid.
+    """
+
+    def __init__(self, reader: TraceReader) -> None:
+        self.is_strict = is_from_this_version(reader.header)
+        self.moves = self.lines = self.skipped = 0
+        self.first_skipped: Step | None = None
+        self.first_different: Step | None = None
+        self.failed: Step | None = None
+        self._reader = reader
+        self._produced: list[Line] = []
+        self._world = world_of(reader.header.configuration, on_line=self._produced.append)
+        self._events = EventComparison()
+        self._checker = LiveChecker(Header(promises=PROMISED), name=f"the replay of {reader.name}")
+
+    def __iter__(self) -> Iterator[Step]:
+        for recorded, is_last in _split_by_move(self._reader):
+            step = self._step(recorded, is_cut_short=is_last and self._reader.truncated)
+            self.moves += 1
+            self.skipped += bool(step.skipped)
+            self.first_skipped = self.first_skipped or (step if step.skipped else None)
+            self.first_different = self.first_different or (step if step.difference else None)
+            self.failed = self.failed or (step if step.error else None)
+            yield step
+            if self.is_strict and not step.exact:
+                return
+
+    def departure(self) -> Difference | None:
+        """Return the first service event that differs, in the finished replay of another version's trace."""
+        return self._events.first_difference(may_be_incomplete=self._reader.truncated)
+
+    def check_result(self) -> CheckResult:
+        """Return the verdicts on the guarantees, for the finished replay of another version's trace."""
+        return self._checker.result()
+
+    def result(self) -> ReplayResult:
+        """Return how the finished replay compares with the trace."""
+        if self.failed or (not self.is_strict and self.check_result().violations):
+            return ReplayResult.FAILED
+        if not self.first_different and not self.skipped:
+            return ReplayResult.EXACT
+        if self.is_strict:
+            return ReplayResult.DIFFERS
+        return ReplayResult.DEPARTED if self.departure() else ReplayResult.EQUIVALENT
+
+    def _step(self, recorded: list[NumberedLine], *, is_cut_short: bool) -> Step:
+        line, fields = recorded[0]
+        self._produced.clear()
+        move, skipped, error = None, "", ""
+        try:
+            move = move_from_json(fields)
+        except InputError as problem:
+            if self.is_strict:
+                raise InputError(f"{self._reader.name}: line {line}: {problem}") from problem
+            skipped = "this version has no such move"
+        if self.failed:
+            skipped = "the replay has failed"
+        elif move is not None:
+            skipped, error = self._make(move, fields)
+        self.lines += len(self._produced)
+        if not self.is_strict:
+            self._observe(recorded)
+        return Step(
+            line=line,
+            fields=fields,
+            move=move,
+            recorded=tuple(recorded[1:]),
+            lines=tuple(enumerate(self._produced[1:], start=line + 1)),
+            difference=None if skipped else first_difference(recorded, self._produced, may_be_incomplete=is_cut_short),
+            skipped=skipped,
+            error=error,
+        )
+
+    def _make(self, move: Move, fields: Line) -> tuple[str, str]:
+        """Make a move. Return why it was skipped, and what it raised; both are empty if it succeeded."""
+        notes = {name: fields[name] for name in fields.keys() - move_as_json(move).keys()}
+        try:
+            self._world.make(move if self.is_strict else self._renumbered(move), **notes)
+        except MemoryError:
+            raise
+        except Exception as raised:  # a failed assertion belongs to the result
+            if not self.is_strict and isinstance(raised, ImpossibleMove | LocalProtocolError):
+                self._produced.clear()
+                return str(raised), ""
+            return "", describe_error(raised)
+        return "", ""
+
+    def _renumbered(self, move: Move) -> Move:
+        """Apply a move to the oldest datagram of its channel, if its number now belongs to none in that channel."""
+        if not isinstance(move, _ON_DATAGRAMS):
+            return move
+        channel = move.source, move.destination
+        in_flight = self._world.datagrams.in_flight
+        if (datagram := in_flight.get(move.datagram)) and (datagram.source, datagram.destination) == channel:
+            return move
+        for number, datagram in in_flight.items():
+            if (datagram.source, datagram.destination) == channel:
+                return attrs.evolve(move, datagram=number)
+        raise ImpossibleMove(f"no datagram is in flight from {move.source} to {move.destination}")
+
+    def _observe(self, recorded: list[NumberedLine]) -> None:
+        for number, fields in recorded:
+            self._events.add_expected(number, fields)
+        for fields in self._produced:
+            self._events.add_actual(recorded[0][0], fields)
+            self._checker.observe(fields)
 
 
 def replay(reader: TraceReader) -> Iterator[Step]:
-    """Replays a trace, and yields each move, until the end or the first difference.
-
-    Raises ``InputError`` if the trace has no moves, or a line is not valid.
-    """
-    came: list[Line] = []
-    world = world_of(reader.header.configuration, on_line=came.append)
-    for recorded, last in _by_move(reader):
-        line, fields = recorded[0]
-        move = _move(reader, line, fields)
-        notes = {name: value for name, value in fields.items() if name not in move_as_json(move)}
-        came.clear()
-        error = ""
-        try:
-            world.make(move, **notes)
-        except Exception as raised:  # a failed assertion, or a move that cannot be made: both belong to the result
-            error = in_words(raised)
-        difference = _difference(recorded, came, cut_off=last and reader.truncated)
-        at_ms = notes.get("at_ms")
-        step = Step(
-            line=line,
-            move=move,
-            at_ms=at_ms if isinstance(at_ms, int) else None,
-            lines=tuple((line + index, each) for index, each in enumerate(came) if index),
-            difference=difference,
-            error=error,
-        )
-        yield step
-        if not step.exact:
-            return
+    """Replay a trace, and yield its steps. `Replay` has the details, and also gives the result."""
+    return iter(Replay(reader))
 
 
-def in_words(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     """Describe an exception in one line: its class, its message, and where it was raised."""
     if isinstance(error, VsyncError):
         return str(error)
@@ -105,9 +243,12 @@ def in_words(error: Exception) -> str:
     return f"{type(error).__name__}{f' ({error})' if str(error) else ''}{where}"
 
 
-def _by_move(reader: TraceReader) -> Iterator[tuple[list[Numbered], bool]]:
+in_words = describe_error  # TEMPORARY
+
+
+def _split_by_move(reader: TraceReader) -> Iterator[tuple[list[NumberedLine], bool]]:
     """Yield each move with the lines up to the next move, and whether it is the last one."""
-    recorded: list[Numbered] = []
+    recorded: list[NumberedLine] = []
     for line, fields in reader.objects():
         if "move" in fields:
             if recorded:
@@ -116,38 +257,7 @@ def _by_move(reader: TraceReader) -> Iterator[tuple[list[Numbered], bool]]:
         elif recorded:
             recorded.append((line, fields))
         else:
-            raise InputError(
-                f"{reader.name}: line {line}: expected a move of the environment, but came {_shown(fields)}: "
-                "only a trace with moves can be replayed; record one with vsync simulate, "
-                "without --service-only"
-            )
+            raise NoMoves(reader.name, (line, fields))
     if not recorded:
-        raise InputError(
-            f"{reader.name}: expected moves of the environment, but the trace has no lines after its header: "
-            "record one with vsync simulate"
-        )
+        raise NoMoves(reader.name, None)
     yield recorded, True
-
-
-def _move(reader: TraceReader, line: int, fields: dict[str, Any]) -> Move:
-    try:
-        return move_from_json(fields)
-    except InputError as error:
-        raise InputError(f"{reader.name}: line {line}: {error}; record the trace again") from error
-
-
-def _difference(recorded: list[Numbered], came: list[Line], *, cut_off: bool) -> Difference | None:
-    """The first recorded line that differs from the replay, or None if all are the same."""
-    for (line, expected), produced in zip(recorded, came, strict=False):
-        if encoded(expected) != encoded(produced):
-            return Difference(line=line, expected=expected, came=produced)
-    if len(came) < len(recorded):
-        line, expected = recorded[len(came)]
-        return Difference(line=line, expected=expected, came=None)
-    if len(came) > len(recorded) and not cut_off:
-        return Difference(line=recorded[-1][0] + 1, expected=None, came=came[len(recorded)])
-    return None
-
-
-def _shown(fields: Line | None) -> str:
-    return "nothing" if fields is None else encoded(fields).decode().rstrip("\n")

@@ -1,14 +1,11 @@
-"""Reads scenarios: stories for people that the simulator can play.
+"""Parses scenarios: scripted runs in plain English, in which crashes and arrivals have an exact order.
 
-A scenario is a text file: a title, some sentences with a ``Source:``, a line ``---``, and then one step a line. Each
-step must match one of the forms in the tables ``STEPS`` and ``FACTS``. `vsync.sim.sentences` explains their meaning,
-and `vsync.sim.stage` plays them.
+A scenario is a text file: a title, a description with a ``Source:``, a line ``---``, and then one step a line. Each
+step must match one of the forms in the tables ``STEPS`` and ``FACTS``. `vsync.sim.scenario_steps` explains their
+meaning, and `vsync.sim.stage` runs them.
 
 In a form, ``{name}`` stands for a word or a list of words (``1.1, 2.1 and 3.1``), ``[...]`` is optional, and ``(s)``
 and ``are`` agree with their subject.
-
-Spec: the environment's actions, as for `vsync.sim.moves`.
-Paper: Birman and Joseph 1987, sections 2.1 and 2.4.
 """
 
 from __future__ import annotations
@@ -21,10 +18,11 @@ from typing import Any, Final, get_args
 
 from attrs import frozen
 
+from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.locate import remedy_for, traces_directory
 from vsync.messages import FlushPacket, Heartbeat, Packet, SiteMessage, TransferPacket, Unheard
-from vsync.sim.sentences import (
+from vsync.sim.scenario_steps import (
     EVERYTHING,
     Add,
     ArriveAt,
@@ -39,14 +37,16 @@ from vsync.sim.sentences import (
     CrashSite,
     Create,
     Delivers,
+    EndOfSetup,
     Expect,
     Fact,
+    FireTimer,
     FlushReturns,
     Gone,
-    GoOff,
     HasLeft,
     HasState,
     Hold,
+    InFlight,
     InOneOrder,
     Installs,
     InView,
@@ -63,20 +63,22 @@ from vsync.sim.sentences import (
     Start,
     StartSite,
     Step,
-    StoryBegins,
     Suspect,
     Takes,
     Trust,
-    UnderWay,
 )
 from vsync.traces.saved import MARK, opened
 from vsync.types import Address
 
 SUFFIX: Final = ".story"
 
+#: The packets whose names in scenario files differ from those of their classes. Files may use either.
+PACKET_WORDS: Final = {"ViewProposal": "Propounded"}
+
 #: The kinds of packets that a step may name.
 KINDS: Final = frozenset(
-    kind.__name__ for kind in (*get_args(SiteMessage | Packet | TransferPacket | FlushPacket), Heartbeat, Unheard)
+    PACKET_WORDS.get(kind.__name__, kind.__name__)
+    for kind in (*get_args(SiteMessage | Packet | TransferPacket | FlushPacket), Heartbeat, Unheard)
 )
 PRIMITIVES: Final = {"CBCAST": "cbcast", "ABCAST": "abcast", "uniform ABCAST": "uniform", "GBCAST": "gbcast"}
 
@@ -102,9 +104,9 @@ STEPS: Final[Mapping[str, type[Any]]] = {
     "{kind} from {site} arrives at {sites}": ArriveAt,
     "hold {kind} from {sources} [to {sites}]": Hold,
     "release": Release,
-    "the timer {timer} of {site} goes off": GoOff,
+    "the timer {timer} of {site} goes off": FireTimer,
     "run [with {timers:timers}] [until {fact}]": Run,
-    "the story begins": StoryBegins,
+    "the story begins": EndOfSetup,
     "expect [{manner:not|never}] {fact}": Expect,
 }
 FACTS: Final[Mapping[str, type[Any]]] = {
@@ -126,7 +128,7 @@ FACTS: Final[Mapping[str, type[Any]]] = {
     "{message} comes to {site} before {item}": ComesBefore,
     "{who} take(s) {action}": Takes,
     "{source} sends {kind} [to {site}]": Sends,
-    "{kind} is under way from {source} to {site}": UnderWay,
+    "{kind} is under way from {source} to {site}": InFlight,
 }
 
 _AND = r"(?:, and |, | and )"
@@ -162,7 +164,7 @@ _LISTS = {"sites", "sources", "processes", "who", "members"}
 
 
 def _pattern(form: str) -> re.Pattern[str]:
-    """The regular expression that matches a form."""
+    """Return the regular expression that matches a form."""
     pieces = re.split(r"\{(\w+)(?::([^}]*))?\}", form)
     out = ""
     for index in range(0, len(pieces), 3):
@@ -178,11 +180,11 @@ def _pattern(form: str) -> re.Pattern[str]:
 _STEP_PATTERNS = {form: _pattern(form) for form in STEPS}
 _FACT_PATTERNS = {form: _pattern(form) for form in FACTS}
 
-# -- Reading ------------------------------------------------------------------------------------------
+# -- Parsing ------------------------------------------------------------------------------------------
 
 
 @frozen(kw_only=True)
-class Numbered:
+class NumberedStep:
     """A step with its line number and its text."""
 
     line: int
@@ -197,7 +199,7 @@ class Scenario:
     title: str
     prose: str
     source: str
-    steps: tuple[Numbered, ...]
+    steps: tuple[NumberedStep, ...]
 
     @property
     def expectations(self) -> int:
@@ -213,33 +215,51 @@ def bundled_scenarios() -> dict[str, Path]:
 
 
 def read_scenario(path: Path) -> Scenario:
-    """Read a scenario from a file.  Raises ``InputError`` with the line number if it is not valid."""
+    """Read a scenario from a file.
+
+    Args:
+        path: The file, in UTF-8.
+
+    Returns:
+        The scenario.
+
+    Raises:
+        InputError: If the file cannot be read or parsed.
+    """
     try:
         with opened(path) as file:
             text = file.read().removeprefix(MARK).decode("utf-8")
     except FileNotFoundError as error:
-        raise InputError(f"{path}: expected a scenario, but there is no such file: {remedy_for(path)}") from error
+        raise InputError(f"{path}: no such file; {remedy_for(path)}") from error
     except (OSError, UnicodeDecodeError) as error:
         reason = error.strerror if isinstance(error, OSError) else "it is not UTF-8"
-        raise InputError(f"{path}: expected a scenario, but: {reason}: correct the name or the file") from error
+        raise InputError(f"{path}: cannot read the scenario: {reason}") from error
     return parse_scenario(text, str(path))
 
 
 def parse_scenario(text: str, name: str) -> Scenario:
-    """Read a scenario from text; error messages call it ``name``.
+    """Parse a scenario.
 
-    Raises ``InputError`` if a part is missing, or a step matches none of the forms.
+    Args:
+        text: The content of a scenario file.
+        name: What error messages call it.
+
+    Returns:
+        The scenario.
+
+    Raises:
+        InputError: If a part is missing, or a step matches none of the forms.
     """
     lines = [line.rstrip() for line in text.splitlines()]
     if "---" not in lines:
-        raise InputError(f"{name}: expected a line --- between the prose and the steps, but there is none: add it")
+        raise InputError(f"{name}: the line --- is missing. Add it between the description and the steps")
     rule = lines.index("---")
     head = [line.strip() for line in lines[:rule] if line.strip()]
     source = next((index for index, line in enumerate(head) if line.startswith("Source: ")), None)
     if source is None or source < 2:
         raise InputError(
-            f"{name}: expected, above the line ---, a title, sentences that say what happens and what must be seen, "
-            f"and a line that begins with 'Source: '; came {len(head)} lines: add what is missing"
+            f"{name}: the header of the scenario is incomplete. Above the line ---, write a title, a description, "
+            "and a line that starts with 'Source: '"
         )
     return Scenario(
         title=head[0],
@@ -249,8 +269,8 @@ def parse_scenario(text: str, name: str) -> Scenario:
     )
 
 
-def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[Numbered]:
-    said: dict[str, int] = {}
+def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]:
+    multicast_at: dict[str, int] = {}
     for number, line in enumerate(lines[rule + 1 :], start=rule + 2):
         words = " ".join(line.partition("#")[0].split())
         if not words:
@@ -260,15 +280,15 @@ def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[Numbered]:
         except InputError as error:
             raise InputError(f"{name}: line {number}: {error}") from error
         if isinstance(step, Multicast):
-            if step.message in said:
+            if step.message in multicast_at:
                 raise InputError(
-                    f"{name}: line {number}: expected a message that is new, but {step.message} is multicast in "
-                    f"line {said[step.message]}: give each message a name of its own"
+                    f"{name}: line {number}: message {step.message} is already multicast in "
+                    f"line {multicast_at[step.message]}. Give each message its own name"
                 )
-            said[step.message] = number
-        yield Numbered(line=number, text=words, step=step)
-    if not said and rule + 1 >= len(lines):
-        raise InputError(f"{name}: expected steps below the line ---, but there are none: write some")
+            multicast_at[step.message] = number
+        yield NumberedStep(line=number, text=words, step=step)
+    if not multicast_at and rule + 1 >= len(lines):
+        raise InputError(f"{name}: the scenario has no steps. Write them below the line ---")
 
 
 def _step(words: str) -> Step:
@@ -282,24 +302,24 @@ def _fact(words: str) -> Fact:
 
 
 def _sentence(words: str, patterns: Mapping[str, re.Pattern[str]], forms: Mapping[str, type[Any]]) -> Any:
-    """Read a sentence.  Raises ``InputError`` with similar forms if it matches none."""
+    """Parse a step or a fact. Raises ``InputError`` with similar forms if it matches none."""
     for form, pattern in patterns.items():
         if (found := pattern.fullmatch(words)) is not None:
             given = {field: _value(field, text) for field, text in found.groupdict().items() if text}
             return forms[form](**given)
     near = difflib.get_close_matches(_bare(words), [_bare(form) for form in forms], n=3, cutoff=0.3)
-    meant = [form for form in forms if _bare(form) in near] or list(forms)
-    raise InputError(f"expected a sentence of a known form, came {words!r}; did you mean: {'; or: '.join(meant)}?")
+    similar = [form for form in forms if _bare(form) in near] or list(forms)
+    raise InputError(f"cannot parse {words!r}. Did you mean: {'; or: '.join(similar)}?")
 
 
 def _bare(words: str) -> str:
-    """The words of a sentence or form without placeholders, brackets and addresses."""
+    """Return the words of a sentence or form without placeholders, brackets and addresses."""
     plain = re.sub(r"\{[^}]*\}|\[|\]|\((?:s|es)\)|\d+(?:\.\d+)+", "", words)
     return " ".join(plain.replace(" are ", " is ").split())
 
 
 def _value(field: str, text: str) -> Any:
-    """The value of a word or a list of words.  Raises ``InputError`` if it has none."""
+    """Return the value of a placeholder. Raises ``InputError`` if the text is invalid."""
     if field in _LISTS:
         return tuple(Address.parse(word) for word in re.split(_AND, text))
     match field:
@@ -311,8 +331,13 @@ def _value(field: str, text: str) -> Any:
             return int(text)
         case "fact":
             return _fact(text)
+        case "kind" if text in PACKET_WORDS:
+            return PACKET_WORDS[text]
         case "kind" if text not in KINDS and text != EVERYTHING:
             near = difflib.get_close_matches(text, KINDS, n=1) or sorted(KINDS)
-            raise InputError(f"expected a kind of packet, or everything; came {text}: did you mean {', '.join(near)}?")
+            raise InputError(f"unknown kind of packet {text!r}. Did you mean {', '.join(near)}?")
         case _:
             return text
+
+
+keep_old_names(__name__)

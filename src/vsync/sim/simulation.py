@@ -1,7 +1,7 @@
 """A simulation: one run of a system in a random environment and in virtual time.
 
-In the *stormy phase*, processes multicast, join and leave, and all kinds of faults happen (`vsync.sim.faults`). In the
-*calm phase*, cuts are healed, crashed sites are suspected and working sites are trusted, until the system has settled.
+In the *fault phase*, processes multicast, join and leave, and all kinds of faults happen (`vsync.sim.faults`). In the
+*calm phase*, cuts are healed, crashed sites are suspected and running sites are trusted, until the system has settled.
 With links, datagrams are lost in both phases.
 
 One random generator, seeded with the run's seed, chooses the moves. The world itself is deterministic, so the moves in
@@ -21,10 +21,10 @@ import attrs
 from attrs import frozen
 
 from vsync.compat import keep_old_names
-from vsync.sim import moves, rest
+from vsync.sim import moves, quiescence
 from vsync.sim.agenda import Agenda
 from vsync.sim.configuration import Configuration
-from vsync.sim.fault_phase import Storm
+from vsync.sim.fault_phase import FaultPhase
 from vsync.sim.faults import Faults
 from vsync.sim.initial_world import world_of
 from vsync.sim.world import Line
@@ -33,12 +33,14 @@ from vsync.types import Address
 
 @frozen(kw_only=True)
 class Outcome:
-    """The end of a run.
+    """How a run ended.
 
-    ``settled``: the surviving sites are in one view, and everything is delivered.
-    ``blocked``: the majority of the last view is lost, so the system must wait.
-    ``unsettled``: the reason, if it is neither settled nor blocked.
-    ``counts``: the numbers of moves and events by name.
+    Attributes:
+        blocked: Whether the majority of the last view is lost, so that the remaining sites must wait.
+        settled: Whether the surviving sites are in one view, and everything is delivered.
+        unsettled: The reason if the run is neither settled nor blocked, which is a liveness failure; else empty.
+        counts: The numbers of moves, events and actions by name, such as ``"event deliver"``.
+        virtual_ms: The length of the run in virtual time.
     """
 
     blocked: bool
@@ -49,12 +51,16 @@ class Outcome:
 
 
 class Simulation:
-    """One seeded run.
+    """One seeded run of the protocols. In one version of vsync, the same arguments give the same run.
 
-    Arguments: the configuration; the seed; ``recording`` and ``on_line`` as for ``World``.
+    Args:
+        configuration: The size of the system, its requests and its faults.
+        seed: The seed of the random generator.
+        recording: Whether the trace includes moves and protocol actions, besides service events.
+        on_line: Called with each line of the trace, as a JSON object.
     """
 
-    #: The interval of failure detection, and the greatest length of the calm phase.
+    #: The interval of failure detection, and the maximum length of the calm phase.
     DETECT_MS = 100
     CALM_MS_MAX = 20_000
     CALM_MS_MAX_WITH_LINKS = 300_000
@@ -72,41 +78,48 @@ class Simulation:
         self.world = world_of(attrs.asdict(configuration), recording=recording, on_line=self._count(on_line))
         self.agenda = Agenda(self.world, configuration, Random(seed), self.counts)
         self.faults = Faults(self.agenda)
-        self.storm = Storm(self.agenda, self.faults)
+        self.fault_phase = FaultPhase(self.agenda, self.faults)
         self.detections: set[tuple[Address, Address]] = set()  # scheduled changes of suspicions
 
     def run(self) -> Outcome:
-        """Make the run, and return how it ended."""
-        self.storm.found()
-        self.storm.plan()
-        storm_ends = self.configuration.storm_ms
-        ends = storm_ends + (self.CALM_MS_MAX_WITH_LINKS if self.configuration.links else self.CALM_MS_MAX)
+        """Run the fault phase, and then the calm phase until the system has settled.
+
+        Returns:
+            How the run ended.
+
+        Raises:
+            AssertionError: If an assertion of a protocol fails, or there are two primary components.
+        """
+        self.fault_phase.bootstrap()
+        self.fault_phase.plan()
+        faults_end_ms = self.configuration.storm_ms
+        ends = faults_end_ms + (self.CALM_MS_MAX_WITH_LINKS if self.configuration.links else self.CALM_MS_MAX)
         while self.agenda.now_ms < ends:
-            calm = self.agenda.now_ms >= storm_ends
+            calm = self.agenda.now_ms >= faults_end_ms
             if calm:
                 self.faults.end()
             if self.configuration.detector:
-                if calm and rest.all_detected(self.world):
+                if calm and quiescence.is_quiescent_with_detectors(self.world):
                     break
             else:
                 self._detect(calm)
-                if calm and self._at_rest():
+                if calm and self._is_quiescent():
                     break
-            self.agenda.go_on(until_ms=self.agenda.now_ms + self.DETECT_MS)
-            self.storm.leave_behind()
+            self.agenda.run_until(until_ms=self.agenda.now_ms + self.DETECT_MS)
+            self.fault_phase.finish_migrations()
         return self._outcome()
 
     def _detect(self, calm: bool) -> None:
-        """Let sites suspect crashed sites after a short time, and in the calm phase trust working ones."""
+        """Let sites suspect crashed sites after a short time, and in the calm phase trust running ones."""
         world = self.world
-        is_all_heard = not world.paused and not world.cut
+        all_reachable = not world.paused and not world.cut
         for site in self.agenda.operational():
-            state = world.sites[site].views
-            if is_all_heard and not state.wanted and all(map(world.sites.__contains__, state.current.sites)):
+            view, suspects = world.sites[site].agreed_view(), world.sites[site].suspects()
+            assert view is not None
+            if all_reachable and not suspects and all(map(world.sites.__contains__, view.sites)):
                 continue
-            suspects = state.suspects
-            for other in state.current.sites:
-                works, suspected = self._heard(site, other), other in suspects
+            for other in view.sites:
+                works, suspected = self._is_reachable(site, other), other in suspects
                 if works == suspected and (calm or not works) and (site, other) not in self.detections:
                     self.detections.add((site, other))
                     after = self.agenda.chance.randint(1, 2 * self.DETECT_MS)
@@ -116,24 +129,24 @@ class Simulation:
         self.detections.discard((site, other))
         if site not in self.agenda.operational():
             return
-        if self._heard(site, other):
+        if self._is_reachable(site, other):
             self.faults.trust(site, other)
         else:
             self.agenda.make(moves.Suspect(site=site, suspected=other))
 
-    def _heard(self, site: Address, other: Address) -> bool:
-        """Whether another site works, is not paused, and is not cut off from this one."""
+    def _is_reachable(self, site: Address, other: Address) -> bool:
+        """Return whether another site is running, is not paused, and is not partitioned from this one."""
         return other in self.world.sites and other not in self.world.paused and (other, site) not in self.world.cut
 
-    def _at_rest(self) -> bool:
-        """Whether nothing is under way, and either no events are left or the majority is lost."""
-        waits = rest.blocked(self.world) or self.agenda.is_done
-        return waits and not self.world.network.arriving() and not rest.under_way_over_links(self.world)
+    def _is_quiescent(self) -> bool:
+        """Return whether nothing is in flight, and either no events are left or the majority is lost."""
+        waits = quiescence.blocked(self.world) or self.agenda.is_done
+        return waits and not self.world.network.arriving() and not quiescence.links_are_busy(self.world)
 
     def _outcome(self) -> Outcome:
-        self.counts.update({f"crash amid {what}": times for what, times in self.world.struck.items()})
-        reason = rest.unsettled(self.world)
-        blocked = bool(reason) and rest.blocked(self.world)
+        self.counts.update({f"crash amid {what}": times for what, times in self.world.interrupted.items()})
+        reason = quiescence.unsettled(self.world)
+        blocked = bool(reason) and quiescence.blocked(self.world)
         return Outcome(
             blocked=blocked,
             settled=not reason,

@@ -1,8 +1,7 @@
-"""Wrong calls: each call that a process makes to its site, with one argument of a wrong type or a forbidden value.
+"""Invalid calls: each call that a process makes to its site, with one argument of a wrong type or a forbidden value.
 
-A site may refuse such a call, and then nothing has changed; or take it, if the value is usable after all.
-
-Paper: Birman and Joseph 1987, section 3.
+A site either rejects such a call and stays unchanged, or accepts it because the value is usable after all. Traces
+record the names of the calls, so they must not change.
 """
 
 from __future__ import annotations
@@ -14,36 +13,36 @@ from vsync.protocols.link import MESSAGE_BYTES_MAX
 from vsync.site import Site
 from vsync.types import Address
 
-#: Values that are no text, by name.
-NO_TEXT: Final[Mapping[str, Any]] = {
+#: Values that are not text, by name.
+NOT_TEXT: Final[Mapping[str, Any]] = {
     "nothing": None,
     "a number": 5,
     "bytes": b"text",
     "text that is no UTF-8": b"caf\xe9".decode("utf-8", "surrogateescape"),
     "a list": ["text"],
 }
-NO_ADDRESS: Final[Mapping[str, Any]] = {"nothing": None, "a number": 7, "text": "g1.1.1"}
-NO_LIST: Final[Mapping[str, Any]] = {"nothing": None, "a number": 7, "a list of text": ("g1.1.1",)}
-NO_TRUTH: Final[Mapping[str, Any]] = {"nothing": None, "a number": 2, "text": "yes"}
-NO_NUMBER: Final[Mapping[str, Any]] = {"nothing": None, "text": "1", "a fraction": 1.5}
-NO_KIND: Final[Mapping[str, Any]] = {"nothing": None, "another word": "smoke", "a number": 3}
-NO_PAYLOAD: Final[Mapping[str, Any]] = {
+NOT_ADDRESS: Final[Mapping[str, Any]] = {"nothing": None, "a number": 7, "text": "g1.1.1"}
+NOT_LIST: Final[Mapping[str, Any]] = {"nothing": None, "a number": 7, "a list of text": ("g1.1.1",)}
+NOT_BOOLEAN: Final[Mapping[str, Any]] = {"nothing": None, "a number": 2, "text": "yes"}
+NOT_NUMBER: Final[Mapping[str, Any]] = {"nothing": None, "text": "1", "a fraction": 1.5}
+NOT_KIND: Final[Mapping[str, Any]] = {"nothing": None, "another word": "smoke", "a number": 3}
+NOT_PAYLOAD: Final[Mapping[str, Any]] = {
     "nothing": None,
     "a number": 5,
-    "text that is no UTF-8": NO_TEXT["text that is no UTF-8"],
+    "text that is no UTF-8": NOT_TEXT["text that is no UTF-8"],
     "too long a text": "x" * (MESSAGE_BYTES_MAX + 1),
 }
 
 #: The wrong values of each argument, by the name of the call and of the argument.
 ARGUMENTS: Final[Mapping[str, Mapping[str, Mapping[str, Any]]]] = {
-    "create_group": {"name": NO_TEXT, "credentials": NO_TEXT},
-    "join_group": {"name": NO_TEXT, "credentials": NO_TEXT, "create": NO_TRUTH, "with_state": NO_TRUTH},
-    "leave_group": {"group": NO_ADDRESS},
-    "add_member": {"other": NO_ADDRESS, "group": NO_ADDRESS},
-    "kill_group": {"group": NO_ADDRESS, "credentials": NO_TEXT},
-    "configure": {"group": NO_ADDRESS, "key": NO_TEXT, "value": NO_TEXT},
-    "multicast": {"to": NO_LIST, "payload": NO_PAYLOAD, "kind": NO_KIND, "cached": NO_LIST},
-    "flush": {"ticket": NO_NUMBER},
+    "create_group": {"name": NOT_TEXT, "credentials": NOT_TEXT},
+    "join_group": {"name": NOT_TEXT, "credentials": NOT_TEXT, "create": NOT_BOOLEAN, "with_state": NOT_BOOLEAN},
+    "leave_group": {"group": NOT_ADDRESS},
+    "add_member": {"other": NOT_ADDRESS, "group": NOT_ADDRESS},
+    "kill_group": {"group": NOT_ADDRESS, "credentials": NOT_TEXT},
+    "configure": {"group": NOT_ADDRESS, "key": NOT_TEXT, "value": NOT_TEXT},
+    "multicast": {"to": NOT_LIST, "payload": NOT_PAYLOAD, "kind": NOT_KIND, "cached": NOT_LIST},
+    "flush": {"ticket": NOT_NUMBER},
 }
 
 
@@ -59,7 +58,7 @@ WRONG_CALLS: Final[Mapping[str, tuple[str, str, Any]]] = dict(_named())
 
 
 def right_arguments(call: str, process: Address, group: Address) -> dict[str, Any]:
-    """Returns arguments with which the site takes this call of the process."""
+    """Return valid arguments for this call of the process."""
     arguments: dict[str, dict[str, Any]] = {
         "create_group": {"name": "made by mistake"},
         "join_group": {"name": "made by mistake", "credentials": "", "create": False, "with_state": False},
@@ -74,7 +73,7 @@ def right_arguments(call: str, process: Address, group: Address) -> dict[str, An
 
 
 def call_wrongly(site: Site, process: Address, group: Address, name: str) -> list[Any]:
-    """Makes a wrong call, and returns the effects if the site takes it. Raises what the site raises."""
+    """Make an invalid call, and return the effects if the site accepts it. Raises what the site raises."""
     call, argument, value = WRONG_CALLS[name]
     arguments = right_arguments(call, process, group) | {argument: value}
     effects: list[Any] = getattr(site, call)(process, **arguments)

@@ -1,4 +1,4 @@
-"""`vsync replay`: repeats a recorded run, and says where it differs."""
+"""`vsync replay`: its verdicts and exit codes for traces of this and of other versions, and `--step`."""
 
 import contextlib
 import json
@@ -6,77 +6,173 @@ import os
 import pty
 import subprocess
 from pathlib import Path
+from typing import Any
 
-from support.command_line import (
-    Spoken,
-    as_process,
-)
+import attrs
+import pytest
+
+from support.command_line import Spoken, as_process, unwrapped
+from vsync.cli.replay_steps import describe_event, describe_move, shown
+from vsync.locate import traces_directory
+from vsync.sim.moves import MOVES, move_from_json
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.stage import run_scenario
+from vsync.site import Site
 from vsync.traces.writer import encoded
 
+FIRST_RELEASE = traces_directory() / "released" / "05239cf"
 
-def test_a_simulation_is_told_checked_and_replayed(vsync: Spoken, tmp_path: Path) -> None:
+
+@pytest.fixture
+def trace(tmp_path: Path) -> Path:
+    """A trace of this version, with a crash, a join and multicasts."""
+    return run_scenario(read_scenario(bundled_scenarios()["flush/join_during_a_flush"])).write(tmp_path / "run.jsonl")
+
+
+def lines_of(trace: Path) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in trace.read_bytes().splitlines()]
+
+
+def change_first_delivery(trace: Path, **header: Any) -> tuple[int, dict[str, Any]]:
+    """Rename the message of the first delivery; return the number of its line, and the line as it was."""
+    lines = lines_of(trace)
+    index, delivery = next((index, line) for index, line in enumerate(lines) if line.get("event") == "deliver")
+    lines[0], lines[index] = lines[0] | header, delivery | {"message": "1.1.1:99"}
+    trace.write_bytes(b"".join(map(encoded, lines)))
+    return index + 1, delivery
+
+
+@pytest.mark.slow
+def test_a_simulation_is_checked_and_replayed(vsync: Spoken, tmp_path: Path) -> None:
     """`check` accepts what `simulate` writes, and `replay` repeats it, also step by step."""
     trace = tmp_path / "3.jsonl"
-    assert vsync("simulate", "--seed", "3", "--drawn", "-o", trace, "--json") == 0
+    assert vsync("simulate", "--seed", "3", "-o", trace, "--json") == 0
     assert vsync.json["failure"] is None
     assert vsync.json["settled"] or vsync.json["blocked"]
     lines = vsync.json["lines"]
     assert lines == len(trace.read_bytes().splitlines())
     assert vsync("check", trace) == 0
     assert vsync("replay", trace) == 0
-    assert f"{lines - 1} lines as recorded" in vsync.out
-    assert vsync("replay", trace, "--step") == 0
-    assert "The system begins with the sites" in vsync.out
+    assert f"{lines - 1} lines as recorded" in unwrapped(vsync.out)
     assert vsync("replay", trace, "--step", "--json") == 0
-    assert vsync.json["lines"] == lines - 1
+    assert (vsync.json["result"], vsync.json["lines"]) == ("exact", lines - 1)
     assert len(vsync.json["steps"]) == vsync.json["moves"]
+    assert all(step["recorded"] == step["lines"] for step in vsync.json["steps"])
 
 
-def test_a_replay_that_differs_says_where(vsync: Spoken, tmp_path: Path) -> None:
-    """The first difference is reported with its line, what was expected and what came."""
-    trace = tmp_path / "3.jsonl"
-    assert vsync("simulate", "--seed", "3", "-o", trace) == 0
-    lines = trace.read_text().splitlines(keepends=True)
-    number = next(index for index, line in enumerate(lines) if '"event":"deliver"' in line)
-    fields = json.loads(lines[number])
-    lines[number] = encoded(fields | {"message": "1.1.1:99"}).decode()
-    trace.write_text("".join(lines))
+def test_a_difference_from_a_trace_of_this_version_is_a_fault(vsync: Spoken, trace: Path) -> None:
+    """The first one is reported with its line in the trace and in the replay."""
+    number, delivery = change_first_delivery(trace)
     assert vsync("replay", trace) == 1
-    assert f"line {number + 1}: expected" in vsync.out.replace("\n", " ")
+    assert f"line {number}: the trace has" in unwrapped(vsync.out)
     assert vsync("replay", trace, "--json") == 1
-    assert vsync.json["difference"] == {
-        "line": number + 1,
-        "expected": fields | {"message": "1.1.1:99"},
-        "came": fields,
+    assert (vsync.json["result"], vsync.json["departure"]) == ("differs", None)
+    expected = {"line": number, "expected": delivery | {"message": "1.1.1:99"}, "came": delivery}
+    assert vsync.json["difference"] == expected
+
+
+def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: Spoken, trace: Path) -> None:
+    """It has its own exit code and result, and is not an error."""
+    number, delivery = change_first_delivery(trace, release="0.0.9", protocols=1)
+    assert vsync("replay", trace) == 2
+    assert (
+        f"departs from the trace at line {number}: in the trace {delivery['process']} delivers 1.1.1:99"
+        in unwrapped(vsync.out)
+    )
+    assert vsync("replay", trace, "--json") == 2
+    assert [vsync.json[key] for key in ("result", "error", "failure")] == ["departed", None, None]
+    assert vsync.json["departure"]["line"] == number
+
+
+def test_an_old_trace_with_the_same_events_succeeds(vsync: Spoken) -> None:
+    """Only its protocol steps differ."""
+    assert vsync("replay", FIRST_RELEASE / "waits_for_its_number.jsonl.gz", "--json") == 0
+    assert [vsync.json[key] for key in ("result", "release", "departure")] == ["equivalent", None, None]
+    assert vsync.json["difference"]
+
+
+def test_a_bug_in_the_replay_of_an_old_trace_is_a_fault(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The exit code is that of a failure, not that of a departure."""
+    monkeypatch.setattr(Site, "suspect", lambda *arguments: {}["bug"])
+    assert vsync("replay", FIRST_RELEASE / "join_during_a_flush.jsonl.gz", "--json") == 1
+    assert vsync.json["result"] == "failed"
+    assert "KeyError" in vsync.json["failure"]["sentence"]
+
+
+def test_an_old_trace_is_shown_as_it_was_recorded(vsync: Spoken) -> None:
+    """That includes the moves that this version cannot read, and their events."""
+    assert vsync("replay", FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz", "--step") == 2
+    assert "multicast {process: 2.1.1, payload: m1}" in vsync.out
+    assert "2.1.1 multicasts 2.1.1:1 ('m1')" in vsync.out
+    assert "skipped in the replay: this version has no such move" in vsync.out
+
+
+def test_steps_show_events_and_on_request_actions(vsync: Spoken, trace: Path) -> None:
+    """By default each move and each event has one line, and no action has any."""
+    lines = lines_of(trace)[1:]
+    assert vsync("replay", trace, "--step") == 0
+    for number, line in enumerate(lines, start=2):
+        assert (f"(line {number})" in vsync.out) == ("action" not in line)
+        assert "event" not in line or describe_event(line) in vsync.out
+    assert vsync("replay", trace, "--step", "--actions") == 0
+    assert all(f"(line {number})" in vsync.out for number in range(2, len(lines) + 2))
+    assert vsync.out.index("installs view 1") < vsync.out.index("Flush!")
+    assert " -> " not in vsync.out
+    assert vsync("replay", trace, "--variables") == 2
+    assert "--variables requires --step" in vsync.err
+
+
+def test_only_the_changes_of_variables_are_shown(vsync: Spoken, trace: Path) -> None:
+    """A variable is shown when it first appears, and when it changes, then with both values."""
+    assert vsync("replay", trace, "--step", "--variables") == 0
+    known: dict[tuple[str, str], Any] = {}
+    expected = []
+    for line in lines_of(trace):
+        for name, value in line.get("variables", {}).items():
+            key = line.get("process") or line["site"], name
+            if key not in known or known[key] != value:
+                expected.append(f"{name}: {f'{shown(known[key])} -> ' if key in known else ''}{shown(value)}")
+            known[key] = value
+    assert [row.strip() for row in vsync.out.splitlines() if row.startswith(" " * 12)] == expected
+
+
+def test_each_kind_of_move_has_its_own_sentence() -> None:
+    """None of them is forgotten, or copied from another."""
+    fields = dict.fromkeys(("source", "destination", "owner", "site", "suspected"), "1.1")
+    fields |= dict.fromkeys(("process", "other", "group"), "1.1.1") | {"payload": "m"}
+    fields |= {name: [] for name in ("sites", "contacts", "to", "lost", "cached")}
+    sentences = {
+        describe_move(move_from_json({each.name: 1 for each in attrs.fields(kind)} | fields | {"move": name}))
+        for name, kind in MOVES.items()
     }
+    assert len(sentences) == len(MOVES)
 
 
-def test_a_replay_waits_for_its_reader_on_a_terminal(vsync: Spoken, tmp_path: Path) -> None:
-    """On a terminal, a key shows the next steps, or ends them; the verdict comes in any case."""
-    trace = tmp_path / "3.jsonl"
-    assert vsync("simulate", "--seed", "3", "-o", trace) == 0
+@pytest.mark.slow
+def test_a_replay_waits_for_its_reader_on_a_terminal(trace: Path) -> None:
+    """On a terminal, a key shows the next steps, or skips them; the verdict comes in any case."""
     ours, theirs = pty.openpty()
     command = subprocess.Popen(as_process("replay", "--step", trace), stdin=theirs, stdout=theirs, stderr=theirs)
     os.close(theirs)
-    said = ""
+    output = ""
     for answer in ("", "3", "q"):
-        while not said.rstrip(" ").endswith(">"):
-            said += os.read(ours, 4096).decode()
+        while not output.rstrip(" ").endswith(">"):
+            output += os.read(ours, 4096).decode()
         os.write(ours, f"{answer}\n".encode())
-        said += "\n"
+        output += "\n"
     with contextlib.suppress(OSError):  # the other end has been closed
         while more := os.read(ours, 4096):
-            said += more.decode()
+            output += more.decode()
     os.close(ours)
     assert command.wait(timeout=60) == 0
-    assert [number for number in range(1, 9) if f"  {number}  " in said] == [1, 2, 3, 4, 5]
-    assert "lines as recorded" in said
+    assert [number for number in range(1, 9) if f"  {number}  " in output] == [1, 2, 3, 4, 5]
+    assert "as recorded" in unwrapped(output)
 
 
-def test_service_events_alone_cannot_be_replayed(vsync: Spoken, tmp_path: Path) -> None:
-    """A trace without moves cannot be replayed, and the message says what to record."""
-    trace = tmp_path / "3.jsonl"
-    assert vsync("simulate", "--seed", "3", "--service-only", "-o", trace) == 0
-    assert vsync("check", trace) == 0
+def test_a_trace_without_moves_is_shown_but_not_repeated(vsync: Spoken) -> None:
+    """The message says how to record one that can be repeated."""
+    trace = traces_directory() / "good" / "service" / "join.jsonl"
     assert vsync("replay", trace) == 2
-    assert "without --service-only" in vsync.err
+    assert "without --service-only" in unwrapped(vsync.err)
+    assert vsync("replay", trace, "--step") == 2
+    assert vsync.out.count("      * ") == len(lines_of(trace)) - 1

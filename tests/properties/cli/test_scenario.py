@@ -1,17 +1,19 @@
-"""`vsync scenario`: its summary of one scenario and of many."""
+"""`vsync scenario`: its output, its traces and its golden files."""
 
+import json
 from pathlib import Path
 
 from support.command_line import ROWS, Spoken, rows, unwrapped
+from support.scenarios import HEAD
 
 
-def test_a_story_is_told_on_a_screen(screen: Spoken) -> None:
-    """The answer tells what happens and what processes see, in the order of each process."""
+def test_the_timeline_of_a_scenario_fits_a_screen(screen: Spoken) -> None:
+    """The output shows what happens and what processes see, in the order of each process."""
     assert screen("scenario", "flush/join_during_a_flush") == 0
     assert rows(screen.out) <= ROWS
-    told = [line.strip() for line in screen.out.splitlines()]
+    shown = [line.strip() for line in screen.out.splitlines()]
     places = [
-        told.index(line)
+        shown.index(line)
         for line in (
             "3.1 crashes",
             "1.1.1 delivers m1",
@@ -23,12 +25,45 @@ def test_a_story_is_told_on_a_screen(screen: Spoken) -> None:
     assert places == sorted(places)
 
 
-def test_many_stories_are_answered_on_a_screen(screen: Spoken, tmp_path: Path) -> None:
-    """The answer says how many stories hold, and names the others with the reasons."""
+def test_the_summary_of_many_scenarios_fits_a_screen(screen: Spoken, tmp_path: Path) -> None:
+    """The output says how many scenarios hold, and names the others with the reasons."""
     mine = tmp_path / "mine.story"
     steps = "the system begins with 1.1\n1.1.1 starts\n1.1.1 creates g\nexpect 1.1.1 delivers m1\n"
     mine.write_text(f"Mine\n\nNothing is delivered.\n\nSource: none\n\n---\n{steps}")
     assert screen("scenario", "flush", mine) == 1
     assert rows(screen.out) <= ROWS
-    assert screen.out.startswith("5 stories: 4 hold, 1 does not")
+    assert screen.out.startswith("5 scenarios: 4 hold, 1 does not")
     assert "1.1.1 has delivered nothing" in unwrapped(screen.out)
+
+
+def test_scenarios_are_listed_and_a_misspelled_name_is_corrected(vsync: Spoken) -> None:
+    """The list has the titles."""
+    assert vsync("scenario", "--list") == 0
+    assert "A group is killed" in vsync.out
+    assert vsync("scenario", "two_create_one_nam") == 2
+    assert "Did you mean two_create_one_name?" in vsync.err
+
+
+def test_the_written_trace_can_be_replayed(vsync: Spoken, tmp_path: Path) -> None:
+    """Unlike the golden trace, it has the moves."""
+    name = "groups/two_create_one_name"
+    assert vsync("scenario", "two_create_one_name", "-o", tmp_path, "--golden", "--json") == 0
+    (report,) = vsync.json["scenarios"]
+    assert (report["name"], report["golden"], report["met"]) == (name, "same", report["expectations"])
+    assert vsync("replay", tmp_path / f"{name}.jsonl") == 0
+
+
+def test_a_golden_trace_is_written_and_compared(vsync: Spoken, tmp_path: Path) -> None:
+    """It is written only if the scenario holds, and has service events only. The suffix may be in capitals."""
+    mine, golden = tmp_path / "mine.STORY", tmp_path / "mine.jsonl"
+    mine.write_text(HEAD + "the system begins with 1.1\nexpect 1.1 is no more\n", encoding="utf-8")
+    assert vsync("scenario", mine, "--write-golden") == 1
+    assert not golden.exists()
+    mine.write_text(HEAD + "the system begins with 1.1\nexpect not 1.1 is no more\n", encoding="utf-8")
+    assert vsync("scenario", mine, "--golden") == 1
+    assert vsync("scenario", mine, "--write-golden") == 0
+    assert [json.loads(line)["event"] for line in golden.read_bytes().splitlines()[1:]] == ["install"]
+    assert vsync("scenario", mine, "--golden") == 0
+    golden.write_bytes(golden.read_bytes().replace(b'"id":1', b'"id":2'))
+    assert vsync("scenario", mine, "--golden") == 1
+    assert "differs from mine.jsonl at line 2" in vsync.out

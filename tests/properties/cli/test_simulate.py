@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import resource
 import signal
 import subprocess
@@ -26,6 +27,7 @@ from vsync.sim.configuration import Configuration
 from vsync.sim.world import World
 
 
+@pytest.mark.slow
 def test_each_field_of_the_configuration_is_a_flag(vsync: Spoken, tmp_path: Path) -> None:
     """Each field of the configuration has an option, and its value is in the trace's header."""
     assert set(MEANINGS) == {field.name for field in attrs.fields(Configuration)}
@@ -46,6 +48,7 @@ def test_each_field_of_the_configuration_is_a_flag(vsync: Spoken, tmp_path: Path
     assert not (tmp_path / "0.jsonl").exists()
 
 
+@pytest.mark.slow
 def test_an_option_about_links_implies_them(vsync: Spoken, tmp_path: Path) -> None:
     """Options for datagrams imply `--links`."""
     for option, links in (["--loss", "10"], True), (["--all-steps"], True), (["--all-steps", "--detector"], False):
@@ -56,10 +59,15 @@ def test_an_option_about_links_implies_them(vsync: Spoken, tmp_path: Path) -> No
     assert "--service-only cannot be combined with --all-steps" in vsync.err
 
 
+@pytest.mark.slow
 def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
     """On a terminal the trace goes to a file, which replaces only earlier runs."""
     trace = tmp_path / "run.jsonl"
-    for seed, code, told in (3, 0, "The trace is in run.jsonl."), (4, 0, "in place of the run with seed 3"), (5, 2, ""):
+    for seed, code, expected in (
+        (3, 0, "The trace is in run.jsonl."),
+        (4, 0, "replacing the run with seed 3"),
+        (5, 2, ""),
+    ):
         if seed == 5:
             trace.write_text(HEADER + VIEW)
         ours, theirs = pty.openpty()
@@ -72,19 +80,21 @@ def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
             stderr=subprocess.STDOUT,
         )
         os.close(theirs)
-        said = b""
+        output = b""
         with contextlib.suppress(OSError):  # the other end has been closed
             while more := os.read(ours, 4096):
-                said += more
+                output += more
         os.close(ours)
         assert command.wait(timeout=60) == code
-        assert told in said.decode()
-        assert said.count(b"\n") < 25
+        assert expected in output.decode()
+        assert output.count(b"\n") < 25
     assert trace.read_text() == HEADER + VIEW
-    assert "name another file with --output" in " ".join(said.decode().split())
+    assert "name another file with --output" in " ".join(output.decode().split())
 
 
-def test_a_violating_run_is_told_and_kept(vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_violating_run_is_reported_and_its_trace_kept(
+    vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A run that breaks a guarantee gives exit code 1, and its trace is written."""
     original = World._event
 
@@ -93,11 +103,13 @@ def test_a_violating_run_is_told_and_kept(vsync: Spoken, tmp_path: Path, monkeyp
             original(self, event, process, **fields)
 
     monkeypatch.setattr(World, "_event", twice)
-    assert vsync("simulate", "--seed", "3", "-o", tmp_path / "3.jsonl") == 1
+    no_faults = ("--site-crashes=0", "--process-crashes=0", "--wrong-suspicions=0")
+    assert vsync("simulate", "--seed", "3", *no_faults, "-o", tmp_path / "3.jsonl") == 1
     assert "NoDuplication is violated (lines" in vsync.out
     assert vsync("check", tmp_path / "3.jsonl") == 1
 
 
+@pytest.mark.slow
 def test_a_seed_is_the_same_bytes_in_every_process(tmp_path: Path) -> None:
     """The trace of a seed does not depend on the process, nor on Python's hash seed."""
     written = []
@@ -111,17 +123,18 @@ def test_a_seed_is_the_same_bytes_in_every_process(tmp_path: Path) -> None:
     assert len(written[0].splitlines()) > 100
 
 
+@pytest.mark.slow
 def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
     """If a trace cannot be written completely, no part of it is left, and an old file stays as it was."""
 
-    def little_room() -> None:
+    def limit_file_size() -> None:
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (20_000, 20_000))
 
     (tmp_path / "old.jsonl").write_text("the old one")
     done = subprocess.run(
         as_process("simulate", "--seed", "1", "-o", tmp_path / "old.jsonl"),
-        preexec_fn=little_room,
+        preexec_fn=limit_file_size,
         capture_output=True,
         text=True,
         timeout=120,
@@ -133,7 +146,7 @@ def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
     assert (tmp_path / "old.jsonl").read_text() == "the old one"
 
 
-def test_a_place_that_cannot_be_written_to_is_told(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_place_that_cannot_be_written_to_is_reported(vsync: Spoken, tmp_path: Path) -> None:
     """A missing directory, or a directory in the place of a file, is reported."""
     for path in (tmp_path / "missing" / "a.jsonl", tmp_path):
         assert vsync("simulate", "--seed", "1", "-o", path) == 2
@@ -141,9 +154,22 @@ def test_a_place_that_cannot_be_written_to_is_told(vsync: Spoken, tmp_path: Path
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_simulation_that_is_stopped_leaves_nothing(tmp_path: Path, number: signal.Signals) -> None:
     """Ctrl-C ends all processes and removes all files, and the command says so."""
     words = ("simulate", "--seed", "1", "--multicasts", "100000", "-o", "long.jsonl")
     stop_in_the_middle(words, tmp_path, lambda place, _: bool(list(place.iterdir())), number)
+
+
+def test_without_a_seed_one_is_chosen_and_printed(vsync: Spoken, tmp_path: Path) -> None:
+    """That seed gives the same trace again, and other runs get other seeds."""
+    small = ("--sites=1", "--processes=1", "--multicasts=2", "--fault-phase-ms=50")
+    seeds = []
+    for _ in range(3):
+        vsync("simulate", *small, "-o", tmp_path / "chosen.jsonl")
+        seeds += re.findall(r"^Seed (\d+)", vsync.out)
+    assert len(set(seeds)) > 1
+    vsync("simulate", *small, "--seed", seeds[2], "-o", tmp_path / "given.jsonl")
+    assert (tmp_path / "chosen.jsonl").read_bytes() == (tmp_path / "given.jsonl").read_bytes()

@@ -29,14 +29,14 @@ IDLE = Configuration(
 )  # fmt: skip
 
 
-def test_each_fault_strikes_and_no_guarantee_is_broken() -> None:
+def test_each_fault_happens_and_no_guarantee_is_violated() -> None:
     """A few rough runs have all kinds of faults, and still hold and settle."""
-    struck: Counter[str] = Counter()
+    happened: Counter[str] = Counter()
     for seed in range(24):
         run = checked_run(attrs.evolve(ROUGH, links=seed % 3 == 0), seed, recording=False)
         assert not run.failure
-        struck.update(faults_of(run.counts))
-    assert all(struck[name] for name in FAULTS), struck
+        happened.update(faults_of(run.counts))
+    assert all(happened[name] for name in FAULTS), happened
 
 
 @pytest.mark.parametrize("links", [False, True])
@@ -50,20 +50,20 @@ def test_a_run_with_all_faults_is_replayed(links: bool, tmp_path: Path) -> None:
         assert all(step.exact for step in replay(reader))
 
 
-def test_a_site_that_stands_still_does_nothing() -> None:
+def test_a_paused_site_does_nothing() -> None:
     """A move of a paused site, or of its processes, is refused until the site resumes."""
     one, other = Address.of_site(1), Address.of_site(2)
     world = World()
-    world.make(moves.Found(sites=(one, other)))
+    world.make(moves.Bootstrap(sites=(one, other)))
     world.make(moves.StartProcess(process=one.process(1)))
     world.make(moves.Pause(site=one))
     joins = moves.JoinGroup(process=one.process(1), name="all")
     for move in (moves.Suspect(site=one, suspected=other), moves.StartProcess(process=one.process(2)), joins):
-        with pytest.raises(InputError, match="stands still"):
+        with pytest.raises(InputError, match="is paused"):
             world.make(move)
     world.make(moves.StartProcess(process=other.process(1)))
     world.make(moves.Resume(site=one))
-    assert world.make(joins), "it goes on"
+    assert world.make(joins), "it acts again"
 
 
 def test_a_long_pause_leads_to_exclusion_and_a_short_one_does_not() -> None:
@@ -77,7 +77,7 @@ def test_a_long_pause_leads_to_exclusion_and_a_short_one_does_not() -> None:
 
 
 def test_a_site_that_is_only_slow_is_not_taken_for_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A site that falls behind slowly is not suspected, because time-outs adapt."""
+    """A site that falls behind slowly is not suspected, because timeouts adapt."""
     slow = attrs.evolve(IDLE, overloads=2)
 
     def suspected(seed: int) -> int:
@@ -85,5 +85,5 @@ def test_a_site_that_is_only_slow_is_not_taken_for_failed(monkeypatch: pytest.Mo
 
     seeds = (153, 361, 773)
     assert not any(map(suspected, seeds))
-    monkeypatch.setattr(FailureDetectorMachine, "time_out", lambda self, record: record.timeout)
+    monkeypatch.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
     assert all(map(suspected, seeds))

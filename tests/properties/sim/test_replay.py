@@ -1,5 +1,6 @@
-"""A recorded run can be repeated line by line, and a changed record is found at the changed line."""
+"""A run of this version is repeated line by line. A run of another version is repeated as far as its moves apply."""
 
+import gzip
 import io
 import json
 from collections.abc import Callable
@@ -8,154 +9,234 @@ from typing import Any
 
 import pytest
 
-from vsync.cli.steps import Storyteller, event_in_words, in_words, shown
 from vsync.errors import InputError
+from vsync.locate import traces_directory
+from vsync.sim import moves
 from vsync.sim.campaign import configuration_for, written_run
-from vsync.sim.configuration import Configuration
-from vsync.sim.moves import MOVES
-from vsync.sim.replay import Step, replay
-from vsync.traces.format import TraceReader
-from vsync.traces.writer import encoded
+from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step, replay
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.stage import run_scenario
+from vsync.sim.world import World
+from vsync.site import Site
+from vsync.traces.format import TraceReader, open_trace
+from vsync.traces.writer import encoded, header_fields
 
 Lines = list[dict[str, Any]]
 
+RELEASED = traces_directory() / "released"
+
 
 @pytest.fixture(scope="module")
-def recorded(tmp_path_factory: pytest.TempPathFactory) -> Lines:
-    """The lines of an eventful trace, with its header."""
-    path = tmp_path_factory.mktemp("recorded") / "3.jsonl"
-    busy = Configuration(
-        process_crashes=2, site_crashes=2, joins=4, leaves=2, kills=2, recoveries=2, latency_ms_max=5,
-        cuts=1, clogs=1, pauses=1, overloads=1,
-    )  # fmt: skip
-    written_run(busy, 3, path)
-    return [json.loads(line) for line in path.read_bytes().splitlines()]
+def recorded() -> Lines:
+    """The lines of a trace of this version, with its header. It has a crash, a join and multicasts."""
+    result = run_scenario(read_scenario(bundled_scenarios()["flush/join_during_a_flush"]))
+    return [json.loads(encoded(line)) for line in (header_fields(result.header), *result.lines)]
 
 
-def _replayed(lines: Lines, rest: bytes = b"") -> list[Step]:
-    return list(replay(TraceReader(io.BytesIO(b"".join(map(encoded, lines)) + rest), "the trace")))
+@pytest.fixture
+def older(recorded: Lines) -> Lines:
+    """The same trace, as if another version had recorded it."""
+    return [recorded[0] | {"release": "0.0.9", "protocols": 1}, *recorded[1:]]
 
 
-def test_runs_are_replayed_line_for_line(tmp_path: Path) -> None:
+def replayed(lines: Lines, rest: bytes = b"") -> tuple[Replay, list[Step]]:
+    run = Replay(TraceReader(io.BytesIO(b"".join(map(encoded, lines)) + rest), "the trace"))
+    return run, list(run)
+
+
+def first(lines: Lines, key: str, value: str) -> int:
+    return next(index for index, line in enumerate(lines) if line.get(key) == value)
+
+
+# -- Traces of this version -----------------------------------------------------------------------
+
+
+@pytest.mark.slow
+def test_simulated_runs_are_replayed_line_for_line(tmp_path: Path) -> None:
     """The moves of a run give the same trace again."""
     for seed in range(15):
         path = tmp_path / f"{seed}.jsonl"
         run = written_run(configuration_for(seed), seed, path)
-        with path.open("rb") as stream:
-            steps = list(replay(TraceReader(stream, path.name)))
+        with open_trace(path) as reader:
+            steps = list(replay(reader))
         assert all(step.exact for step in steps)
         assert sum(1 + len(step.lines) for step in steps) == run.lines - 1
 
 
-def _first(lines: Lines, key: str, value: str) -> int:
-    return next(index for index, line in enumerate(lines) if line.get(key) == value)
-
-
-def _change_view(lines: Lines) -> int:
-    index = _first(lines, "event", "install")
+def change_view(lines: Lines) -> int:
+    index = first(lines, "event", "install")
     lines[index] = lines[index] | {"view": {"id": 99, "members": ["1.1.1"]}}
     return index
 
 
-def _change_variable(lines: Lines) -> int:
-    index = _first(lines, "action", "SiteViews!Propose")
+def change_variable(lines: Lines) -> int:
+    index = first(lines, "action", "SiteViews!Propose")
     lines[index] = lines[index] | {"variables": lines[index]["variables"] | {"promised": 77}}
     return index
 
 
-def _remove_delivery(lines: Lines) -> int:
-    index = _first(lines, "event", "deliver")
+def remove_delivery(lines: Lines) -> int:
+    index = first(lines, "event", "deliver")
     del lines[index]
     return index
 
 
-def _add_delivery(lines: Lines) -> int:
-    index = _first(lines, "event", "deliver")
+def add_delivery(lines: Lines) -> int:
+    index = first(lines, "event", "deliver")
     lines.insert(index, lines[index])
     return index + 1
 
 
-def _remove_last(lines: Lines) -> int:
+def remove_last(lines: Lines) -> int:
     index = max(index for index, line in enumerate(lines) if "move" not in line)
     del lines[index:]
     return index
 
 
-def _change_note(lines: Lines) -> int:
-    index = _first(lines, "move", "multicast")
+def change_payload(lines: Lines) -> int:
+    index = first(lines, "move", "multicast")
     lines[index] = lines[index] | {"payload": "another"}
     return index + 1
 
 
 @pytest.mark.parametrize(
-    "change", [_change_view, _change_variable, _remove_delivery, _add_delivery, _remove_last, _change_note]
+    "change", [change_view, change_variable, remove_delivery, add_delivery, remove_last, change_payload]
 )
-def test_a_changed_record_is_caught_at_its_line(recorded: Lines, change: Callable[[Lines], int]) -> None:
-    """The first changed line is reported, with what was expected and what came."""
+def test_a_changed_trace_differs_at_its_line(recorded: Lines, change: Callable[[Lines], int]) -> None:
+    """The replay ends at the first changed line, and reports both versions of it."""
     lines = list(recorded)
     index = change(lines)
-    last = _replayed(lines)[-1]
-    assert last.difference is not None
-    assert change is _change_note or last.difference.line == index + 1
-    assert last.difference.line >= index + 1
-    assert last.difference.expected != last.difference.came
-    assert str(last.difference.line) in str(last.difference)
+    run, steps = replayed(lines)
+    difference = steps[-1].difference
+    assert run.result() is ReplayResult.DIFFERS
+    assert difference is not None
+    assert change is change_payload or difference.line == index + 1
+    assert difference.line >= index + 1
+    assert difference.expected != difference.came
+    assert str(difference.line) in str(difference)
 
 
-def test_a_cut_off_trace_is_replayed_up_to_there(recorded: Lines) -> None:
-    """A trace with an incomplete last line is replayed up to that line."""
-    for length in (10, 50, len(recorded) - 1):
-        steps = _replayed(recorded[:length], encoded(recorded[length])[:-5])
-        assert steps[-1].exact
+def test_a_truncated_trace_is_replayed_up_to_its_end(recorded: Lines, older: Lines) -> None:
+    """An incomplete last line is no difference, in a trace of any version."""
+    for lines in recorded, older:
+        for length in (10, first(lines, "event", "deliver"), len(lines) - 1):
+            run, _ = replayed(lines[:length], encoded(lines[length])[:-5])
+            assert (run.result(), run.departure()) == (ReplayResult.EXACT, None)
 
 
-def test_a_trace_without_moves_is_refused(recorded: Lines) -> None:
-    """A trace without moves is refused, and the message says which traces can be replayed."""
-    service = [recorded[0], *(line for line in recorded if "event" in line)]
-    with pytest.raises(InputError, match=r"line 2: expected a move .* --service-only"):
-        _replayed(service)
-    with pytest.raises(InputError, match="no lines after its header"):
-        _replayed(recorded[:1])
-    with pytest.raises(InputError, match=r"line 2: a move is one of found, .*'dance'"):
-        _replayed([recorded[0], {"move": "dance"}])
-    with pytest.raises(InputError, match="line 2: the move suspect has the fields site, suspected"):
-        _replayed([recorded[0], {"move": "suspect"}])
+def test_a_trace_without_valid_moves_is_rejected(recorded: Lines) -> None:
+    """The message says which traces can be replayed, or what is wrong with the move."""
+    for lines in [recorded[0], *(line for line in recorded if "event" in line)], recorded[:1]:
+        with pytest.raises(NoMoves, match=r"has no moves.* --service-only"):
+            replayed(lines)
+    with pytest.raises(InputError, match="line 2: unknown move 'dance'; the moves are found, "):
+        replayed([recorded[0], {"move": "dance"}])
+    with pytest.raises(InputError, match=r"line 2: the move suspect .* its fields are site, suspected"):
+        replayed([recorded[0], {"move": "suspect"}])
 
 
-def test_a_move_that_cannot_be_made_ends_the_replay(recorded: Lines) -> None:
-    """An impossible move in a trace ends the replay with an explanation."""
-    founded = next(index for index, line in enumerate(recorded) if index > 1 and "move" in line)
-    steps = _replayed([*recorded[:founded], {"move": "suspect", "site": "9.9", "suspected": "1.1"}])
-    assert steps[-1].line == founded + 1
-    assert "cannot be made here" in steps[-1].error
+def test_an_impossible_move_fails_the_replay(recorded: Lines) -> None:
+    """This version cannot have recorded it."""
+    second = first(recorded, "move", "start_process")
+    run, steps = replayed([*recorded[:second], {"move": "suspect", "site": "9.9", "suspected": "1.1"}])
+    assert run.result() is ReplayResult.FAILED
+    assert (steps[-1].line, steps[-1].error) == (second + 1, "site 9.9 is not running")
 
 
-def test_each_move_and_event_is_told_in_words(recorded: Lines) -> None:
-    """Each kind of move has a sentence, and each action, variable and event is mentioned."""
-    steps = _replayed(recorded)
-    storyteller = Storyteller()
-    story = "\n".join(storyteller.tell(step).plain for step in steps)
-    for line in recorded[1:]:
-        if "action" in line:
-            assert line["action"] in story
-        elif "event" in line:
-            assert event_in_words(line) in story
-    for step in steps:
-        assert f"(line {step.line}" in story
-    told = {type(step.move) for step in steps}
-    assert len(told) >= len(MOVES) - 12, "the run shows most kinds of moves"
-    assert all(in_words(step.move) for step in steps)
+# -- Traces of other versions ---------------------------------------------------------------------
 
 
-def test_only_changes_of_variables_are_told(recorded: Lines) -> None:
-    """A variable is shown when it first appears and when it changes, with both values."""
-    storyteller = Storyteller()
-    for step in _replayed(recorded):
-        before = {who: dict(values) for who, values in storyteller.variables.items()}
-        story = storyteller.tell(step).plain
-        for _, fields in step.lines:
-            who = str(fields.get("site") or fields.get("process"))
-            for name, value in fields.get("variables", {}).items():
-                old = before.get(who, {}).get(name, "nothing")
-                if old != value and old != "nothing":
-                    assert f"{name}: {shown(old)} -> " in story
+@pytest.mark.parametrize("path", sorted(RELEASED.glob("*/*.gz")), ids=lambda path: f"{path.parent.name}/{path.stem}")
+def test_a_trace_of_a_release_is_read_to_its_end_without_a_fault(path: Path) -> None:
+    """Its steps have all its lines, as recorded, and moves are made again."""
+    lines = [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()]
+    run, steps = replayed(lines)
+    assert [line for step in steps for line in (step.fields, *(fields for _, fields in step.recorded))] == lines[1:]
+    assert run.result() in (ReplayResult.EXACT, ReplayResult.EQUIVALENT, ReplayResult.DEPARTED)
+    assert run.skipped < run.moves
+    if departure := run.departure():
+        assert departure.expected in (None, lines[departure.line - 1])
+
+
+def test_a_run_of_the_first_release_has_other_steps_and_the_same_events() -> None:
+    """It was recorded with version 1 of the protocols."""
+    with open_trace(RELEASED / "05239cf" / "waits_for_its_number.jsonl.gz") as reader:
+        run = Replay(reader)
+        steps = list(run)
+    assert run.result() is ReplayResult.EQUIVALENT
+    assert run.first_different is steps[0]
+
+
+def test_other_protocol_steps_are_no_departure(older: Lines) -> None:
+    """The same change in a trace of this version is a difference."""
+    change_variable(older)
+    assert replayed(older)[0].result() is ReplayResult.EQUIVALENT
+
+
+@pytest.mark.parametrize("change", [change_view, add_delivery])
+def test_another_event_is_a_departure_at_its_line(older: Lines, change: Callable[[Lines], int]) -> None:
+    """The later moves are still made."""
+    index = change(older)
+    run, steps = replayed(older)
+    assert run.result() is ReplayResult.DEPARTED
+    assert (run.departure().line, run.departure().expected) == (index + 1, older[index])
+    assert steps[-1].exact
+
+
+@pytest.mark.parametrize(
+    "move",
+    [
+        {"move": "arrive", "source": "1.1", "destination": "9.1"},
+        {"move": "lose_datagram", "source": "1.1", "destination": "2.1", "datagram": 5},
+        {"move": "call_flush", "process": "1.1.9", "ticket": 1},
+        {"move": "multicast", "process": "1.1.1"},
+        {"move": "dance"},
+    ],
+    ids=lambda move: move["move"],
+)
+def test_a_move_that_no_longer_applies_is_skipped(older: Lines, move: dict[str, Any]) -> None:
+    """It changes nothing, so the rest of the run is as recorded."""
+    index = first(older, "move", "multicast")
+    older.insert(index, move)
+    run, _ = replayed(older)
+    assert (run.result(), run.skipped, run.first_skipped.line) == (ReplayResult.EQUIVALENT, 1, index + 1)
+
+
+def test_a_renumbered_datagram_is_found_in_its_channel() -> None:
+    """Another version may have sent more datagrams before it."""
+    lines: Lines = [{"format": "vsync-trace", "version": 1, "configuration": {"links": True}}]
+    world = World(links=True, wide_links=False, on_line=lines.append)
+    world.make(moves.move_from_json({"move": "found", "sites": ["1.1", "2.1"]}), at_ms=0)
+    one, two = sorted(world.sites)
+    for site in one, two:
+        world.make(moves.StartProcess(process=site.process(1)), at_ms=0)
+    world.make(moves.Multicast(process=one.process(1), to=(two.process(1),), payload="m"), at_ms=0)
+    while in_flight := world.datagrams.in_flight:
+        number, datagram = next(iter(in_flight.items()))
+        world.make(moves.ArriveDatagram(source=datagram.source, destination=datagram.destination, datagram=number))
+    assert first(lines, "event", "deliver")
+    run, _ = replayed([line | {"datagram": line["datagram"] + 100} if "datagram" in line else line for line in lines])
+    assert (run.result(), run.skipped) == (ReplayResult.EQUIVALENT, 0)
+
+
+def test_an_exception_of_a_site_is_a_fault_and_not_a_departure(older: Lines, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The rest of the trace can still be read."""
+    monkeypatch.setattr(Site, "suspect", lambda *arguments: {}["bug"])
+    run, steps = replayed(older)
+    assert run.result() is ReplayResult.FAILED
+    assert (run.failed.line, run.failed.error[:8]) == (first(older, "move", "suspect") + 1, "KeyError")
+    assert len(steps) == sum("move" in line for line in older)
+
+
+def test_a_violated_guarantee_is_a_fault_and_not_a_departure(older: Lines, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The replay is checked as a run of its own."""
+    original = World._event
+
+    def twice(self: World, event: str, process: Any, **fields: Any) -> None:
+        for _ in range(2 if event == "deliver" else 1):
+            original(self, event, process, **fields)
+
+    monkeypatch.setattr(World, "_event", twice)
+    run, _ = replayed(older)
+    assert run.result() is ReplayResult.FAILED
+    assert "NoDuplication" in [violation.guarantee for violation in run.check_result().violations]

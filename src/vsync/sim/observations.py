@@ -2,9 +2,6 @@
 
 Facts depend on the lines of the trace and the packets between sites, not on the variables of state machines. The only
 exception is whether a site blocks, which depends on its suspicions.
-
-Service events as in VSProperties.
-Paper: Birman and Joseph 1987, section 2.4.
 """
 
 from __future__ import annotations
@@ -15,19 +12,16 @@ from typing import assert_never
 from attrs import define, field
 
 from vsync.messages import Packet, Payload, ProcessMessage, messages_in
-from vsync.protocols.site_views import majority
-from vsync.sim import sentences
-from vsync.sim.sentences import EVERYTHING, Fact
+from vsync.sim import scenario_steps as steps
+from vsync.sim.scenario import PACKET_WORDS
+from vsync.sim.scenario_steps import EVERYTHING, Fact
 from vsync.sim.world import Line, World
 from vsync.symbol_table import TEXT
 from vsync.types import Address
 
-#: The name of the group of all sites in a scenario.
-SITES = "sites"
-
 
 @define
-class Seen:
+class Observations:
     """The events, actions and packets of a run so far.
 
     ``groups`` has the addresses of the groups by their names in the scenario.
@@ -38,7 +32,7 @@ class Seen:
     events: list[Line] = field(factory=list)
     taken: set[tuple[str, str]] = field(factory=set)  # process or site, and its action
     sent: list[tuple[str, Address, Address]] = field(factory=list)  # kind of packet, source, destination
-    came: dict[tuple[str, Address], tuple[str, Address]] = field(factory=dict)  # the first packet with each message
+    first_arrivals: dict[tuple[str, Address], tuple[str, Address]] = field(factory=dict)
     messages: dict[str, str] = field(factory=dict)  # names of messages in the trace, by content
     crashed: set[str] = field(factory=set)
     left: set[tuple[str, str]] = field(factory=set)
@@ -69,67 +63,69 @@ class Seen:
     def arrived(self, source: Address, destination: Address, packet: Payload) -> None:
         """Record the arrival of a packet."""
         for content in contents(packet):
-            self.came.setdefault((content, destination), (kind_of(packet), source))
+            self.first_arrivals.setdefault((content, destination), (kind_of(packet), source))
 
-    def forget_set_up(self) -> None:
-        """Forget the actions and packets so far, because they belong to the set-up."""
+    def forget_setup(self) -> None:
+        """Forget the actions and packets so far, because they belong to the setup."""
         self.taken.clear()
         self.sent.clear()
 
     # -- Facts --------------------------------------------------------------------------------------
 
     def holds(self, fact: Fact) -> bool:
-        """Whether a fact holds now."""
+        """Return whether a fact holds now."""
         match fact:
-            case sentences.Delivers(processes=who):
+            case steps.Delivers(processes=who):
                 return all(self._delivers(str(p), fact) for p in who)
-            case sentences.InOneOrder(processes=who, message=message, item=other):
+            case steps.InOneOrder(processes=who, message=message, item=other):
                 orders = {tuple(self._of(str(p), {message, other})) for p in who}
                 return len(orders) == 1 and {len(order) for order in orders} == {2}
-            case sentences.InView(who=who, number=number, group=group, members=members):
+            case steps.InView(who=who, number=number, group=group, members=members):
                 views = [self.views.get((str(p), self._group(group))) for p in who if str(p) not in self.crashed]
                 right = (
                     v and v["id"] == number and (not members or v["members"] == list(map(str, members))) for v in views
                 )
                 return len(views) == len(who) and all(right)
-            case sentences.Installs(who=who, number=number, group=group):
+            case steps.Installs(who=who, number=number, group=group):
                 return all(self._installed(str(p), number, group) is not None for p in who)
-            case sentences.Gone(who=who):
+            case steps.Gone(who=who):
                 return all(str(each) in self.crashed for each in who)
-            case sentences.HasLeft(processes=who, group=group):
+            case steps.HasLeft(processes=who, group=group):
                 return all((str(p), self._group(group)) in self.left for p in who)
-            case sentences.Refused(process=p, group=group, reason=reason):
+            case steps.Refused(process=p, group=group, reason=reason):
                 return any(e["name"] == group and e["reason"] == reason for e in self._marks(p, "is refused"))
-            case sentences.Corrected(process=p, group=group):
+            case steps.Corrected(process=p, group=group):
                 return any(e["of"] == self._group(group) for e in self._marks(p, "is corrected"))
-            case sentences.SeesSetting(processes=who, setting=setting):
+            case steps.SeesSetting(processes=who, setting=setting):
                 return all(setting in self._of(str(p), {setting}) for p in who)
-            case sentences.FlushReturns(process=p):
+            case steps.FlushReturns(process=p):
                 return bool(self._marks(p, "flush returns"))
-            case sentences.HasState(process=p, group=group):
+            case steps.HasState(process=p, group=group):
                 group = self._group(group)
                 return any(e["event"] == "state" and e.get("group") == group for e in self._all_of(str(p)))
-            case sentences.Blocks(sites=sites):
+            case steps.Blocks(sites=sites):
                 return all(self._blocks(site) for site in sites)
             case _:
                 return self._holds_of_packets(fact)
 
     def _holds_of_packets(
-        self, fact: sentences.ComesBy | sentences.ComesBefore | sentences.Takes | sentences.Sends | sentences.UnderWay
+        self, fact: steps.ComesBy | steps.ComesBefore | steps.Takes | steps.Sends | steps.InFlight
     ) -> bool:
         match fact:
-            case sentences.ComesBy(message=message, site=site, kind=kind, source=source):
-                return self.came.get((message, site)) == (kind, source)
-            case sentences.ComesBefore(message=message, site=site, item=other):
-                order = [content for content, where in self.came if where == site and content in (message, other)]
+            case steps.ComesBy(message=message, site=site, kind=kind, source=source):
+                return self.first_arrivals.get((message, site)) == (kind, source)
+            case steps.ComesBefore(message=message, site=site, item=other):
+                order = [
+                    content for content, where in self.first_arrivals if where == site and content in (message, other)
+                ]
                 return order[:1] == [message]
-            case sentences.Takes(who=who, action=action):
+            case steps.Takes(who=who, action=action):
                 return all((str(each), action) in self.taken for each in who)
-            case sentences.Sends(source=source, kind=kind, site=destination):
+            case steps.Sends(source=source, kind=kind, site=destination):
                 return any(
                     kind in (k, EVERYTHING) and s == source and destination in (None, d) for k, s, d in self.sent
                 )
-            case sentences.UnderWay(kind=kind, source=source, site=site):
+            case steps.InFlight(kind=kind, source=source, site=site):
                 packets = self.world.network.channels.get((source, site), ())
                 return any(kind in (kind_of(packet), EVERYTHING) for packet in packets)
             case _:
@@ -138,19 +134,19 @@ class Seen:
     def instead(self, fact: Fact) -> str:
         """Describe what has happened instead of a fact that does not hold."""
         match fact:
-            case sentences.Delivers(processes=who) | sentences.InOneOrder(processes=who):
+            case steps.Delivers(processes=who) | steps.InOneOrder(processes=who):
                 return "; ".join(f"{p} has delivered {', '.join(self._of(str(p))) or 'nothing'}" for p in who)
-            case sentences.SeesSetting(processes=who):
+            case steps.SeesSetting(processes=who):
                 return "; ".join(f"{p} has seen {', '.join(self._of(str(p))) or 'nothing'}" for p in who)
-            case sentences.InView(who=who, group=group) | sentences.Installs(who=who, group=group):
-                return "; ".join(f"{p} is in {self._view_in_words(str(p), group)}" for p in who)
-            case sentences.ComesBy(message=message, site=site) | sentences.ComesBefore(message=message, site=site):
-                kind, source = self.came.get((message, site), ("", None))
+            case steps.InView(who=who, group=group) | steps.Installs(who=who, group=group):
+                return "; ".join(f"{p} is in {self._describe_view(str(p), group)}" for p in who)
+            case steps.ComesBy(message=message, site=site) | steps.ComesBefore(message=message, site=site):
+                kind, source = self.first_arrivals.get((message, site), ("", None))
                 return f"it came by {kind} from {source}" if kind else f"{message} has not come to {site}"
-            case sentences.Refused(process=p):
+            case steps.Refused(process=p):
                 told = [f"{e['name']}: {e['reason']}" for e in self._marks(p, "is refused")]
                 return f"{p} was refused {', '.join(told) or 'nothing'}"
-            case sentences.Sends(source=source) | sentences.UnderWay(source=source):
+            case steps.Sends(source=source) | steps.InFlight(source=source):
                 kinds = sorted({k for k, s, _ in self.sent if s == source})
                 return f"{source} has sent {', '.join(kinds) or 'nothing'}"
             case _:
@@ -158,7 +154,7 @@ class Seen:
 
     # -- Helpers ------------------------------------------------------------------------------------
 
-    def _delivers(self, p: str, fact: sentences.Delivers) -> bool:
+    def _delivers(self, p: str, fact: steps.Delivers) -> bool:
         order = self._of(p)
         if fact.message not in order:
             return False
@@ -172,7 +168,7 @@ class Seen:
         return first is not None and first < place and (after is None or place < after)
 
     def _of(self, p: str, only: Iterable[str] | None = None) -> list[str]:
-        """The messages and configuration changes that a process has delivered, in order."""
+        """Return the messages and configuration changes that a process has delivered, in order."""
         items = [item for event in self._all_of(p) if (item := self._item(event, p))]
         return [item for item in items if only is None or item in only]
 
@@ -184,7 +180,7 @@ class Seen:
         return f"{event['key']}={event['value']}" if event.get("label") == "is configured" else ""
 
     def _installed(self, p: str, number: int, group: str) -> int | None:
-        """The index of the event by which a process installed a view."""
+        """Return the index of the event by which a process installed a view."""
         named = self._group(group)
         return next(
             (
@@ -204,25 +200,23 @@ class Seen:
     def _group(self, name: str) -> str:
         return self.groups.get(name, name)
 
-    def _view_in_words(self, p: str, group: str) -> str:
+    def _describe_view(self, p: str, group: str) -> str:
         view = self.views.get((p, self._group(group)))
         return f"view {view['id']} with {', '.join(view['members'])}" if view else f"no view of {group}"
 
     def _blocks(self, site: Address) -> bool:
         state = self.world.sites.get(site)
-        if state is None or not state.views.known:
-            return False
-        view = state.views.current
-        return not majority((s for s in view.sites if s not in state.views.suspects), view.sites)
+        return state is not None and state.agreed_view() is not None and not state.has_majority()
 
 
 def kind_of(packet: Payload) -> str:
-    """The name of this kind of packet in a scenario."""
-    return type(packet).__name__
+    """Return the name of this kind of packet in a scenario."""
+    name = type(packet).__name__
+    return PACKET_WORDS.get(name, name)
 
 
 def contents(packet: Payload) -> Iterator[str]:
-    """The multicasts of processes that a packet contains."""
+    """Return the multicasts of processes that a packet contains."""
     for each in messages_in(packet) if isinstance(packet, Packet) else ():
         if isinstance(each.payload, ProcessMessage):
             yield each.payload.payload.look_up(TEXT, str)

@@ -1,10 +1,10 @@
-"""Each scenario holds, equals its golden trace, is accepted by both judges, and fails with a planted bug."""
+"""Each bundled scenario holds, matches its golden trace, is accepted by TLC, and fails with a planted bug."""
 
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -12,14 +12,11 @@ import pytest
 from msgspec.structs import replace
 
 import vsync.protocols.groups.directory
-from vsync.cli import main
-from vsync.cli.scenario import meant
-from vsync.dev.coverage import checked_traces, gaps_of_traces, load_explained
+from vsync.dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
 from vsync.dev.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
 from vsync.dev.mutants.cbcast_lists import takes_one_for_all
 from vsync.engines.agreement import check_by_spec
 from vsync.engines.exercised import Exercised
-from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.messages import Close, Flush
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -27,69 +24,67 @@ from vsync.protocols.flush import FlushMachine
 from vsync.protocols.groups import GroupsMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.state_transfer import MemberMachine
-from vsync.sim.golden import golden_difference
+from vsync.sim.golden import golden_difference, golden_path
 from vsync.sim.replay import replay
-from vsync.sim.scenario import FACTS, KINDS, STEPS, parse_scenario, read_scenario
-from vsync.sim.sentences import Expect
-from vsync.sim.stage import perform
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.stage import ScenarioResult, run_scenario
 from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded
 
 Line = dict[str, Any]
 
-STORIES = meant(())
-HEAD = "A title\n\nWhat happens.\n\nSource: nowhere\n\n---\n"
+SCENARIOS = bundled_scenarios()
 
 
-def golden(name: str) -> Path:
-    """The path of a story's golden trace."""
-    return STORIES[name].with_suffix(".jsonl")
+@cache
+def result_of(name: str) -> ScenarioResult:
+    """The result of a scenario. The tests share it, so they must not change it."""
+    return run_scenario(read_scenario(SCENARIOS[name]))
 
 
 def lines_of(name: str) -> list[Line]:
     """The lines of a scenario's run, as a trace has them."""
-    return [json.loads(encoded(line)) for line in perform(read_scenario(STORIES[name])).lines]
+    return [json.loads(encoded(line)) for line in result_of(name).lines]
 
 
 # ------------------------------------------------------------------------------------------ each scenario
 
 
-@pytest.mark.parametrize("name", STORIES)
-def test_a_scenario_holds_and_is_its_golden_trace(name: str) -> None:
-    """All expectations are met, no guarantee is violated, and the run equals the golden trace."""
-    story = read_scenario(STORIES[name])
-    done = perform(story)
-    assert done.failures == ()
-    assert done.met == story.expectations
-    assert golden_difference(golden(name), done.lines) == ""
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_scenario_holds_and_matches_its_golden_trace(name: str) -> None:
+    """All expectations are met, no guarantee is violated, and each process observes the events of the golden trace."""
+    result = result_of(name)
+    assert result.failures == ()
+    assert result.met == result.scenario.expectations
+    assert golden_difference(golden_path(SCENARIOS[name]), result.lines) == ""
 
 
-@pytest.mark.parametrize("name", STORIES)
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_the_trace_replays_without_its_scenario(name: str, tmp_path: Path) -> None:
-    """The moves in a golden trace give the same run again."""
-    with open_trace(perform(read_scenario(STORIES[name])).write(tmp_path / "run.jsonl")) as reader:
-        steps = list(replay(reader))
-    assert all(step.exact for step in steps)
+    """The moves in the trace of a scenario give the same run again."""
+    with open_trace(result_of(name).write(tmp_path / "run.jsonl")) as reader:
+        assert all(step.exact for step in replay(reader))
 
 
-def test_each_golden_trace_has_its_story() -> None:
-    """Each golden trace belongs to an existing story."""
-    directory = traces_directory() / "scenarios"
-    assert {path.with_suffix("") for path in directory.rglob("*.jsonl")} == {
-        p.with_suffix("") for p in STORIES.values()
-    }
+def test_each_golden_trace_has_its_scenario() -> None:
+    """No golden trace is left over from a scenario that was removed or renamed."""
+    assert set((traces_directory() / "scenarios").rglob("*.jsonl")) == set(map(golden_path, SCENARIOS.values()))
 
 
-def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification() -> None:
+@pytest.mark.java
+@pytest.mark.slow
+def test_tlc_accepts_all_scenarios_and_they_exercise_the_whole_specification(tmp_path: Path) -> None:
     """TLC accepts each step of each scenario, in one run for each module.
 
     And TLC evaluates each expression of each action for some of them; where it does not, there is a reason.
     """
     exercised, explained = Exercised(), load_explained()
-    judged = check_by_spec(checked_traces(explained), cores=1, on_evaluated=exercised.evaluated)
-    told = zip(checked_traces(explained), judged, strict=True)
-    assert [(path, j.rejection, j.unusable) for path, j in told if not j.accepted or j.unusable] == []
-    assert all(j.protocol is not None and j.protocol.steps > 20 for j in judged)
+    paths = write_traces_for_tlc(explained, tmp_path)
+    verdicts = check_by_spec(paths, cores=1, on_evaluated=exercised.evaluated)
+    pairs = zip(paths, verdicts, strict=True)
+    assert [(path, v.rejection, v.unusable) for path, v in pairs if not v.accepted or v.unusable] == []
+    assert all(v.protocol is not None and v.protocol.steps > 20 for v in verdicts)
     assert [*gaps_of_traces(exercised, explained).sentences()] == []
 
 
@@ -108,7 +103,7 @@ def sees(process: str, event: str, **fields: Any) -> Pattern:
     return {"process": process, "event": event, **fields}
 
 
-#: What stands in the golden trace of each story, in this order among other lines: its non-trivial part.
+#: What stands in the trace of each scenario, in this order among other lines: its non-trivial part.
 EXERCISES: dict[str, list[Pattern]] = {
     "abcast/crossing_in_overlapping_groups": [
         acts("2.1", "Abcast!Propose", m="1.1:6"),
@@ -431,8 +426,8 @@ def matches(line: Line, pattern: Pattern) -> bool:
 
 
 def test_each_scenario_exercises_what_it_claims() -> None:
-    """The golden trace has the characteristic events of its story, in this order."""
-    assert EXERCISES.keys() == STORIES.keys()
+    """The trace has the characteristic events of its scenario, in this order."""
+    assert EXERCISES.keys() == SCENARIOS.keys()
     missing = []
     for name, patterns in EXERCISES.items():
         lines = iter(lines_of(name))
@@ -555,106 +550,8 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
 
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_scenario_fails_when_its_protocol_is_wrong(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A planted bug makes the story about it fail: an expectation is not met, or what it waits for never comes."""
+    """A planted bug makes the scenario about it fail: an expectation is not met, or what it waits for never comes."""
     name, plant = MUTANTS[mutant]
     plant(monkeypatch)
-    performance = perform(read_scenario(STORIES[name]))
-    assert performance.unmet or performance.stopped
-
-
-# --------------------------------------------------------------------------------------------- the language
-
-
-def test_a_mistake_is_told_with_its_line_and_the_form_that_was_meant() -> None:
-    """Unknown sentences and packets, and reused message names, are refused with the line and a similar form."""
-    for steps, said in (
-        ("1.1.1 strats", r"line 8: .*did you mean: .*\{processes\} start\(s\)"),
-        ("\nhold Dita from 1.1", r"line 9: .*did you mean Data"),
-        ("1.1.1 multicasts m1 to g\n1.1.1 multicasts m1 to g", r"line 9: .*in line 8: give each message a name"),
-        ("expect 1.1.1 delivers", r"line 8: .*deliver\(s\) \{message\}"),
-    ):
-        with pytest.raises(InputError, match=said):
-            parse_scenario(HEAD + steps, "story")
-    for text, said in (("A title\n", "a line ---"), ("A title\n---\n", "a title, sentences"), (HEAD, "expected steps")):
-        with pytest.raises(InputError, match=said):
-            parse_scenario(text, "story")
-
-
-def test_a_story_is_read_however_it_is_saved(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Trailing spaces, a byte-order mark, Windows line ends and names in capitals change nothing."""
-    text = HEAD.replace("---", "---  ") + "the system begins with 1.1\nexpect not 1.1 is no more\n"
-    saved = tmp_path / "MINE.STORY"
-    saved.write_bytes(b"\xef\xbb\xbf" + text.replace("\n", "\r\n").encode())
-    assert main(["scenario", str(saved)]) == 0
-    assert capsys.readouterr().out.startswith("MINE holds")
-
-
-def played(steps: str) -> tuple[str, ...]:
-    """The failures of a scenario with two sites and one process each."""
-    begin = "the system begins with 1.1 and 2.1\n1.1.1 and 2.1.1 start\n1.1.1 creates g\nrun\n2.1.1 joins g\nrun\n"
-    return perform(parse_scenario(HEAD + begin + steps, "story")).failures
-
-
-def test_what_is_not_so_is_found() -> None:
-    """Each kind of expectation fails if it is wrong, and the report says what happened instead."""
-    for steps, said in (
-        ("expect 2.1.1 delivers m1", r"line 14: .*2\.1\.1 has delivered nothing"),
-        ("expect 1.1.1 is in view 3 of g", r"line 14: .*1\.1\.1 is in view 2 with 1\.1\.1, 2\.1\.1"),
-        ("expect not 1.1.1 is in view 2 of g", r"line 14: .*but it does"),
-        ("expect never 2.1.1 delivers m1\n1.1.1 multicasts m1 to g\nrun", r"line 14: .*it does, at line \d+"),
-        ("run until 2.1.1 delivers m1", r"it stops in line 14: .*nothing more is under way"),
-        ("Data from 1.1 arrives at 2.1", r"it stops in line 14: .*expected Data under way .* there is nothing"),
-        ("hold Flush from 1.1\nrun", r"line 14: .*held up nothing"),
-        ("3.1.1 leaves g", r"it stops in line 14: .*expected a process that runs"),
-        ("1.1.1 leaves h", r"it stops in line 14: .*expected a group"),
-        ("the timer join of 1.1 goes off", r"it stops in line 14: .*expected a timer join"),
-        ("the story begins\nexpect 1.1 sends Data", r"line 15: .*1\.1 has sent nothing"),
-    ):
-        (failure,) = played(steps)
-        assert re.search(said, failure), failure
-
-
-def test_what_is_so_is_not_complained_of() -> None:
-    """The same expectations are met in a run in which they are true."""
-    assert played("expect never 1.1.1 delivers m2\n1.1.1 multicasts m1 to g\nrun until 2.1.1 delivers m1") == ()
-    assert played("hold Data from 1.1\n1.1.1 multicasts m1 to g\nrun\nexpect not 2.1.1 delivers m1") == ()
-    assert (
-        played("1.1.1 multicasts m1 to g\n1.1.1 calls flush\nrun with timers\nexpect the flush of 1.1.1 returns") == ()
-    )
-
-
-def test_each_form_and_each_kind_of_a_change_of_views_is_used() -> None:
-    """The stories use each form of the language."""
-    used = {type(n.step) for file in STORIES.values() for n in read_scenario(file).steps}
-    facts = {type(n.step.fact) for f in STORIES.values() for n in read_scenario(f).steps if isinstance(n.step, Expect)}
-    unused = {kind.__name__ for kind in (*STEPS.values(), *FACTS.values()) if kind not in used | facts}
-    assert unused == set()
-    assert {"Propounded", "Accepted", "Commitment", "Flush", "Ready"} <= KINDS
-
-
-# -------------------------------------------------------------------------------------------- the command
-
-
-def test_the_command_tells_and_writes(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """The command lists and plays stories, writes traces, and ends with 0, 1 or 2."""
-    name = "groups/two_create_one_name"
-    assert main(["scenario", "--list"]) == 0
-    assert all(title in capsys.readouterr().out for title in ["A group is killed"])
-    assert main(["scenario", "two_create_one_name", "-o", str(tmp_path), "--golden", "--json"]) == 0
-    (told,) = json.loads(capsys.readouterr().out)["scenarios"]
-    assert (told["name"], told["golden"], told["met"]) == (name, "same", told["expectations"])
-    assert [json.loads(line) for line in (tmp_path / f"{name}.jsonl").read_bytes().splitlines()][1:] == lines_of(name)
-    assert main(["scenario", "two_create_one_nam"]) == 2
-    assert "did you mean two_create_one_name" in capsys.readouterr().err
-    mine = tmp_path / "mine.story"
-    mine.write_text(HEAD + "the system begins with 1.1\nexpect 1.1 is no more\n", encoding="utf-8")
-    assert main(["scenario", str(mine), "--write-golden"]) == 1
-    assert not mine.with_suffix(".jsonl").exists()
-    mine.write_text(HEAD + "the system begins with 1.1\nexpect not 1.1 is no more\n", encoding="utf-8")
-    assert main(["scenario", str(mine), "--golden"]) == 1
-    assert main(["scenario", str(mine), "--write-golden"]) == 0
-    assert main(["scenario", str(mine), "--golden"]) == 0
-    mine.with_suffix(".jsonl").write_bytes(mine.with_suffix(".jsonl").read_bytes().replace(b"1.1", b"2.1", 1))
-    capsys.readouterr()
-    assert main(["scenario", str(mine), "--golden"]) == 1
-    assert "line 2 of mine.jsonl is" in capsys.readouterr().out
+    result = run_scenario(read_scenario(SCENARIOS[name]))
+    assert result.unmet or result.stopped

@@ -1,9 +1,6 @@
-"""The steps of scenarios, and the facts that a scenario can expect: one class for each kind of sentence.
+"""The steps of scenarios, and the facts that a scenario can expect: one class for each form.
 
-`vsync.sim.scenario` has the forms of the sentences.
-
-Spec: the environment's actions, as for `vsync.sim.moves`.
-Paper: Birman and Joseph 1987, sections 2.1 and 2.4.
+`vsync.sim.scenario` has their syntax.
 """
 
 from __future__ import annotations
@@ -42,7 +39,7 @@ class StartSite:
 
 @frozen(kw_only=True)
 class Create:
-    """A process founds a group."""
+    """A process creates a group."""
 
     process: Address
     group: str
@@ -167,8 +164,8 @@ class Hold:
     sources: tuple[Address, ...]
     sites: tuple[Address, ...] = ()
 
-    def holds_up(self, kind: str, source: Address, destination: Address) -> bool:
-        """Whether this step holds a packet that is the next of its channel."""
+    def matches(self, kind: str, source: Address, destination: Address) -> bool:
+        """Return whether this step holds a packet that is the next of its channel."""
         return (
             self.kind in (kind, EVERYTHING) and source in self.sources and (not self.sites or destination in self.sites)
         )
@@ -180,8 +177,8 @@ class Release:
 
 
 @frozen(kw_only=True)
-class GoOff:
-    """A timer of a site goes off."""
+class FireTimer:
+    """A timer of a site fires."""
 
     timer: str
     site: Address
@@ -189,9 +186,9 @@ class GoOff:
 
 @frozen(kw_only=True)
 class Run:
-    """Packets arrive, one from each channel in turn, until a fact holds or none is under way.
+    """Packets arrive, one from each channel in turn, until a fact holds or none is in flight.
 
-    With ``timers``, timers go off when no packet is under way.
+    With ``timers``, timers fire when no packet is in flight.
     """
 
     fact: Fact | None = None
@@ -342,8 +339,8 @@ class Sends:
 
 
 @frozen(kw_only=True)
-class UnderWay:
-    """A packet of this kind is under way between two sites."""
+class InFlight:
+    """A packet of this kind is in flight between two sites."""
 
     kind: str
     source: Address
@@ -352,13 +349,13 @@ class UnderWay:
 
 Fact = (
     Delivers | InOneOrder | InView | Installs | Gone | HasLeft | Refused | Corrected | SeesSetting | FlushReturns
-    | HasState | Blocks | ComesBy | ComesBefore | Takes | Sends | UnderWay
+    | HasState | Blocks | ComesBy | ComesBefore | Takes | Sends | InFlight
 )  # fmt: skip
 
 
 @frozen(kw_only=True)
-class StoryBegins:
-    """The steps before this one are the set-up. Facts about actions and sent packets ignore them."""
+class EndOfSetup:
+    """The steps before this one are the setup. Facts about actions and sent packets ignore them."""
 
 
 @frozen(kw_only=True)
@@ -371,6 +368,6 @@ class Expect:
 
 Step = (
     Begin | Start | StartSite | Create | Join | Add | Leave | Kill | Configure | LookUp | Multicast | CallFlush | Crash
-    | CrashSite | Suspect | Trust | ArriveAt | Hold | Release | GoOff | Run | StoryBegins
+    | CrashSite | Suspect | Trust | ArriveAt | Hold | Release | FireTimer | Run | EndOfSetup
     | Expect
 )  # fmt: skip

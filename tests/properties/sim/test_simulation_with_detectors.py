@@ -68,7 +68,7 @@ def test_what_another_site_suspects_is_withdrawn_by_a_heartbeat() -> None:
     a, b, c = (Address.of_site(number) for number in (1, 2, 3))
     view = SiteView(id=1, sites=(a, b, c), group=0, members=())
     site = Site(b, view, recording=False, pace=Pace())
-    assert [effect.timer.timer for effect in site.found(0) if isinstance(effect, SetTimerFor)] == [BEAT]
+    assert [effect.timer.timer for effect in site.bootstrap(0) if isinstance(effect, SetTimerFor)] == [BEAT]
     site.suspect(c)
     site.received(a, Heartbeat(), 10)
     assert list(site.views.suspects) == [c]
@@ -80,7 +80,7 @@ def test_only_a_packet_withdraws_a_suspicion_of_a_site_with_a_detector() -> None
     """Whoever suspects a site from outside may be wrong twice: the site may have crashed all the same."""
     here, other, third = (Address.of_site(number) for number in (1, 2, 3))
     site = Site(here, SiteView(id=1, sites=(here, other, third)), recording=False, pace=Pace())
-    site.found()
+    site.bootstrap()
     site.suspect(other, 1)
     site.trust(other)
     assert site.views.suspects == (other,)

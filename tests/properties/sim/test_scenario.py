@@ -1,0 +1,111 @@
+"""The scenario language: parse errors, expectations that fail or are met, and released names."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import attrs
+import pytest
+
+from support.scenarios import HEAD, run_steps
+from vsync.errors import InputError
+from vsync.sim.scenario import FACTS, KINDS, STEPS, bundled_scenarios, parse_scenario, read_scenario
+from vsync.sim.scenario_steps import Expect
+
+
+def test_a_parse_error_gives_its_line_and_similar_forms() -> None:
+    """Unknown sentences and packets, and reused message names, are rejected with the line and a similar form."""
+    for steps, message in (
+        ("1.1.1 strats", r"line 8: .*Did you mean: .*\{processes\} start\(s\)"),
+        ("\nhold Dita from 1.1", r"line 9: .*Did you mean Data"),
+        ("1.1.1 multicasts m1 to g\n1.1.1 multicasts m1 to g", r"line 9: .*in line 8\. Give each message its own name"),
+        ("expect 1.1.1 delivers", r"line 8: .*deliver\(s\) \{message\}"),
+    ):
+        with pytest.raises(InputError, match=message):
+            parse_scenario(HEAD + steps, "a scenario")
+    for text, message in (
+        ("A title\n", "the line --- is missing"),
+        ("A title\n---\n", "header .* is incomplete"),
+        (HEAD, "has no steps"),
+    ):
+        with pytest.raises(InputError, match=message):
+            parse_scenario(text, "a scenario")
+
+
+def test_a_file_is_read_however_it_is_saved(tmp_path: Path) -> None:
+    """Trailing spaces, a byte-order mark and Windows line ends change nothing."""
+    text = HEAD.replace("---", "---  ") + "the system begins with 1.1\nexpect not 1.1 is no more\n"
+    saved = tmp_path / "mine.story"
+    saved.write_bytes(b"\xef\xbb\xbf" + text.replace("\n", "\r\n").encode())
+    assert read_scenario(saved) == parse_scenario(text.replace("---  ", "---"), "mine")
+
+
+def failures_of(steps: str) -> tuple[str, ...]:
+    """The failures of a scenario with two sites and one process each."""
+    begin = "the system begins with 1.1 and 2.1\n1.1.1 and 2.1.1 start\n1.1.1 creates g\nrun\n2.1.1 joins g\nrun\n"
+    return run_steps(begin + steps).failures
+
+
+def test_each_kind_of_wrong_expectation_is_reported() -> None:
+    """Each kind of expectation fails if it is wrong, and the report says what happened instead."""
+    for steps, message in (
+        ("expect 2.1.1 delivers m1", r"line 14: .*2\.1\.1 has delivered nothing"),
+        ("expect 1.1.1 is in view 3 of g", r"line 14: .*1\.1\.1 is in view 2 with 1\.1\.1, 2\.1\.1"),
+        ("expect not 1.1.1 is in view 2 of g", r"line 14: .*but it does"),
+        ("expect never 2.1.1 delivers m1\n1.1.1 multicasts m1 to g\nrun", r"line 14: .*it does, at line \d+"),
+        ("run until 2.1.1 delivers m1", r"it stops in line 14: .*no packet is left to arrive"),
+        ("Data from 1.1 arrives at 2.1", r"it stops in line 14: .*no Data is in flight .* has nothing"),
+        ("hold Flush from 1.1\nrun", r"line 14: .*not held back any packet"),
+        ("3.1.1 leaves g", r"it stops in line 14: .*3\.1\.1 is not running"),
+        ("1.1.1 leaves h", r"it stops in line 14: .*no group named h"),
+        ("the timer join of 1.1 goes off", r"it stops in line 14: .*timer join of 1\.1 is not set"),
+        ("the story begins\nexpect 1.1 sends Data", r"line 15: .*1\.1 has sent nothing"),
+    ):
+        (failure,) = failures_of(steps)
+        assert re.search(message, failure), failure
+
+
+def test_true_expectations_are_met() -> None:
+    """The same expectations are met in a run in which they are true."""
+    assert failures_of("expect never 1.1.1 delivers m2\n1.1.1 multicasts m1 to g\nrun until 2.1.1 delivers m1") == ()
+    assert failures_of("hold Data from 1.1\n1.1.1 multicasts m1 to g\nrun\nexpect not 2.1.1 delivers m1") == ()
+    assert (
+        failures_of("1.1.1 multicasts m1 to g\n1.1.1 calls flush\nrun with timers\nexpect the flush of 1.1.1 returns")
+        == ()
+    )
+
+
+def test_the_bundled_scenarios_use_each_form() -> None:
+    """The bundled scenarios use each form of the language."""
+    used = {type(n.step) for file in bundled_scenarios().values() for n in read_scenario(file).steps}
+    facts = {
+        type(n.step.fact)
+        for f in bundled_scenarios().values()
+        for n in read_scenario(f).steps
+        if isinstance(n.step, Expect)
+    }
+    unused = {kind.__name__ for kind in (*STEPS.values(), *FACTS.values()) if kind not in used | facts}
+    assert unused == set()
+    assert {"Propounded", "Accepted", "Commitment", "Flush", "Ready"} <= KINDS
+
+
+def test_a_proposal_has_its_released_word_and_the_name_of_its_class() -> None:
+    """Both words name the same packet, in steps and in facts."""
+    begin = "the system begins with 1.1, 2.1 and 3.1\n3.1 crashes\n1.1 and 2.1 suspect 3.1\n"
+    for word in ("Propounded", "ViewProposal"):
+        result = run_steps(f"{begin}hold {word} from 1.1\nrun\nexpect {word} is under way from 1.1 to 2.1")
+        assert (result.failures, result.met) == ((), 1)
+
+
+def test_the_released_names_of_the_runner_work() -> None:
+    """A program for version 0.1.0 can drive a stage, and read and replace the verdicts of a performance."""
+    from vsync.sim.stage import Performance, Stage, perform
+
+    scenario = parse_scenario(HEAD + "the system begins with 1.1\n", "a scenario")
+    stage = Stage(story=scenario)
+    stage.make(scenario.steps[0])
+    done = perform(scenario)
+    assert stage.judge.judgement() == done.judgement
+    assert Performance(scenario=scenario, lines=(), met=0, unmet=(), judgement=done.judgement).holds
+    assert attrs.evolve(done, met=7).judgement == done.judgement
