@@ -6,9 +6,9 @@ from models.protocols.test_failure_detector import FailureDetectorSearch
 from models.protocols.test_link import LinkSearch
 from models.protocols.test_site_views import SiteViewsSearch
 from models.protocols.test_state_transfer import StateTransferSearch
-from models.site.test_site import SystemSearch
 from support.multicast_models import CbcastSearch, FewKinds, OrderingSearch
 from support.mutant_search import Kill, first_kill
+from support.site_model import SystemSearch
 from support.state_machine import Search
 from vsync.dev.mutants.planting import Mutant
 

@@ -24,6 +24,7 @@ MODULES: dict[str, str] = {
     "dev.mutants.gbcast": "learn.mutants.gbcast",
     "dev.mutants.groups": "learn.mutants.groups",
     "dev.mutants.planting": "learn.mutants.planting",
+    "dev.paths.stage": "dev.paths.harness",
     "dev.reached": "dev.statements",
     "dev.mutants.hunt": "dev.mutants.search",
     "dev.tools.trials": "dev.tools.workloads",

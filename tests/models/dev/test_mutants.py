@@ -16,8 +16,8 @@ import pytest
 
 from models.mutant_killers import KILLERS
 from models.protocols import test_site_views_takeover as test_take_over
-from models.site.test_linked_site import forgets, keeps_order
 from support.groups_oracle import GROUP_RULES
+from support.linked_sites import forgets, keeps_order
 from support.list_oracle import LIST_RULES
 from support.oracle import OWN_RULES
 from vsync.check.properties import GUARANTEES

@@ -15,9 +15,9 @@ import pytest
 from vsync.dev.mutants.catalogue import MUTANTS
 from vsync.dev.paths.conformance import Schedules, first_difference, killed_by, mutants_of, schedules_of
 from vsync.dev.paths.graph import State, Step, Walk, cover, read_graph
+from vsync.dev.paths.harness import Harness
 from vsync.dev.paths.lists import held_once
 from vsync.dev.paths.models import MODELS, PathModel
-from vsync.dev.paths.stage import Stage
 from vsync.dev.paths.values import Function, as_text, function, parse, record
 from vsync.errors import EngineError
 from vsync.protocols.flush import FlushMachine
@@ -118,7 +118,7 @@ def test_walks_cover_every_step(tmp_path: Path) -> None:
     assert taken == {("Up", "p1"), ("Set", "p1", 1), ("Down", "p1")}
 
 
-class Switch(Stage):
+class Switch(Harness):
     """The machine of the graph above without its second Up; it counts the comparisons."""
 
     decisions = frozenset()
@@ -145,7 +145,7 @@ def test_a_common_prefix_is_compared_once(tmp_path: Path) -> None:
     dump.write_text(DUMP)
     up, down = (("Up", "p1"), 1), (("Down", "p1"), 0)
     walks = (Walk(start=0, steps=(up, down)), Walk(start=0, steps=(up, down, up)))
-    model = PathModel(name="Switch", module="", checks="", note="", machine=Switch, stage=Switch)
+    model = PathModel(name="Switch", module="", checks="", note="", machine=Switch, harness=Switch)
     found = first_difference(Schedules(model=model, graph=read_graph(dump), walks=walks, all=2))
     assert str(found) == "schedule 2 of Switch, step 3, Up(p1): x: specification 1, implementation 2"
     assert Switch.compared == 4

@@ -40,7 +40,7 @@ def test_a_call_that_a_site_refuses_has_changed_nothing(monkeypatch: pytest.Monk
     configure = Site.configure
 
     def too_late(self, *arguments, **named):
-        self.groups.founded += 1
+        self.groups.created += 1
         return configure(self, *arguments, **named)
 
     monkeypatch.setattr(Site, "configure", too_late)

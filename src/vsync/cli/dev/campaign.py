@@ -22,30 +22,21 @@ Spec: VSProperties, the Trace modules. Paper: Birman and Joseph 1987, section 2.
 """
 
 import argparse
-import os
-import shutil
-import tempfile
-import threading
-import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import partial
-from pathlib import Path
-from typing import Any
 
-import attrs
 from rich.table import Table
 from rich.text import Text
 
 from vsync.cli import layout
+from vsync.cli.campaigns import Campaign, add_campaign_arguments, as_json, problems, run_and_check, runs_by_kind
 from vsync.cli.failures import paragraphs
 from vsync.cli.layout import ROWS_MAX, counted, suggested
-from vsync.cli.options import at_least, positive, refuse_beside
-from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.options import at_least, refuse_beside
+from vsync.cli.outcome import Outcome
 from vsync.cli.terminal import Terminal
-from vsync.engines.agreement import SpecCheckResult, checked_by_spec
 from vsync.errors import InputError
-from vsync.jobs.interrupts import stop_on_ctrl_c
-from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
+from vsync.sim.campaign import MakeRun, Report
 
 DESCRIPTION = (
     "Run the protocols from many seeds. Each seed draws its own mix of faults: crashes, wrong suspicions, delays, "
@@ -59,50 +50,8 @@ EXIT_CODES = {
 }
 RUNS = 1000
 TWICE = 50
-KEEP = Path("vsync-failures")
 MAIN_FAULTS = ("process crashes", "site crashes", "wrong suspicions", "total failures")
 """The summary counts the first three of these faults that the campaign has."""
-
-
-@attrs.frozen(kw_only=True)
-class Campaign:
-    """The results of a campaign; `checked` has the samples, each with TLC's result.
-
-    `requested` is the number of runs that were requested. If the campaign ended early, `stopped` says why and when.
-    """
-
-    name: str
-    first_seed: int
-    requested: int
-    report: Report
-    checked: Sequence[tuple[Run, SpecCheckResult]]
-    disagreements: Sequence[tuple[Run, str]]
-    seconds: float
-    running_seconds: float
-    stopped: str = ""
-
-    @property
-    def spec(self) -> list[SpecCheckResult]:
-        """TLC's results for the samples."""
-        return [result for _, result in self.checked]
-
-    @property
-    def exit(self) -> Exit:
-        """The exit code for the campaign alone."""
-        ends = [Exit.HOLDS if self.holds else Exit.VIOLATED]
-        if self.stopped or any(each.unusable for each in self.spec):
-            ends.append(Exit.NOT_CHECKED)
-        return Exit.worst(ends)
-
-    @property
-    def holds(self) -> bool:
-        """Whether no run failed and TLC agrees with the checker."""
-        return not self.report.failures and not self.disagreements
-
-    @property
-    def steps(self) -> int:
-        """How many protocol events TLC has checked."""
-        return sum(each.protocol.steps for each in self.spec if each.protocol)
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
@@ -122,27 +71,6 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("--all", action="store_true", help="first list the faults, the checks, and all failures")
 
 
-def add_campaign_arguments(command: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
-    """Declares what every campaign needs, with these defaults."""
-    command.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs (default: {runs})")
-    command.add_argument(
-        "--sample",
-        type=at_least(0),
-        default=sample,
-        metavar="N",
-        help=f"how many of them TLC checks, too (default: {sample})",
-    )
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (default: 0)")
-    command.add_argument(
-        "--keep",
-        type=Path,
-        default=KEEP,
-        metavar="DIR",
-        help=f"the directory for traces of failing runs (default: {KEEP})",
-    )
-    command.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (default: all)")
-
-
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     if arguments.dask and not arguments.sample:
@@ -152,11 +80,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     done = run_and_check(
         arguments,
         terminal,
-        every=arguments.twice,
+        twice_every=arguments.twice,
         scheduler=arguments.dask,
         all_steps=arguments.all_steps,
-        nodes=arguments.nodes,
-        mutant=arguments.mutant,
+        make_run=_on_nodes(arguments.mutant) if arguments.nodes else None,
+        until_failure=bool(arguments.mutant),
     )
     found = [*problems(done)]
     if arguments.all:
@@ -168,103 +96,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=done.exit, fields=fields)
 
 
-# ----------------------------------------------------------------------------------------- running them
-
-
-def run_and_check(
-    arguments: argparse.Namespace,
-    terminal: Terminal,
-    *,
-    every: int = 0,
-    scheduler: str = "",
-    all_steps: bool = False,
-    nodes: bool = False,
-    mutant: str = "",
-) -> Campaign:
-    """Runs a campaign, and shows its progress. Every `every`-th run is made twice.
-
-    `scheduler` is that of a Dask cluster, if its workers are to make the runs; with `all_steps` its traces have the
-    steps of links and failure detectors, too; with `nodes`, whole nodes run. With a `mutant` planted in them, the
-    campaign ends at the first failure.
-    """
-    began = time.monotonic()
-    seeds = range(arguments.seed, arguments.seed + arguments.runs)
-    cores = arguments.cores or os.cpu_count() or 1
-    with stop_on_ctrl_c() as stop, tempfile.TemporaryDirectory(prefix="vsync-campaign-") as scratch:
-        with terminal.progress("runs", len(seeds)) as meter:
-
-            def on_run(done: Run) -> None:
-                meter.advance(1, f"seed {done.seed}: {done.failure}" if done.failure else "")
-
-            report = run_campaign(
-                seeds,
-                cores=cores,
-                keep=arguments.keep,
-                sample=seeds[: max(0, arguments.sample)],
-                samples=Path(scratch),
-                twice=seeds[::every] if every > 0 else (),
-                on_run=on_run,
-                stop=stop,
-                scheduler=scheduler,
-                all_steps=all_steps,
-                make_run=_on_nodes(mutant) if nodes else None,
-                max_failures=1 if mutant else None,
-            )
-        running_seconds = time.monotonic() - began
-        checked = _check_samples(report.samples, terminal, cores, stop)
-        disagreements = []
-        for sample, result in checked:
-            if sentence := result.disagreement(sample.check_result):
-                disagreements.append((_keep_trace(sample, arguments.keep), sentence))
-    incomplete = _why_incomplete(report, len(seeds), len(checked), interrupted=stop.is_set())
-    return Campaign(
-        name="simulation",
-        first_seed=arguments.seed,
-        requested=len(seeds),
-        report=report,
-        checked=checked,
-        disagreements=disagreements,
-        seconds=time.monotonic() - began,
-        running_seconds=running_seconds,
-        stopped="" if mutant and report.failures else incomplete,
-    )
-
-
 def _on_nodes(mutant: str) -> MakeRun:
     """Returns what makes a run on whole nodes."""
     from vsync.dev.nodes.campaign import campaign_run
 
     return partial(campaign_run, mutant=mutant)
-
-
-def _why_incomplete(report: Report, requested: int, checked: int, *, interrupted: bool) -> str:
-    """Returns why a campaign is incomplete, and how far it got; "" if it is complete."""
-    if report.runs == requested and not interrupted:
-        return ""
-    reason = "stopped by Ctrl-C" if interrupted else report.aborted or "the workers returned too few results"
-    by_tlc = (
-        f", and TLC has checked {checked} of their {counted(len(report.samples), 'sample')}" if report.samples else ""
-    )
-    return f"{reason}: {report.runs} of {requested} runs were made{by_tlc}; nothing is known of the others"
-
-
-def _check_samples(
-    samples: Sequence[Run], terminal: Terminal, cores: int, stop: threading.Event
-) -> list[tuple[Run, SpecCheckResult]]:
-    """Checks the samples with TLC until `stop` is set, and returns them with the verdicts."""
-    paths = [sample.trace for sample in samples if sample.trace is not None]
-    if not paths or stop.is_set():
-        return []
-    with terminal.progress("traces checked by TLC, twice each", 2 * len(paths)) as meter:
-        result = dict(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
-    return [(sample, result[place]) for place, sample in enumerate(samples) if place in result]
-
-
-def _keep_trace(run: Run, keep: Path) -> Run:
-    """Copies the trace of a run to the directory of kept traces, and returns the run."""
-    assert run.trace is not None, "a sample has a trace"
-    keep.mkdir(parents=True, exist_ok=True)
-    return attrs.evolve(run, trace=Path(shutil.copyfile(run.trace, keep / f"seed-{run.seed}.jsonl")))
 
 
 # ----------------------------------------------------------------------------------- showing the results
@@ -330,60 +166,6 @@ def _totals(campaign: Campaign) -> Iterator[Text]:
     yield Text(f"{speed}{twice}.")
 
 
-def problems(campaign: Campaign) -> Iterator[str]:
-    """Yields a sentence for each problem."""
-    if campaign.stopped:
-        yield campaign.stopped
-    for failed in campaign.report.failures:
-        again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
-        yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {failed.trace}{again}"
-    for sample, sentence in campaign.disagreements:
-        yield f"seed {sample.seed}: {sentence}; see vsync check --spec {sample.trace}"
-    for sample, result in campaign.checked:
-        if result.unusable:
-            yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"
-
-
-def rows(campaign: Campaign) -> Iterator[tuple[Text, ...]]:
-    """Yields the rows of a table, five cells each."""
-    report, sums = campaign.report, campaign.report.as_json()
-    failed = len(report.failures)
-    endings = f"{report.settled} settled, {report.blocked} blocked, as they must"
-    yield (
-        mark(not failed),
-        Text(f"campaign: {report.runs} runs, seeds {campaign.first_seed} and on"),
-        Text(f"{failed} of {report.runs} runs fail" if failed else endings),
-        Text(
-            f"{sums['events']} events, {sums['views']} views, {sums['joins']} joins, "
-            f"{report.faults['process crashes']} process and {report.faults['site crashes']} site crashes, "
-            f"{report.faults['wrong suspicions']} wrong suspicions, {report.faults['lost datagrams']} lost datagrams"
-        ),
-        Text(f"{campaign.seconds:.1f}"),
-    )
-    unexercised = [name for name, cases in report.cases.items() if not cases]
-    broken = sorted({each.guarantee for run in report.failures for each in run.check_result.violations})
-    yield (
-        mark(not broken),
-        Text("checker, all runs"),
-        Text(f"violated: {', '.join(broken)}" if broken else f"{len(report.cases) - len(unexercised)} guarantees hold"),
-        Text(
-            f"{report.cases.total()} checks of guarantees"
-            + (f"; not exercised: {', '.join(unexercised)}" if unexercised else "")
-        ),
-        Text(""),
-    )
-    differing = len(campaign.disagreements)
-    if not campaign.spec:
-        return  # TLC did not run
-    yield (
-        mark(not differing),
-        Text(f"TLC, {len(campaign.spec)} of the runs"),
-        Text(f"{differing} disagreements" if differing else "agrees with the checker"),
-        Text(f"{campaign.steps} protocol events are steps of the specification" if not differing else ""),
-        Text(""),
-    )
-
-
 def faults_table(report: Report) -> Table:
     """Returns a table of the faults: how often each happened, and in how many runs."""
     table = Table("Fault")
@@ -407,39 +189,11 @@ def kinds_tables(report: Report) -> Iterator[Table]:
     """Yields a table of the runs on whole nodes, if there are any: by cluster, workload and scenario."""
     table = Table("Runs with")
     table.add_column("Runs", justify="right")
-    for name, runs in _kinds(report).items():
+    for name, runs in runs_by_kind(report).items():
         table.add_row(name, str(runs))
     if table.rows:
         yield table
 
 
-def _kinds(report: Report) -> dict[str, int]:
-    return {name.removeprefix(KIND): runs for name, runs in sorted(report.counts.items()) if name.startswith(KIND)}
-
-
-def mark(fine: bool) -> Text:
-    """Returns the status mark of a row."""
-    return Text("ok", style="green") if fine else Text("NOT OK", style="bold red")
-
-
-def as_json(campaign: Campaign) -> dict[str, Any]:
-    """Returns the campaign as a JSON object."""
-    return {
-        "name": campaign.name,
-        "first_seed": campaign.first_seed,
-        **campaign.report.as_json(),
-        **({"kinds": kinds} if (kinds := _kinds(campaign.report)) else {}),
-        "spec": {
-            "traces": len(campaign.spec),
-            "accepted": sum(each.accepted for each in campaign.spec),
-            "steps": campaign.steps,
-            "disagreements": [
-                {"seed": sample.seed, "sentence": sentence, "trace": str(sample.trace)}
-                for sample, sentence in campaign.disagreements
-            ],
-        },
-        "seconds": round(campaign.seconds, 1),
-    }
-
-
 held = run_and_check  # TEMPORARY
+__all__ = ["Campaign", "add_campaign_arguments", "as_json", "problems"]  # TEMPORARY

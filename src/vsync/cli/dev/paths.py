@@ -37,8 +37,8 @@ from vsync.dev.paths.conformance import (
     mutants_of,
     schedules_of,
 )
+from vsync.dev.paths.harness import step_text
 from vsync.dev.paths.models import MODELS, PathModel
-from vsync.dev.paths.stage import step_text
 from vsync.errors import InputError
 
 DESCRIPTION = (

@@ -14,8 +14,8 @@ from attrs import frozen
 
 from vsync.dev.mutants.catalogue import MUTANTS
 from vsync.dev.paths.graph import Graph, Walk, cover
+from vsync.dev.paths.harness import Difference, follow
 from vsync.dev.paths.models import PathModel
-from vsync.dev.paths.stage import Difference, follow
 from vsync.learn.mutants.planting import Mutant
 
 TOO_SMALL = "no schedule within these bounds takes the steps that would show it"
@@ -89,7 +89,7 @@ def first_difference(schedules: Schedules, on_schedule: Callable[[int], None] = 
     prefixes: _Prefixes = {}
     for number, walk in enumerate(schedules.walks, start=1):
         shared = _shared(walk, prefixes)
-        if (difference := follow(schedules.graph, walk, schedules.model.stage, shared)) is not None:
+        if (difference := follow(schedules.graph, walk, schedules.model.harness, shared)) is not None:
             return Divergence(model=schedules.model.name, schedule=number, difference=difference)
         on_schedule(number)
     return None

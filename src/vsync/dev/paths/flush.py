@@ -1,9 +1,9 @@
-"""The stage of Flush: its state machines, below a protocol that delivers messages in any order.
+"""The harness of Flush: its state machines, below a protocol that delivers messages in any order.
 
-The stage plays the parts of the specification that these state machines lack: the agreed views, the crashed processes,
-the channels, and the protocol above Flush. In that protocol, the sender delivers its multicast at once, and a process
-delivers all received messages before it installs a view. The stage also derives the histories from the effects, so
-every variable of the specification is compared.
+The harness plays the parts of the specification that these state machines lack: the agreed views, the crashed
+processes, the channels, and the protocol above Flush. In that protocol, the sender delivers its multicast at once, and
+a process delivers all received messages before it installs a view. The harness also derives the histories from the
+effects, so every variable of the specification is compared.
 
 Spec: PathsFlush.
 """
@@ -16,7 +16,7 @@ from typing import ClassVar
 from attrs import frozen
 
 from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.stage import Stage
+from vsync.dev.paths.harness import Harness
 from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import ProcessEffect, Send
 from vsync.messages import Data, Flush, Message, Packet, Ready
@@ -28,18 +28,18 @@ Sent = tuple[Packet, Value]
 
 @frozen(kw_only=True)
 class Bounds:
-    """The constants of a model: the processes, the founders, the number of multicasts of each, and the lists."""
+    """The constants of a model: the processes, the initial members, the number of multicasts of each, and the lists."""
 
     processes: int
-    founders: int
-    talkers: tuple[str, ...]
+    initial: int
+    senders: tuple[str, ...]
     multicasts: int
     lists: tuple[frozenset[str], ...] = ()
     kinds: tuple[str, ...] = ()
     acknowledging: bool = False
 
 
-class FlushStage(Stage):
+class FlushHarness(Harness):
     """The state machines of some processes, with the channels between them."""
 
     decisions: ClassVar[frozenset[str]] = frozenset(
@@ -60,9 +60,9 @@ class FlushStage(Stage):
         }
         self.history: dict[str, list[Function]] = {name: [] for name in self.names.values()}
         self.current_view: dict[str, Value] = dict.fromkeys(self.names.values(), record(id=0, members=()))
-        founders = tuple(self.addresses.values())[: bounds.founders]
-        self.views.append(View(id=1, members=founders))
-        for p in founders:
+        initial = tuple(self.addresses.values())[: bounds.initial]
+        self.views.append(View(id=1, members=initial))
+        for p in initial:
             self.machines[self.names[p]].forward(self.views[0], ())
             self.install(self.names[p])
 
@@ -77,7 +77,7 @@ class FlushStage(Stage):
                 self.crashed.add(p)
                 for q in self.names.values():
                     self.channels[q, p].clear()
-                self.happens(p, "crash")
+                self.record_event(p, "crash")
             case ("Lose", p, q):
                 self.channels[p, q].pop()
             case ("Forward", p):
@@ -101,11 +101,11 @@ class FlushStage(Stage):
                 message = Message(id=id, view=machine.current, to=frozenset(machine.view.members))
                 effects = machine.disseminate(message)
                 self.multicasts(p, message.id)
-                self.happens(p, "deliver", message.id)
+                self.record_event(p, "deliver", message.id)
                 self.carry_out(p, effects)
             case ("DeliverHeld", p, id):
                 assert id in {self.id_value(m.id) for m in self.machines[p].held(self.machines[p].current)}
-                self.happens(p, "deliver", self.id_of(id))
+                self.record_event(p, "deliver", self.id_of(id))
             case ("Advance", p):
                 self.install(p)
             case _:
@@ -150,14 +150,14 @@ class FlushStage(Stage):
                     if self.names[q] not in self.crashed:
                         self.channels[p, self.names[q]].append((effect.packet, value))
             else:
-                self.sees(p, effect)
+                self.observe(p, effect)
 
-    def sees(self, p: str, effect: ProcessEffect) -> None:
+    def observe(self, p: str, effect: ProcessEffect) -> None:
         """Carry out an effect other than sending."""
 
     # -- Histories ------------------------------------------------------------------------------
 
-    def happens(self, p: str, event: str, message: MessageId | None = None, **more: Value) -> None:
+    def record_event(self, p: str, event: str, message: MessageId | None = None, **more: Value) -> None:
         """Add an event to the history of p.  Spec: VSProperties!Event."""
         fields = {"past": frozenset(), "primitive": "cbcast", "sender": frozenset(), "state": ()} | more
         id = self.id_value(message) if message else ()
@@ -165,10 +165,10 @@ class FlushStage(Stage):
 
     def installs(self, p: str, view: View) -> None:
         self.current_view[p] = self.view_value(view)
-        self.happens(p, "install")
+        self.record_event(p, "install")
 
     def multicasts(self, p: str, message: MessageId, primitive: str = "cbcast") -> None:
-        self.happens(p, "multicast", message, primitive=primitive, past=self.causal_past(p))
+        self.record_event(p, "multicast", message, primitive=primitive, past=self.causal_past(p))
 
     def causal_past(self, p: str) -> frozenset[Value]:
         """The messages that causally precede a multicast that p makes now.  Spec: VSProperties!CausalPast."""
@@ -213,13 +213,13 @@ class FlushStage(Stage):
         yield from (("DeliverHeld", p, id) for id in waiting)
         if not waiting and machine.may_install():
             yield ("Advance", p)
-        if self.may_talk(p) and not machine.blocked:
+        if self.may_send(p) and not machine.blocked:
             yield ("Disseminate", p)
 
-    def may_talk(self, p: str) -> bool:
+    def may_send(self, p: str) -> bool:
         """Whether the bounds allow another multicast by p.  Spec: FlushEnvironment!NextNumber."""
         total = sum(self.count(q, "multicast") for q in self.history)
-        return p in self.bounds.talkers and total < self.bounds.multicasts
+        return p in self.bounds.senders and total < self.bounds.multicasts
 
     # -- Values ---------------------------------------------------------------------------------
 

@@ -1,4 +1,4 @@
-"""The stage of Gbcast, over Abcast, CbcastLists and Flush.
+"""The harness of Gbcast, over Abcast, CbcastLists and Flush.
 
 The effect BeginEpoch is meant for the layer above. Here it is ignored, as the state machine's variables show the epoch.
 
@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import ClassVar
 
 from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.lists import AbcastStage
+from vsync.dev.paths.lists import AbcastHarness
 from vsync.dev.paths.values import Value, function
 from vsync.effects import BeginEpoch, ProcessEffect
 from vsync.messages import AllSettled, Close, Handover, Packet, Primitive, Settled, Taken
@@ -28,12 +28,12 @@ _RECEIVING: dict[type, str] = {
 }
 
 
-class GbcastStage(AbcastStage):
+class GbcastHarness(AbcastHarness):
     """The state machines of Gbcast."""
 
     decisions: ClassVar[frozenset[str]] = frozenset(
         {
-            *(AbcastStage.decisions - {"InstallInOrder"}),
+            *(AbcastHarness.decisions - {"InstallInOrder"}),
             *("Close", "Settle", "DeliverRest", "End", "HandOver", "InstallNext"),
             *_RECEIVING.values(),
         }
@@ -68,9 +68,9 @@ class GbcastStage(AbcastStage):
     def begin(self, p: str, n: int, to: frozenset[Address], kind: Primitive) -> list[ProcessEffect]:
         return self.member(p).begin_alone(n, to, "") if kind == "gbcast" else super().begin(p, n, to, kind)
 
-    def sees(self, p: str, effect: ProcessEffect) -> None:
+    def observe(self, p: str, effect: ProcessEffect) -> None:
         if not isinstance(effect, BeginEpoch):  # the state machine's epoch shows it
-            super().sees(p, effect)
+            super().observe(p, effect)
 
     def receiving(self, packet: Packet) -> str:
         return _RECEIVING.get(type(packet)) or super().receiving(packet)
@@ -129,7 +129,7 @@ class LargeGbcastMachine(GbcastMachine):
         return effects
 
 
-class LargeGbcastStage(GbcastStage):
+class LargeGbcastHarness(GbcastHarness):
     """The state machines of Gbcast, in a view that counts as large."""
 
     machine_type: type[FlushMachine] = LargeGbcastMachine

@@ -1,6 +1,6 @@
-"""The stages of CbcastLists and of Abcast, over Flush.
+"""The harnesses of CbcastLists and of Abcast, over Flush.
 
-The stage supplies two things that only the specification has:
+The harness supplies two things that only the specification has:
 
 - ``lists``, the destinations of each multicast, which are derived from the effects;
 - the number in the packets "noted" and "release", which no process reads: it is the number that their sender knows.
@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar
 
-from vsync.dev.paths.flush import Bounds, FlushStage
+from vsync.dev.paths.flush import Bounds, FlushHarness
 from vsync.dev.paths.graph import State, Step
 from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Deliver, InstallView, ProcessEffect, RecordMulticast
@@ -52,12 +52,12 @@ def _without_number(m: Function) -> Value:
     return record(**fields | {"time": record(**fields["time"].as_dict() | {"number": 0})})
 
 
-class ListsStage(FlushStage):
+class ListsHarness(FlushHarness):
     """The state machines of CbcastLists."""
 
     decisions: ClassVar[frozenset[str]] = frozenset(
         {
-            *(FlushStage.decisions - {"Disseminate", "DeliverHeld", "Advance"}),
+            *(FlushHarness.decisions - {"Disseminate", "DeliverHeld", "Advance"}),
             *("Multicast", "Deliver", "Install", "Acknowledge", "ReceiveAcknowledgement", "Forget"),
         }
     )
@@ -107,13 +107,13 @@ class ListsStage(FlushStage):
     def held(self, p: str, id: Value) -> Message:
         return self.member(p).received[self.id_of(id)]
 
-    def sees(self, p: str, effect: ProcessEffect) -> None:
+    def observe(self, p: str, effect: ProcessEffect) -> None:
         match effect:
             case RecordMulticast(message=Message() as m):
                 self.multicasts(p, m.id, m.stamp.kind)
                 self.lists.add(record(id=self.id_value(m.id), to=self.set_value(m.to)))
             case Deliver(message=Message() as m):
-                self.happens(p, "deliver", m.id, primitive=m.stamp.kind)
+                self.record_event(p, "deliver", m.id, primitive=m.stamp.kind)
             case InstallView(view=view):
                 self.installs(p, view)
             case _:
@@ -131,7 +131,7 @@ class ListsStage(FlushStage):
             yield ("Forget", p)
         if self.bounds.acknowledging and member.may_acknowledge():
             yield ("Acknowledge", p)
-        if self.may_talk(p) and not member.frozen and member.view is not None:
+        if self.may_send(p) and not member.frozen and member.view is not None:
             for list_ in self.bounds.lists:
                 to = frozenset(q for q in list_ if self.addresses[q] in member.view.members)
                 for kind in self.bounds.kinds:
@@ -190,12 +190,12 @@ class ListsStage(FlushStage):
         return super().packet_value(p, packet)
 
 
-class AbcastStage(ListsStage):
+class AbcastHarness(ListsHarness):
     """The state machines of Abcast."""
 
     decisions: ClassVar[frozenset[str]] = frozenset(
         {
-            *(ListsStage.decisions - {"Deliver", "Install"}),
+            *(ListsHarness.decisions - {"Deliver", "Install"}),
             *("DeliverAtOnce", "DeliverInOrder", "InstallInOrder", "Propose", "Order", "Note", "Release"),
             *("ReceiveProposal", "ReceiveOrder", "ReceiveNoted", "ReceiveRelease"),
         }

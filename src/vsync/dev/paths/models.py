@@ -11,12 +11,12 @@ from pathlib import Path
 
 from attrs import frozen
 
-from vsync.dev.paths.flush import Bounds, FlushStage
-from vsync.dev.paths.gbcast import GbcastStage, LargeGbcastStage
+from vsync.dev.paths.flush import Bounds, FlushHarness
+from vsync.dev.paths.gbcast import GbcastHarness, LargeGbcastHarness
 from vsync.dev.paths.graph import Graph, read_graph
-from vsync.dev.paths.lists import AbcastStage, ListsStage, held_once
-from vsync.dev.paths.site_views import SiteViewsStage
-from vsync.dev.paths.stage import Stage
+from vsync.dev.paths.harness import Harness
+from vsync.dev.paths.lists import AbcastHarness, ListsHarness, held_once
+from vsync.dev.paths.site_views import SiteViewsHarness
 from vsync.dev.paths.values import Value
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
@@ -34,7 +34,7 @@ def _unchanged(value: Value) -> Value:
 
 @frozen(kw_only=True)
 class PathModel:
-    """A model for paths: its configuration in `spec/`, what it checks, and its stage.
+    """A model for paths: its configuration in `spec/`, what it checks, and its harness.
 
     `machine` is the class of the state machines; `as_held` converts a value of the specification to the form that they
     keep.
@@ -45,7 +45,7 @@ class PathModel:
     checks: str
     note: str
     machine: type
-    stage: Callable[[], Stage]
+    harness: Callable[[], Harness]
     as_held: Callable[[Value], Value] = _unchanged
 
     def graph(self, timeout_seconds: float | None = None) -> Graph:
@@ -65,18 +65,18 @@ class PathModel:
             return read_graph(dump, self.as_held)
 
 
-def _factory(stage: type[FlushStage], bounds: Bounds) -> Callable[[], Stage]:
-    return lambda: stage(bounds)
+def _factory(harness: type[FlushHarness], bounds: Bounds) -> Callable[[], Harness]:
+    return lambda: harness(bounds)
 
 
 def _multicasts(
-    stage: type[ListsStage],
+    harness: type[ListsHarness],
     variant: str,
     note: str,
     members: int,
     multicasts: int,
     *,
-    talkers: str = "p1 p2",
+    senders: str = "p1 p2",
     lists: tuple[str, ...] = ("p1 p2",),
     kinds: str,
     acknowledging: bool = False,
@@ -85,30 +85,30 @@ def _multicasts(
     """A model in which each sender makes some multicasts, of the given kinds and to the given lists."""
     bounds = Bounds(
         processes=members,
-        founders=members,
-        talkers=tuple(talkers.split()),
+        initial=members,
+        senders=tuple(senders.split()),
         multicasts=multicasts,
         lists=tuple(frozenset(list_.split()) for list_ in lists),
         kinds=tuple(kinds.split()),
         acknowledging=acknowledging,
     )
-    checks, machine = _OF_STAGE[stage]
+    checks, machine = _OF_HARNESS[harness]
     return PathModel(
         name=f"Paths{checks}{variant}",
         module=f"Paths{checks}",
         checks=checks,
         note=note,
         machine=machine,
-        stage=_factory(stage, bounds),
+        harness=_factory(harness, bounds),
         as_held=as_held,
     )
 
 
-_OF_STAGE: dict[type[ListsStage], tuple[str, type]] = {
-    ListsStage: ("CbcastLists", CbcastListsMachine),
-    AbcastStage: ("Abcast", AbcastMachine),
-    GbcastStage: ("Gbcast", GbcastMachine),
-    LargeGbcastStage: ("Gbcast", GbcastMachine),
+_OF_HARNESS: dict[type[ListsHarness], tuple[str, type]] = {
+    ListsHarness: ("CbcastLists", CbcastListsMachine),
+    AbcastHarness: ("Abcast", AbcastMachine),
+    GbcastHarness: ("Gbcast", GbcastMachine),
+    LargeGbcastHarness: ("Gbcast", GbcastMachine),
 }
 
 MODELS = {
@@ -120,7 +120,7 @@ MODELS = {
             checks="Flush",
             note="3 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
             machine=FlushMachine,
-            stage=_factory(FlushStage, Bounds(processes=3, founders=3, talkers=("p1",), multicasts=1)),
+            harness=_factory(FlushHarness, Bounds(processes=3, initial=3, senders=("p1",), multicasts=1)),
         ),
         PathModel(
             name="PathsFlushSmall",
@@ -128,7 +128,7 @@ MODELS = {
             checks="Flush",
             note="2 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
             machine=FlushMachine,
-            stage=_factory(FlushStage, Bounds(processes=2, founders=2, talkers=("p1",), multicasts=1)),
+            harness=_factory(FlushHarness, Bounds(processes=2, initial=2, senders=("p1",), multicasts=1)),
         ),
         PathModel(
             name="PathsFlushViews",
@@ -136,13 +136,13 @@ MODELS = {
             checks="Flush",
             note="1 initial member and 2 joiners, 3 views",
             machine=FlushMachine,
-            stage=_factory(FlushStage, Bounds(processes=3, founders=1, talkers=("p1",), multicasts=0)),
+            harness=_factory(FlushHarness, Bounds(processes=3, initial=1, senders=("p1",), multicasts=0)),
         ),
         _multicasts(
-            ListsStage, "", "3 members, 2 lists, 2 multicasts", 3, 2, lists=("p1 p2 p3", "p2 p3"), kinds="cbcast"
+            ListsHarness, "", "3 members, 2 lists, 2 multicasts", 3, 2, lists=("p1 p2 p3", "p2 p3"), kinds="cbcast"
         ),
         _multicasts(
-            ListsStage,
+            ListsHarness,
             "Stable",
             "2 members, 2 lists, 1 multicast, acknowledged, 2 views, 1 crash",
             2,
@@ -152,43 +152,47 @@ MODELS = {
             acknowledging=True,
         ),
         _multicasts(
-            AbcastStage, "", "2 members, 2 multicasts, each a CBCAST or an ABCAST", 2, 2, kinds="cbcast abcast"
+            AbcastHarness, "", "2 members, 2 multicasts, each a CBCAST or an ABCAST", 2, 2, kinds="cbcast abcast"
         ),
         _multicasts(
-            AbcastStage,
+            AbcastHarness,
             "Uniform",
             "3 members, 2 lists, 1 uniform ABCAST",
             3,
             1,
-            talkers="p1",
+            senders="p1",
             lists=("p1 p2", "p1 p2 p3"),
             kinds="uniform",
         ),
         _multicasts(
-            AbcastStage,
+            AbcastHarness,
             "Lists",
             "2 members, 2 multicasts of the oldest to 2 lists, each a CBCAST or an ABCAST",
             2,
             2,
-            talkers="p1",
+            senders="p1",
             lists=("p1 p2", "p2"),
             kinds="cbcast abcast",
         ),
-        _multicasts(AbcastStage, "Crash", "2 members, 2 ABCASTs, the oldest may crash, 2 views", 2, 2, kinds="abcast"),
         _multicasts(
-            AbcastStage,
+            AbcastHarness, "Crash", "2 members, 2 ABCASTs, the oldest may crash, 2 views", 2, 2, kinds="abcast"
+        ),
+        _multicasts(
+            AbcastHarness,
             "Survivors",
             "3 members, 1 ABCAST of the oldest to both others, who complete it if it crashes, 2 views",
             3,
             1,
-            talkers="p1",
+            senders="p1",
             lists=("p2 p3",),
             kinds="abcast",
             as_held=held_once,
         ),
-        _multicasts(GbcastStage, "", "2 members, 2 multicasts, each a CBCAST or a GBCAST", 2, 2, kinds="gbcast cbcast"),
         _multicasts(
-            GbcastStage,
+            GbcastHarness, "", "2 members, 2 multicasts, each a CBCAST or a GBCAST", 2, 2, kinds="gbcast cbcast"
+        ),
+        _multicasts(
+            GbcastHarness,
             "Abcast",
             "2 members, 2 multicasts, each an ABCAST or a GBCAST",
             2,
@@ -197,7 +201,7 @@ MODELS = {
             as_held=held_once,
         ),
         _multicasts(
-            GbcastStage,
+            GbcastHarness,
             "Crash",
             "2 members, 2 multicasts, each a CBCAST or a GBCAST, the oldest may crash, 2 views",
             2,
@@ -205,12 +209,12 @@ MODELS = {
             kinds="gbcast cbcast",
         ),
         _multicasts(
-            LargeGbcastStage,
+            LargeGbcastHarness,
             "Large",
             "3 members of which the first gathers; 2 multicasts of the others to each other, ABCASTs or GBCASTs",
             3,
             2,
-            talkers="p2 p3",
+            senders="p2 p3",
             lists=("p2 p3",),
             kinds="gbcast abcast",
             as_held=held_once,
@@ -221,7 +225,7 @@ MODELS = {
             checks="SiteViews",
             note="3 sites, any suspects any once, wrongly",
             machine=SiteViewsMachine,
-            stage=lambda: SiteViewsStage(("s1", "s2", "s3"), 3, {"x": "s3"}),
+            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
         ),
         PathModel(
             name="PathsSiteViewsBlocks",
@@ -229,7 +233,7 @@ MODELS = {
             checks="SiteViews",
             note="3 sites, the oldest suspects both others",
             machine=SiteViewsMachine,
-            stage=lambda: SiteViewsStage(("s1", "s2", "s3"), 3, {"x": "s3"}),
+            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
         ),
         PathModel(
             name="PathsSiteViewsReturns",
@@ -237,7 +241,7 @@ MODELS = {
             checks="SiteViews",
             note="3 sites, the oldest suspects another, and trusts it again",
             machine=SiteViewsMachine,
-            stage=lambda: SiteViewsStage(("s1", "s2", "s3"), 3, {"x": "s3"}),
+            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
         ),
         PathModel(
             name="PathsSiteViewsJoin",
@@ -245,7 +249,7 @@ MODELS = {
             checks="SiteViews",
             note="2 sites, a third joins, one crash",
             machine=SiteViewsMachine,
-            stage=lambda: SiteViewsStage(("s1", "s2", "s4"), 2, {"x": "s2"}),
+            harness=lambda: SiteViewsHarness(("s1", "s2", "s4"), 2, {"x": "s2"}),
         ),
         PathModel(
             name="PathsSiteViewsGroup",
@@ -253,7 +257,7 @@ MODELS = {
             checks="SiteViews",
             note="2 sites, a process starts and stops, another starts",
             machine=SiteViewsMachine,
-            stage=lambda: SiteViewsStage(("s1", "s2"), 2, {"x": "s2", "y": "s1"}),
+            harness=lambda: SiteViewsHarness(("s1", "s2"), 2, {"x": "s2", "y": "s1"}),
         ),
     )
 }

@@ -1,9 +1,9 @@
-"""The stage of SiteViews: its state machines, which take one action at a time.
+"""The harness of SiteViews: its state machines, which take one action at a time.
 
-The stage bridges three differences between the specification and the implementation:
+The harness bridges three differences between the specification and the implementation:
 
 - a packet of the specification carries all views, but a message only those since the last view that its receiver is
-  known to have: the stage adds the earlier ones from the decided views, also to ``known``, where a state machine drops
+  known to have: the harness adds the earlier ones from the decided views, also to ``known``, where a state machine drops
   old views;
 - ``decided`` and ``spent``, which no site knows, are derived from the actions of the sites and the environment;
 - a coordinator installs the view that it commits at once, but in the specification it sends itself the commitment.
@@ -20,7 +20,7 @@ from typing import ClassVar
 
 from vsync.actions import ActionTaken
 from vsync.dev.paths.graph import State, Step
-from vsync.dev.paths.stage import Stage
+from vsync.dev.paths.harness import Harness
 from vsync.dev.paths.values import Function, Value, function, record
 from vsync.effects import Cease, InstallSiteView, SendToSite, SiteViewsEffect
 from vsync.messages import (
@@ -45,10 +45,10 @@ HANDLES = (
 NO_PROPOSAL = record(ballot=0, view=record(id=0, sites=(), group=0, members=()), free=False)
 
 
-class SiteViewsStage(Stage):
+class SiteViewsHarness(Harness):
     """The state machines of some sites, with the channels between them.
 
-    Arguments: the names of the sites, the founders first; the number of founders; the processes that may be in the
+    Arguments: the names of the sites, the initial first; the number of initial; the processes that may be in the
     group, each with its site.
     """
 
@@ -57,13 +57,13 @@ class SiteViewsStage(Stage):
     #: arrival.
     choices: ClassVar[frozenset[str]] = frozenset({"Propose"})
 
-    def __init__(self, sites: tuple[str, ...], founders: int, clients: Mapping[str, str]) -> None:
+    def __init__(self, sites: tuple[str, ...], initial: int, clients: Mapping[str, str]) -> None:
         self.addresses = {s: Address(int(s[1:]), 1) for s in sites}
         self.names = {address: name for name, address in self.addresses.items()}
         processes = {name: self.addresses[s].process(1) for name, s in clients.items()}
         self.addresses_of_all = self.addresses | processes
         self.names_of_all = {address: name for name, address in self.addresses_of_all.items()}
-        founding = SiteView(id=1, sites=tuple(self.addresses.values())[:founders])
+        founding = SiteView(id=1, sites=tuple(self.addresses.values())[:initial])
         self.decided: list[SiteView] = [founding]
         self.machines = {
             s: SiteViewsMachine(address, founding if address in founding.sites else None)
@@ -77,7 +77,7 @@ class SiteViewsStage(Stage):
         self.history: dict[str, list[Value]] = {s: [] for s in self.addresses}
         self.current_view: dict[str, Value] = {}
         self.current_view.update(dict.fromkeys(sites, record(id=0, members=())))
-        for s in sites[:founders]:
+        for s in sites[:initial]:
             self.installs(s, founding)
 
     # -- Steps ----------------------------------------------------------------------------------
@@ -178,15 +178,15 @@ class SiteViewsStage(Stage):
 
     def installs(self, s: str, view: SiteView) -> None:
         self.current_view[s] = record(id=view.id, members=tuple(self.names[q] for q in view.sites))
-        self.happens(s, "install")
+        self.record_event(s, "install")
 
     def stops(self, s: str) -> None:
         self.crashed.add(s)
         for q in self.addresses:
             self.channels[q, s].clear()
-        self.happens(s, "crash")
+        self.record_event(s, "crash")
 
-    def happens(self, s: str, event: str) -> None:
+    def record_event(self, s: str, event: str) -> None:
         nothing = {"message": (), "past": frozenset(), "primitive": "cbcast", "sender": frozenset(), "state": ()}
         self.history[s].append(record(event=event, view=self.current_view[s], **nothing))
 

@@ -1,8 +1,8 @@
-"""A stage: the state machines of a model, driven one action at a time and compared with the states of a path.
+"""A harness: the state machines of a model, driven one action at a time and compared with the states of a path.
 
 After every step, each variable of the specification is compared with the state machines and the packets in flight. The
-stage derives the histories from the effects. In every state, the steps that the state machines offer must also be those
-that the specification allows: a path of the specification alone would not reveal a guard that is too weak.
+harness derives the histories from the effects. In every state, the steps that the state machines offer must also be
+those that the specification allows: a path of the specification alone would not reveal a guard that is too weak.
 
 Spec: `spec/paths/Paths*.tla`.
 """
@@ -23,7 +23,7 @@ OFFERED = "the steps that can be taken"
 TAKEN = "the step itself"
 
 
-class Stage(ABC):
+class Harness(ABC):
     """The state machines for one module of the specification."""
 
     #: The names of the steps that state machines decide to take; the others belong to the environment.
@@ -68,36 +68,36 @@ def step_text(step: Step) -> str:
     return f"{step[0]}({', '.join(map(as_text, step[1:]))})"
 
 
-def follow(graph: Graph, walk: Walk, make: Callable[[], Stage], conforming: int = 0) -> Difference | None:
-    """Takes the steps of a walk on a new stage, and returns the first difference; None if there is none.
+def follow(graph: Graph, walk: Walk, make: Callable[[], Harness], conforming: int = 0) -> Difference | None:
+    """Takes the steps of a walk on a new harness, and returns the first difference; None if there is none.
 
     The first ``conforming`` steps are known to conform: they are taken, but not compared.
     """
     number: int = 0
     step: Step = ("Init",)
     try:
-        stage = make()
-        different = None if conforming else _compare(graph, walk.start, stage)
+        harness = make()
+        different = None if conforming else _compare(graph, walk.start, harness)
         for taken, (then, after) in enumerate(walk.steps, start=1):
             if different is not None:
                 break
             number, step = taken, then
-            stage.take(step)
-            different = None if number <= conforming else _compare(graph, after, stage)
+            harness.take(step)
+            different = None if number <= conforming else _compare(graph, after, harness)
     except (AssertionError, LookupError, TypeError, ValueError, AttributeError, VsyncError) as error:
         words = " ".join(str(error).split())
         different = {"variable": TAKEN, "specified": "is taken", "implemented": f"{type(error).__name__}: {words}"}
     return None if different is None else Difference(number=number, step=step, **different)
 
 
-def _compare(graph: Graph, at: int, stage: Stage) -> dict[str, str] | None:
-    """Returns how the stage differs from a state of the graph: in a variable, or in the possible steps."""
-    specified, implemented = graph.states[at], stage.state()
+def _compare(graph: Graph, at: int, harness: Harness) -> dict[str, str] | None:
+    """Returns how the harness differs from a state of the graph: in a variable, or in the possible steps."""
+    specified, implemented = graph.states[at], harness.state()
     if specified != implemented:
         return _difference_of_states(specified, implemented)
-    allowed = {step for step in graph.steps[at] if step[0] in stage.decisions}
-    offered = stage.offered()
-    chosen = {step[:-1] for step in allowed & offered if step[0] in stage.choices}
+    allowed = {step for step in graph.steps[at] if step[0] in harness.decisions}
+    offered = harness.offered()
+    chosen = {step[:-1] for step in allowed & offered if step[0] in harness.choices}
     allowed -= {step for step in allowed - offered if step[:-1] in chosen}
     if allowed != offered:
         less, more = sorted(map(step_text, allowed - offered)), sorted(map(step_text, offered - allowed))

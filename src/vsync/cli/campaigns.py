@@ -1,0 +1,212 @@
+"""A campaign whose samples TLC checks, as `vsync verify` and `vsync dev campaign` run and report it."""
+
+import argparse
+import os
+import shutil
+import tempfile
+import threading
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from vsync.cli import layout
+from vsync.cli.layout import counted
+from vsync.cli.options import at_least, positive
+from vsync.cli.outcome import Exit
+from vsync.cli.terminal import Terminal
+from vsync.engines.agreement import SpecCheckResult, checked_by_spec
+from vsync.jobs.interrupts import stop_on_ctrl_c
+from vsync.sim.campaign import KIND, MakeRun, Report, Run, run_campaign
+
+KEEP = Path("vsync-failures")
+
+
+@attrs.frozen(kw_only=True)
+class Campaign:
+    """The results of a campaign; `checked` has the samples, each with TLC's result.
+
+    `requested` is the number of runs that were requested. If the campaign ended early, `stopped` says why and when.
+    """
+
+    name: str
+    first_seed: int
+    requested: int
+    report: Report
+    checked: Sequence[tuple[Run, SpecCheckResult]]
+    disagreements: Sequence[tuple[Run, str]]
+    seconds: float
+    running_seconds: float
+    stopped: str = ""
+
+    @property
+    def spec(self) -> list[SpecCheckResult]:
+        """TLC's results for the samples."""
+        return [result for _, result in self.checked]
+
+    @property
+    def exit(self) -> Exit:
+        """The exit code for the campaign alone."""
+        ends = [Exit.HOLDS if self.holds else Exit.VIOLATED]
+        if self.stopped or any(each.unusable for each in self.spec):
+            ends.append(Exit.NOT_CHECKED)
+        return Exit.worst(ends)
+
+    @property
+    def holds(self) -> bool:
+        """Whether no run failed and TLC agrees with the checker."""
+        return not self.report.failures and not self.disagreements
+
+    @property
+    def steps(self) -> int:
+        """How many protocol events TLC has checked."""
+        return sum(each.protocol.steps for each in self.spec if each.protocol)
+
+
+def add_campaign_arguments(command: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
+    """Declares what every campaign needs, with these defaults."""
+    command.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs (default: {runs})")
+    command.add_argument(
+        "--sample",
+        type=at_least(0),
+        default=sample,
+        metavar="N",
+        help=f"how many of them TLC checks, too (default: {sample})",
+    )
+    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (default: 0)")
+    command.add_argument(
+        "--keep",
+        type=Path,
+        default=KEEP,
+        metavar="DIR",
+        help=f"the directory for traces of failing runs (default: {KEEP})",
+    )
+    command.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (default: all)")
+
+
+def run_and_check(
+    arguments: argparse.Namespace,
+    terminal: Terminal,
+    *,
+    twice_every: int = 0,
+    scheduler: str = "",
+    all_steps: bool = False,
+    make_run: MakeRun | None = None,
+    until_failure: bool = False,
+) -> Campaign:
+    """Runs a campaign, shows its progress, and has TLC check its samples.
+
+    With `until_failure`, the first failing run ends it. The other options are those of `run_campaign`.
+    """
+    began = time.monotonic()
+    seeds = range(arguments.seed, arguments.seed + arguments.runs)
+    cores = arguments.cores or os.cpu_count() or 1
+    with stop_on_ctrl_c() as stop, tempfile.TemporaryDirectory(prefix="vsync-campaign-") as scratch:
+        with terminal.progress("runs", len(seeds)) as meter:
+
+            def on_run(done: Run) -> None:
+                meter.advance(1, f"seed {done.seed}: {done.failure}" if done.failure else "")
+
+            report = run_campaign(
+                seeds,
+                cores=cores,
+                keep=arguments.keep,
+                sample=seeds[: max(0, arguments.sample)],
+                samples=Path(scratch),
+                twice=seeds[::twice_every] if twice_every > 0 else (),
+                on_run=on_run,
+                stop=stop,
+                scheduler=scheduler,
+                all_steps=all_steps,
+                make_run=make_run,
+                max_failures=1 if until_failure else None,
+            )
+        running_seconds = time.monotonic() - began
+        checked = _check_samples(report.samples, terminal, cores, stop)
+        disagreements = []
+        for sample, result in checked:
+            if sentence := result.disagreement(sample.check_result):
+                disagreements.append((_keep_trace(sample, arguments.keep), sentence))
+    incomplete = _why_incomplete(report, len(seeds), len(checked), interrupted=stop.is_set())
+    return Campaign(
+        name="simulation",
+        first_seed=arguments.seed,
+        requested=len(seeds),
+        report=report,
+        checked=checked,
+        disagreements=disagreements,
+        seconds=time.monotonic() - began,
+        running_seconds=running_seconds,
+        stopped="" if until_failure and report.failures else incomplete,
+    )
+
+
+def problems(campaign: Campaign) -> Iterator[str]:
+    """Yields a sentence for each problem."""
+    if campaign.stopped:
+        yield campaign.stopped
+    for failed in campaign.report.failures:
+        again = f", or run {layout.command(*failed.repeat)}" if failed.repeat else ""
+        yield f"seed {failed.seed}: {failed.failure}; see vsync replay --step {failed.trace}{again}"
+    for sample, sentence in campaign.disagreements:
+        yield f"seed {sample.seed}: {sentence}; see vsync check --spec {sample.trace}"
+    for sample, result in campaign.checked:
+        if result.unusable:
+            yield f"seed {sample.seed}: its protocol events could not be checked: {result.unusable}"
+
+
+def as_json(campaign: Campaign) -> dict[str, Any]:
+    """Returns the campaign as a JSON object."""
+    return {
+        "name": campaign.name,
+        "first_seed": campaign.first_seed,
+        **campaign.report.as_json(),
+        **({"kinds": kinds} if (kinds := runs_by_kind(campaign.report)) else {}),
+        "spec": {
+            "traces": len(campaign.spec),
+            "accepted": sum(each.accepted for each in campaign.spec),
+            "steps": campaign.steps,
+            "disagreements": [
+                {"seed": sample.seed, "sentence": sentence, "trace": str(sample.trace)}
+                for sample, sentence in campaign.disagreements
+            ],
+        },
+        "seconds": round(campaign.seconds, 1),
+    }
+
+
+def runs_by_kind(report: Report) -> dict[str, int]:
+    """Returns the numbers of runs on whole nodes by cluster, workload and scenario."""
+    return {name.removeprefix(KIND): runs for name, runs in sorted(report.counts.items()) if name.startswith(KIND)}
+
+
+def _why_incomplete(report: Report, requested: int, checked: int, *, interrupted: bool) -> str:
+    """Returns why a campaign is incomplete, and how far it got; "" if it is complete."""
+    if report.runs == requested and not interrupted:
+        return ""
+    reason = "stopped by Ctrl-C" if interrupted else report.aborted or "the workers returned too few results"
+    by_tlc = (
+        f", and TLC has checked {checked} of their {counted(len(report.samples), 'sample')}" if report.samples else ""
+    )
+    return f"{reason}: {report.runs} of {requested} runs were made{by_tlc}; nothing is known of the others"
+
+
+def _check_samples(
+    samples: Sequence[Run], terminal: Terminal, cores: int, stop: threading.Event
+) -> list[tuple[Run, SpecCheckResult]]:
+    """Checks the samples with TLC until `stop` is set, and returns them with the verdicts."""
+    paths = [sample.trace for sample in samples if sample.trace is not None]
+    if not paths or stop.is_set():
+        return []
+    with terminal.progress("traces checked by TLC, twice each", 2 * len(paths)) as meter:
+        result = dict(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
+    return [(sample, result[place]) for place, sample in enumerate(samples) if place in result]
+
+
+def _keep_trace(run: Run, keep: Path) -> Run:
+    """Copies the trace of a run to the directory of kept traces, and returns the run."""
+    assert run.trace is not None, "a sample has a trace"
+    keep.mkdir(parents=True, exist_ok=True)
+    return attrs.evolve(run, trace=Path(shutil.copyfile(run.trace, keep / f"seed-{run.seed}.jsonl")))
