@@ -37,6 +37,8 @@ EXIT_CODES = {
     1: "a check failed, or recovery from a fault took too long",
     2: "the nodes could not be run, or invalid input",
 }
+LABELS = {"cut off": "partition", "cut off briefly": "short partition", "deaf": "one-way partition"}
+"""The usual words for some of the keys of `gaps`."""
 
 
 def add_arguments(command: argparse.ArgumentParser) -> None:
@@ -92,7 +94,8 @@ def _open_network(
 def _show(report: Report, terminal: Terminal) -> None:
     table = Table("fault", "times", "median", "longest", title="Delivery gap at the other nodes")
     for kind, gaps in sorted(report.gaps.items()):
-        table.add_row(kind, str(len(gaps)), f"{1000 * statistics.median(gaps):,.0f} ms", f"{1000 * max(gaps):,.0f} ms")
+        times = (f"{1000 * seconds:,.0f} ms" for seconds in (statistics.median(gaps), max(gaps)))
+        table.add_row(LABELS.get(kind, kind), str(len(gaps)), *times)
     operations = sum(count for counts in report.operations.values() for count in counts.values())
     holds = f"{report.events:,} events and {operations:,} operations: no guarantee is violated, and all states agree."
     terminal.show(table, Text("\n".join(report.wrong), style="red") if report.wrong else Text(holds, style="green"))

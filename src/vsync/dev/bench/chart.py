@@ -36,8 +36,7 @@ class Panel:
 def chart(title: str, axis: str, places: Sequence[int], panels: Sequence[Panel], columns: int = 2) -> str:
     """Return the panels, in columns, as an SVG file.
 
-    Arguments: the title; what the horizontal axis counts; its places, rising and positive; the panels, with
-    positive values.
+    `places` are the ascending positive values of the horizontal axis; each panel has a value for each of them.
     """
     rows = -(-len(panels) // columns)
     width, height = columns * WIDTH, rows * HEIGHT + 40

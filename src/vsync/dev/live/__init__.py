@@ -1,1 +1,1 @@
-"""Real processes on this machine: their speed, and what they do under faults."""
+"""Real processes on this host: their speed, and what they do under faults."""

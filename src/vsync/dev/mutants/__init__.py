@@ -1,1 +1,1 @@
-"""Mutants: the implementation with one planted bug each, and the judges that find them."""
+"""Mutants: the implementation with one planted bug each, and the checks that kill them."""

@@ -206,11 +206,11 @@ class Progress:
     def _pending_changes(self, numbers: Collection[int]) -> str:
         """What may still lead to an exclusion among nodes that are in one view."""
         for number in numbers:
-            lives = self.cluster.sites[number].supervisor
-            views = lives.driver.site.views if lives.driver else None
+            supervisor = self.cluster.sites[number].supervisor
+            views = supervisor.driver.site.views if supervisor.driver else None
             if self.cluster.is_suspended(number) or not views or views.suspects or views.wanted or views.accepted:
                 return f"node {number} is busy with a view change"
-            if unreached := [other for other in lives.peers.unreached() if other in numbers]:
+            if unreached := [other for other in supervisor.peers.unreached() if other in numbers]:
                 return f"node {number} has no connection with node {unreached[0]}"
         return ""
 

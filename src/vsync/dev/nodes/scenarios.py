@@ -149,8 +149,8 @@ class Scenarios:
         self.faults.kill(left)
         await self.progress.recover(others)
         self.faults.start(left)
-        lives, ends = self.cluster.sites[left].supervisor, now() + RECOVERY_SECONDS
-        while not lives.driver and now() < ends:
+        supervisor, ends = self.cluster.sites[left].supervisor, now() + RECOVERY_SECONDS
+        while not supervisor.driver and now() < ends:
             await asyncio.sleep(0.001)
         with self._isolated(left):
             await self._restart_in_turn(others)

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import tempfile
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 from attrs import frozen
 
@@ -65,8 +67,18 @@ class PathModel:
             return read_graph(dump, self.as_held)
 
 
-def _factory(harness: type[FlushHarness], bounds: Bounds) -> Callable[[], Harness]:
-    return lambda: harness(bounds)
+def _model(checks: str, variant: str, **fields: Any) -> PathModel:
+    return PathModel(name=f"Paths{checks}{variant}", module=f"Paths{checks}", checks=checks, **fields)
+
+
+def _flush(variant: str, note: str, processes: int, *, initial: int, multicasts: int) -> PathModel:
+    bounds = Bounds(processes=processes, initial=initial, senders=("p1",), multicasts=multicasts)
+    return _model("Flush", variant, note=note, machine=FlushMachine, harness=partial(FlushHarness, bounds))
+
+
+def _site_views(variant: str, note: str, sites: str, initial: int, **clients: str) -> PathModel:
+    harness = partial(SiteViewsHarness, tuple(sites.split()), initial, clients)
+    return _model("SiteViews", variant, note=note, machine=SiteViewsMachine, harness=harness)
 
 
 def _multicasts(
@@ -93,15 +105,7 @@ def _multicasts(
         acknowledging=acknowledging,
     )
     checks, machine = _OF_HARNESS[harness]
-    return PathModel(
-        name=f"Paths{checks}{variant}",
-        module=f"Paths{checks}",
-        checks=checks,
-        note=note,
-        machine=machine,
-        harness=_factory(harness, bounds),
-        as_held=as_held,
-    )
+    return _model(checks, variant, note=note, machine=machine, harness=partial(harness, bounds), as_held=as_held)
 
 
 _OF_HARNESS: dict[type[ListsHarness], tuple[str, type]] = {
@@ -114,30 +118,11 @@ _OF_HARNESS: dict[type[ListsHarness], tuple[str, type]] = {
 MODELS = {
     model.name: model
     for model in (
-        PathModel(
-            name="PathsFlush",
-            module="PathsFlush",
-            checks="Flush",
-            note="3 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
-            machine=FlushMachine,
-            harness=_factory(FlushHarness, Bounds(processes=3, initial=3, senders=("p1",), multicasts=1)),
+        _flush("", "3 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion", 3, initial=3, multicasts=1),
+        _flush(
+            "Small", "2 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion", 2, initial=2, multicasts=1
         ),
-        PathModel(
-            name="PathsFlushSmall",
-            module="PathsFlush",
-            checks="Flush",
-            note="2 initial members, 2 views, 1 multicast, 1 crash, 1 wrong suspicion",
-            machine=FlushMachine,
-            harness=_factory(FlushHarness, Bounds(processes=2, initial=2, senders=("p1",), multicasts=1)),
-        ),
-        PathModel(
-            name="PathsFlushViews",
-            module="PathsFlush",
-            checks="Flush",
-            note="1 initial member and 2 joiners, 3 views",
-            machine=FlushMachine,
-            harness=_factory(FlushHarness, Bounds(processes=3, initial=1, senders=("p1",), multicasts=0)),
-        ),
+        _flush("Views", "1 initial member and 2 joiners, 3 views", 3, initial=1, multicasts=0),
         _multicasts(
             ListsHarness, "", "3 members, 2 lists, 2 multicasts", 3, 2, lists=("p1 p2 p3", "p2 p3"), kinds="cbcast"
         ),
@@ -219,45 +204,10 @@ MODELS = {
             kinds="gbcast abcast",
             as_held=held_once,
         ),
-        PathModel(
-            name="PathsSiteViews",
-            module="PathsSiteViews",
-            checks="SiteViews",
-            note="3 sites, any suspects any once, wrongly",
-            machine=SiteViewsMachine,
-            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
-        ),
-        PathModel(
-            name="PathsSiteViewsBlocks",
-            module="PathsSiteViews",
-            checks="SiteViews",
-            note="3 sites, the oldest suspects both others",
-            machine=SiteViewsMachine,
-            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
-        ),
-        PathModel(
-            name="PathsSiteViewsReturns",
-            module="PathsSiteViews",
-            checks="SiteViews",
-            note="3 sites, the oldest suspects another, and trusts it again",
-            machine=SiteViewsMachine,
-            harness=lambda: SiteViewsHarness(("s1", "s2", "s3"), 3, {"x": "s3"}),
-        ),
-        PathModel(
-            name="PathsSiteViewsJoin",
-            module="PathsSiteViews",
-            checks="SiteViews",
-            note="2 sites, a third joins, one crash",
-            machine=SiteViewsMachine,
-            harness=lambda: SiteViewsHarness(("s1", "s2", "s4"), 2, {"x": "s2"}),
-        ),
-        PathModel(
-            name="PathsSiteViewsGroup",
-            module="PathsSiteViews",
-            checks="SiteViews",
-            note="2 sites, a process starts and stops, another starts",
-            machine=SiteViewsMachine,
-            harness=lambda: SiteViewsHarness(("s1", "s2"), 2, {"x": "s2", "y": "s1"}),
-        ),
+        _site_views("", "3 sites, any suspects any once, wrongly", "s1 s2 s3", 3, x="s3"),
+        _site_views("Blocks", "3 sites, the oldest suspects both others", "s1 s2 s3", 3, x="s3"),
+        _site_views("Returns", "3 sites, the oldest suspects another, and trusts it again", "s1 s2 s3", 3, x="s3"),
+        _site_views("Join", "2 sites, a third joins, one crash", "s1 s2 s4", 2, x="s2"),
+        _site_views("Group", "2 sites, a process starts and stops, another starts", "s1 s2", 2, x="s2", y="s1"),
     )
 }

@@ -3,8 +3,8 @@
 The harness bridges three differences between the specification and the implementation:
 
 - a packet of the specification carries all views, but a message only those since the last view that its receiver is
-  known to have: the harness adds the earlier ones from the decided views, also to ``known``, where a state machine drops
-  old views;
+  known to have: the harness adds the earlier ones from the decided views, also to ``known``, where a state machine
+  drops old views;
 - ``decided`` and ``spent``, which no site knows, are derived from the actions of the sites and the environment;
 - a coordinator installs the view that it commits at once, but in the specification it sends itself the commitment.
 
@@ -48,8 +48,8 @@ NO_PROPOSAL = record(ballot=0, view=record(id=0, sites=(), group=0, members=()),
 class SiteViewsHarness(Harness):
     """The state machines of some sites, with the channels between them.
 
-    Arguments: the names of the sites, the initial first; the number of initial; the processes that may be in the
-    group, each with its site.
+    The first ``initial`` of the ``sites`` form the first view. ``clients`` are the processes that may be in the group,
+    each with its site.
     """
 
     decisions: ClassVar[frozenset[str]] = frozenset({*HANDLES, "TakeOver", "Reconsider", "Propose", "Commit"})
@@ -63,10 +63,10 @@ class SiteViewsHarness(Harness):
         processes = {name: self.addresses[s].process(1) for name, s in clients.items()}
         self.addresses_of_all = self.addresses | processes
         self.names_of_all = {address: name for name, address in self.addresses_of_all.items()}
-        founding = SiteView(id=1, sites=tuple(self.addresses.values())[:initial])
-        self.decided: list[SiteView] = [founding]
+        first_view = SiteView(id=1, sites=tuple(self.addresses.values())[:initial])
+        self.decided: list[SiteView] = [first_view]
         self.machines = {
-            s: SiteViewsMachine(address, founding if address in founding.sites else None)
+            s: SiteViewsMachine(address, first_view if address in first_view.sites else None)
             for s, address in self.addresses.items()
         }
         self.crashed: set[str] = set()
@@ -78,7 +78,7 @@ class SiteViewsHarness(Harness):
         self.current_view: dict[str, Value] = {}
         self.current_view.update(dict.fromkeys(sites, record(id=0, members=())))
         for s in sites[:initial]:
-            self.installs(s, founding)
+            self.installs(s, first_view)
 
     # -- Steps ----------------------------------------------------------------------------------
 

@@ -1,4 +1,4 @@
-"""The tools on real processes of this machine: twenty questions under SIGKILL, and rates on four nodes.
+"""The tools on real processes of this host: twenty questions under SIGKILL, and rates on four nodes.
 
 `python -m vsync.dev.tools.live` is a node that is measured.
 

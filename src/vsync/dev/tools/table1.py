@@ -22,7 +22,7 @@ from vsync.testing import Cluster, simulate
 from vsync.testing.virtual_network import EPOCH
 from vsync.tools.boards import Table
 
-WELCOME: Final = "an older member welcomes the new one, so that somebody goes on from view to view"
+WELCOME: Final = "an older member welcomes the new one, so that some member continues from each view to the next"
 PAPER: Final = {
     "mcast, no reply": ("1 multicast", ""),
     "mcast, all replies": ("1 multicast, 1 CBCAST for each reply", ""),
@@ -43,7 +43,7 @@ PAPER: Final = {
     "V": ("1 CBCAST", "all members have to see the same deadlocks"),
     "conf_update": ("1 GBCAST", ""),
     "conf_read": ("none", ""),
-    "subscribe": ("1 local RPC for each posting", "the subscribers are a group, which the first one founds"),
+    "subscribe": ("1 local RPC for each posting", "the subscribers are a group, which the first one creates"),
     "post_news": ("1 CBCAST or 1 ABCAST", ""),
 }
 _KINDS: Final = {

@@ -22,7 +22,7 @@ class Member(SyncObj):  # type: ignore[misc]
         own, nodes = os.environ["VSYNC_ADDRESS"], os.environ["VSYNC_CLUSTER"].split(",")
         self.program, self.number = program, nodes.index(own) + 1  # what is set so early is not replicated
         self.took: list[float] = []
-        self.read = self.under_way = 0
+        self.read = self.in_flight = 0
         settings = SyncObjConf(
             autoTick=False,
             appendEntriesUseBatch=program == "flood",
@@ -38,7 +38,7 @@ class Member(SyncObj):  # type: ignore[misc]
 
     def _delivered(self, sender: int, sent: float, body: bytes) -> None:
         self.read += 1
-        self.under_way -= sender == self.number
+        self.in_flight -= sender == self.number
         if self.program == "lone":
             self.took.append(round(time.perf_counter() - sent, 6))
         elif self.program == "steady":
@@ -56,7 +56,7 @@ class Member(SyncObj):  # type: ignore[misc]
 
     def lone(self, kind: str, size: str, count: str) -> None:
         while self.read < int(count):
-            if self.number == 1 and not self.under_way:
+            if self.number == 1 and not self.in_flight:
                 self._multicast(int(size))
             self._work(PAUSE_SECONDS)
         print(self.took)
@@ -68,13 +68,13 @@ class Member(SyncObj):  # type: ignore[misc]
             self._work(STEADY_SECONDS)
 
     def _multicast(self, size: int) -> None:
-        self.under_way += 1
+        self.in_flight += 1
         self._delivered(self.number, time.perf_counter(), bytes(size))
 
     def _work(self, seconds: float, window: int = 0, size: int = 0) -> None:
         end = time.monotonic() + seconds
         while time.monotonic() < end:
-            while self.under_way < window:
+            while self.in_flight < window:
                 self._multicast(size)
             self.doTick(0.001)
 
