@@ -1,7 +1,7 @@
 """Records the steps of the tools' machines as protocol events, in the shape of their specifications.
 
-The state machines are wrapped while a workload runs, so an application pays nothing for this. Each step has its own numbers for
-names. So steps that differ only in names are equal, and TLC has to check only one of them.
+The state machines are wrapped only while a workload runs, so an application pays nothing for this. Each step numbers
+its names by itself. So steps that differ only in names are equal, and TLC has to check only one of them.
 
 Spec: TraceTools.
 """
