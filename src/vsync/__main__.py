@@ -1,4 +1,4 @@
-"""`python -m vsync`: runs the command `vsync`, also if it is not on the path."""
+"""`python -m vsync`: runs the `vsync` command, even if it is not on the PATH."""
 
 import sys
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 
 
 @pytest.fixture
-def vsync(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Spoken:
+def vsync(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> CommandLine:
     """The command line, with tables of any width."""
     monkeypatch.delenv("COLUMNS", raising=False)
-    return Spoken(capsys)
+    return CommandLine(capsys)

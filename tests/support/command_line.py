@@ -32,13 +32,13 @@ def unwrapped(text: str) -> str:
 
 
 def written(path: Path, *lines: str) -> str:
-    """Writes a trace of these lines, and returns its path as text."""
+    """Write a trace of these lines, and returns its path as text."""
     path.write_text("".join(lines))
     return str(path)
 
 
-class Spoken:
-    """Runs commands in this process, and keeps their output."""
+class CommandLine:
+    """Runs commands in this process, and captures their output."""
 
     def __init__(self, capsys: pytest.CaptureFixture[str]) -> None:
         self._capsys = capsys
@@ -54,8 +54,11 @@ class Spoken:
         return json.loads(self.out)
 
 
+Spoken = CommandLine  # TEMPORARY
+
+
 def as_process(*words: str | Path) -> list[str]:
-    """Returns the command line that runs `vsync` as a process of its own."""
+    """Return the command line that runs `vsync` as a process of its own."""
     return [sys.executable, "-m", "vsync.cli", *map(str, words)]
 
 
@@ -70,9 +73,9 @@ def stop_in_the_middle(
     began: Callable[[Path, Callable[[str], bool]], bool],
     number: signal.Signals,
 ) -> None:
-    """Stops a command by a signal once it `began`, and checks that it says so and leaves nothing behind.
+    """Stop a command by a signal once it `began`, and check that it says so and leaves nothing behind.
 
-    `began` is given the folder in which the command works, and tells by name whether one of its processes runs.
+    `began` gets the working directory, and a function that says whether a process with a given name runs.
     """
     scratch, place = directory / "scratch", directory / "place"
     scratch.mkdir()
@@ -91,20 +94,20 @@ def stop_in_the_middle(
         assert running.poll() is None, "it has ended before it could be stopped"
         time.sleep(0.05)
     os.killpg(running.pid, number)
-    told, complaints = running.communicate(timeout=60)
+    output, errors = running.communicate(timeout=60)
     if number == signal.SIGINT:
         assert running.returncode == 2
-        assert "stopped by Ctrl-C" in " ".join((told + complaints).split())
+        assert "stopped by Ctrl-C" in " ".join((output + errors).split())
     else:
         assert running.returncode in (2, 128 + number)
-    assert "Traceback" not in complaints
+    assert "Traceback" not in errors
     assert _marked(mark) == []
     assert list(scratch.iterdir()) == []
     assert list(place.iterdir()) == []
 
 
 def _marked(mark: str, name: str = "") -> list[int]:
-    """The processes that have the mark in their environment and the name in their command line."""
+    """Return the processes that have the mark in their environment and the name in their command line."""
     found = []
     for process in Path("/proc").iterdir():
         if process.name.isdigit():

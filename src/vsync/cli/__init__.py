@@ -54,10 +54,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     elif name not in COMMANDS and name not in ALIASES:
         return _report_unknown(name, words, COMMANDS | {f"dev {each}": DEV[each] for each in DEV}, "vsync")
 
-    from vsync.jobs.interrupts import held_back
+    from vsync.jobs.interrupts import deferred_signals
 
     try:
-        with held_back():  # modules may be built by `exec`, and Python loses the exit code if Ctrl-C ends that
+        with deferred_signals():  # modules may be built by `exec`, and Python loses the exit code if Ctrl-C ends that
             from vsync.cli.running import run_command
     except KeyboardInterrupt:
         print("vsync: stopped by Ctrl-C", file=sys.stderr)

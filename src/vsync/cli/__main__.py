@@ -1,4 +1,4 @@
-"""`python -m vsync.cli`: runs the command `vsync`, also if it is not on the path."""
+"""`python -m vsync.cli`: runs the `vsync` command, even if it is not on the PATH."""
 
 import sys
 

@@ -1,26 +1,24 @@
-"""`vsync check`: judges traces of this implementation or of any other group communication system.
+"""`vsync check`: checks traces of this implementation or of any other group communication system.
 
-A file contains one or more traces, which are judged separately. A directory stands for all `.jsonl` files in it,
-packed or not, a pattern with `*` for the files that it matches, and `-` for standard input. The answer fits a screen
-(`vsync.cli.checked`). With `--all`, a table of all guarantees for each file comes first.
+A file contains one or more traces, which are checked separately. A directory stands for all `.jsonl` files in it,
+compressed or not, a pattern with `*` for the files that it matches, and `-` for standard input.
 
-The streaming judge checks the guarantees. With `--spec`, TLC also checks them with the formulas of the specification,
-and checks protocol events against its actions. Both judges must agree. TLC is much slower, so it gets a long trace in
-parts (`vsync.engines.parts`), or with `--prefix N` only its beginning. The streaming judge judges the whole trace, and
-also what TLC gets, for comparison.
+The trace checker checks the guarantees. With `--spec`, TLC also checks them with the formulas of the specification, and
+checks protocol events against its actions. The two must agree. TLC is much slower, so it gets a long trace in parts
+(`vsync.engines.parts`), or with `--prefix N` only its beginning. The trace checker gets the whole trace, and also what
+TLC gets, for comparison.
 
-A guarantee for which a trace lacks the necessary events is not judged, and never counts as held. If nothing in a trace
-can be judged, the exit code is 2. An incomplete last line is ignored.
+A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
+be checked, the exit code is 2. An incomplete last line is ignored.
 
-With `--merge`, all files are one trace, as when each node writes a log of its own. Lines are then counted through all
-files, and `-o` writes the whole trace, so that the other commands can read it.
+With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
+files, and `-o` writes the merged trace, so that the other commands can read it.
 
 JSON: `files`, a list of objects with `file`, `verdict` ("holds", "violated", "not judged"), `error` (a sentence, or
-null), `judgement` (of the streaming judge, see `CheckResult.as_json`, or null), `spec` (of TLC, see
-`SpecCheckResult.as_json`, or null), `prefix` (the number of lines that TLC has judged, if not all), `disagreement` (a
-sentence, or null), `required_but_not_judged`, `views` (with `--views`), `events_for_tlc` and
-`first_lines` (with `--merge`, the line at which each log begins); and `runs`, a list of the
-files for each run of which several files are logs.
+null), `judgement` (the trace checker's result, see `CheckResult.as_json`, or null), `spec` (TLC's, see
+`SpecCheckResult.as_json`, or null), `prefix` (the number of lines that TLC checked, if not all), `disagreement` (a
+sentence, or null), `required_but_not_judged`, `views` (with `--views`), `events_for_tlc` and `first_lines` (with
+`--merge`, the line at which each log begins); and `runs`, which lists the files of each run that has several logs.
 
 Spec: VSProperties, TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
@@ -33,20 +31,20 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import Any
 
 import attrs
 from rich.text import Text
 
-from vsync.check.examination import Examination
+from vsync.check.examination import FileCheck
 from vsync.check.explain_words import listed
-from vsync.check.profiles import Terms
+from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
-from vsync.cli.checked import STANDARD_INPUT, STYLES, Checked, of_many, of_one, said, table, views_table
+from vsync.cli.check_report import guarantees_table, report_many, report_one, views_table
+from vsync.cli.file_result import FileResult
 from vsync.cli.junit import junit
 from vsync.cli.layout import counted
-from vsync.cli.options import add_terms, positive, refuse_alone, terms_of
-from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.options import add_check_options, check_options, positive, refuse_alone
+from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import check_by_spec
 from vsync.engines.parts import parts_of, whole_of
@@ -57,245 +55,234 @@ from vsync.traces.saved import is_trace, opened, rereadable
 from vsync.traces.several import parted
 from vsync.traces.writer import whole_file, write_whole
 
-DESCRIPTION = "Judge traces of any system: which guarantees hold, and what breaks the others."
+DESCRIPTION = (
+    "Check traces of vsync or of any other system against the guarantees of virtual synchrony, and explain the "
+    "violations. A guarantee that a trace does not exercise is counted as not checked; --all lists these."
+)
 EXAMPLES = (
     "vsync check logs/ --guarantee VirtualSynchrony",
     "vsync check run.jsonl --spec --prefix 1000",
 )
-MANY = 100
+EXIT_CODES = {
+    0: "every guarantee that was checked holds",
+    1: "a guarantee is violated, or TLC rejects the trace",
+    2: "a file is invalid, it exercises no guarantee, or a --require is not met (takes precedence over 1)",
+}
+PROGRESS_FILES_MIN = 100
 """From this number of files on, progress is shown."""
-LOGS_MAX = 5
-"""How many logs of a run are named."""
+NAMED_LOGS_MAX = 5
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    command.add_argument(
-        "file", nargs="+", metavar="FILE", help="a trace, a directory of traces, or - for standard input"
-    )
-    command.add_argument("--merge", action="store_true", help="the files are logs of one run: judge them as one trace")
-    command.add_argument("-o", "--output", metavar="FILE", help="with --merge: write the whole trace to this file")
-    command.add_argument("--all", action="store_true", help="list every guarantee first, file by file")
-    command.add_argument(
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    add = parser.add_argument
+    add("file", nargs="+", metavar="FILE", help="a trace, a directory of traces, or - for stdin")
+    add("--merge", action="store_true", help="check the files together, as the logs of one run")
+    add("-o", "--output", metavar="FILE", help="with --merge: write the merged trace to this file")
+    add("--all", action="store_true", help="list every guarantee with its verdict, and why any was not checked")
+    add(
         "--guarantee",
         action="append",
         metavar="NAME",
-        help="judge only this guarantee, or a function of your own, module:function (may be repeated)",
+        help="check only this guarantee, or your own module:function (repeatable)",
     )
-    add_terms(command)
-    command.add_argument("--require", action="append", metavar="NAME", help="exit with 2 if this one is not judged")
-    command.add_argument("--views", action="store_true", help="list what has happened in each view")
-    command.add_argument("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
-    command.add_argument(
-        "--spec", action="store_true", help="let TLC judge as well, also the steps of the protocols (slower)"
-    )
-    command.add_argument("--prefix", type=positive, metavar="N", help="with --spec: TLC judges only the first N lines")
-    command.add_argument("--cores", type=positive, metavar="N", help="with --spec: how many cores TLC may use (all)")
+    add_check_options(parser)
+    add("--require", action="append", metavar="NAME", help="exit with 2 if this guarantee was not checked")
+    add("--views", action="store_true", help="list what happened in each view")
+    add("--junit", type=Path, metavar="FILE", help="write the verdicts as JUnit XML")
+    add("--spec", action="store_true", help="also check with TLC, including protocol events (slower; needs Java)")
+    add("--prefix", type=positive, metavar="N", help="with --spec: give TLC only the first N lines")
+    add("--cores", type=positive, metavar="N", help="with --spec: the cores for TLC (default: all)")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     required = [name for names in arguments.require or () for name in names.split(",")]
-    terms = terms_of(arguments, arguments.guarantee, required)
-    refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it is about TLC, which judges with --spec only")
-    refuse_alone(arguments, "--merge", ("--output",), why="without it, each file is a trace of its own")
-    with _files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
-        kept = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
-        if arguments.junit and arguments.junit.resolve() in map(Path.resolve, kept):
-            raise InputError(
-                f"{arguments.junit}: expected another file than the traces, which are kept: name a new one"
-            )
+    options = check_options(arguments, arguments.guarantee, required)
+    refuse_alone(arguments, "--spec", ("--prefix", "--cores"), why="it applies only to TLC")
+    refuse_alone(arguments, "--merge", ("--output",), why="otherwise each file is a separate trace")
+    with _open_files(arguments.file) as files, tempfile.TemporaryDirectory(prefix="vsync-") as directory:
+        scratch = Path(directory)
+        traces = [path for _, path in files] + ([Path(arguments.output)] if arguments.output else [])
+        if arguments.junit and arguments.junit.resolve() in map(Path.resolve, traces):
+            raise InputError(f"{arguments.junit}: the JUnit report would overwrite a trace. Choose another file.")
         if arguments.merge:
-            checked = [_judged_together(files, terms, Path(scratch), arguments.output)]
+            results = [_check_merged(files, options, scratch, arguments.output)]
         else:
-            checked = _judged(files, terms, Path(scratch), terminal)
+            results = _check_separately(files, options, scratch, terminal)
         if arguments.spec:
-            places = (Path(scratch) / f"part-{number}.jsonl" for number in itertools.count())
-            checked = [
-                _for_tlc(each, arguments.prefix, next(places)) if each.check_result else each for each in checked
+            results = [
+                _prepare_for_tlc(each, arguments.prefix, scratch / f"part-{index}.jsonl") if each.check_result else each
+                for index, each in enumerate(results)
             ]
-            checked = _judged_by_spec(checked, arguments.cores, terminal)
+            results = _check_with_tlc(results, arguments.cores, terminal)
         if arguments.views:
-            checked = [attrs.evolve(c, views=(*summary_of(c.examined()),)) if c.check_result else c for c in checked]
+            results = [attrs.evolve(r, views=(*summary_of(r.loaded()),)) if r.check_result else r for r in results]
         if arguments.junit:
-            write_whole(arguments.junit, junit(checked))
-        runs = [] if arguments.merge else _logs_of_one_run(checked)
+            write_whole(arguments.junit, junit(results))
+        runs = [] if arguments.merge else _logs_by_run(results)
         if not terminal.json:
-            _tell(checked, terminal, fully=arguments.all)
-            for text in _together(checked, runs):
-                terminal.show(Text(), text)
-    ends = Exit.worst(each.exit for each in checked)
-    return Outcome(exit=ends, fields={"files": [_as_json(each) for each in checked], "runs": runs})
+            _report(results, terminal, tables=arguments.all)
+            for advice in _merge_advice(results, runs):
+                terminal.show(Text(), advice)
+    fields = {"files": [each.as_json() for each in results], "runs": runs}
+    return Outcome(exit=Exit.worst(each.exit for each in results), fields=fields)
 
 
-def _tell(checked: Sequence[Checked], terminal: Terminal, *, fully: bool) -> None:
-    """Tells people of the files: `fully` first with a table for each, and then in a screen."""
-    for each in checked if fully else ():
+def _report(results: Sequence[FileResult], terminal: Terminal, *, tables: bool) -> None:
+    """Print the requested tables, then the summary."""
+    for each in results if tables else ():
         if each.check_result is not None:
-            terminal.show(Text(f"{each.file}: {said(each)}", style=STYLES[each.exit]), table(each.check_result), Text())
-    for each in checked:
+            title = Text(f"{each.file}: {each.headline}", style=STYLES[each.exit])
+            terminal.show(title, guarantees_table(each.check_result), Text())
+    for each in results:
         if each.views:
-            terminal.show(views_table(each.views, each.file if checked[1:] else None), Text())
-    columns = terminal.columns
-    terminal.show(
-        *(of_one(checked[0], columns) if len(checked) == 1 else of_many(checked, columns, whole=not terminal.is_screen))
-    )
+            terminal.show(views_table(each.views, each.file if results[1:] else None), Text())
+    if len(results) == 1:
+        terminal.show(*report_one(results[0], terminal.columns))
+    else:
+        terminal.show(*report_many(results, terminal.columns, complete=not terminal.is_screen))
 
 
-# ------------------------------------------------------------------------------------------------- files
-
-
-def _together(checked: Sequence[Checked], runs: Sequence[Sequence[str]]) -> Iterator[Text]:
-    """Yields the advice to judge logs of one run together: their headers say so, or each has one process."""
+def _merge_advice(results: Sequence[FileResult], runs: Sequence[Sequence[str]]) -> Iterator[Text]:
+    """Suggest `--merge` if the headers name the same run, or if each file has one process and something is amiss."""
     for logs in runs:
-        named = listed(logs) if len(logs) <= LOGS_MAX else f"{', '.join(logs[:LOGS_MAX])} and others"
-        yield Text(f"{named} are logs of one run: --merge judges them as one trace.")
-    apart = [each for each in checked if each.check_result is not None and each.check_result.counts.processes == 1]
-    if (
-        not runs
-        and len(apart) == len(checked) > 1
-        and any(each.check_result and (each.check_result.notes or each.exit) for each in apart)
-    ):
-        yield Text("Each file has one process. If they are logs of one run, --merge judges them as one trace.")
+        names = listed(logs) if len(logs) <= NAMED_LOGS_MAX else f"{', '.join(logs[:NAMED_LOGS_MAX])} and others"
+        yield Text(f"{names} are logs of one run: --merge checks them as one trace.")
+    one_process_each = all(each.check_result and each.check_result.counts.processes == 1 for each in results)
+    is_amiss = any(each.check_result and (each.check_result.notes or each.exit) for each in results)
+    if not runs and len(results) > 1 and one_process_each and is_amiss:
+        yield Text("Each file has one process. If they are logs of one run, --merge checks them as one trace.")
 
 
-def _logs_of_one_run(checked: Sequence[Checked]) -> list[list[str]]:
-    """Returns the files whose headers name the same run, for each run that has several."""
+def _logs_by_run(results: Sequence[FileResult]) -> list[list[str]]:
+    """Return the files whose headers name the same run, for each run that has several."""
     runs: dict[str, list[str]] = {}
-    for each in checked:
+    for each in results:
         if each.check_result is not None and each.check_result.run is not None:
             runs.setdefault(each.check_result.run, []).append(each.file)
     return [logs for logs in runs.values() if len(logs) > 1]
 
 
-@contextlib.contextmanager
-def _files(words: Sequence[str]) -> Iterator[list[tuple[str, Path]]]:
-    """Gives the files that are meant, each with its name for people; pipes become files, to be read twice.
+# ------------------------------------------------------------------------------------------------- files
 
-    Raises InputError for a pattern or a directory without traces.
-    """
+
+@contextlib.contextmanager
+def _open_files(words: Sequence[str]) -> Iterator[list[tuple[str, Path]]]:
+    """Yield the name and path of each file. Pipes are copied to temporary files, so that they can be read twice."""
     with contextlib.ExitStack() as stack:
         files: dict[str, Path] = {}
         for word in words:
             if word == STANDARD_STREAM:
-                files[STANDARD_INPUT] = stack.enter_context(rereadable(word))
+                files["standard input"] = stack.enter_context(rereadable(word))
                 continue
-            for path in _meant(word):
+            for path in _expand(word):
                 files[str(path)] = stack.enter_context(rereadable(path))
         yield list(files.items())
 
 
-def _meant(word: str) -> list[Path]:
-    """Returns the files that a word of the command line means, in the order of their names."""
+def _expand(word: str) -> list[Path]:
+    """Return the sorted files of a directory or a pattern, or else the one file. Raises InputError if none match."""
     path = Path(word)
     if path.is_dir():
         found = sorted(filter(is_trace, path.rglob("*")))
-        remedy = "name another directory, or the files"
+        problem = "there are no traces (.jsonl) in this directory"
     elif not path.exists() and glob.has_magic(word):
         found = sorted(Path(each) for each in glob.glob(word, recursive=True) if Path(each).is_file())
-        remedy = "correct the pattern"
+        problem = "no file matches this pattern"
     else:
         return [path]
     if not found:
-        raise InputError(f"{word}: expected traces (.jsonl), but there are none: {remedy}")
+        raise InputError(f"{word}: {problem}")
     return found
 
 
-def _for_tlc(each: Checked, lines: int | None, path: Path) -> Checked:
-    """Returns the same with what TLC is to judge. Its first lines, if only those count, are written to `path`."""
-    parts = parts_of(each.examined()) if lines is None else whole_of(each.examined(), lines)
-    if lines is not None:
-        with opened(each.path) as whole, path.open("wb") as copy:
-            copy.writelines(itertools.islice(whole, lines + 1))
-    return attrs.evolve(each, parts=parts, prefix=parts.streamed(), lines=lines, part=path if lines else None)
+# ---------------------------------------------------------------------------------------------- checking
 
 
-# ----------------------------------------------------------------------------------------------- judging
-
-
-def _judged(files: Sequence[tuple[str, Path]], terms: Terms, scratch: Path, terminal: Terminal) -> list[Checked]:
-    """Returns what the streaming judge says of the files; a file that cannot be used says so itself."""
-    checked: list[Checked] = []
+def _check_separately(
+    files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, terminal: Terminal
+) -> list[FileResult]:
+    """Check each trace in the files. The result for an unusable file holds the error."""
+    results: list[FileResult] = []
     with contextlib.ExitStack() as stack:
-        meter = stack.enter_context(terminal.progress("files", len(files))) if len(files) >= MANY else None
+        meter = (
+            stack.enter_context(terminal.progress("files", len(files))) if len(files) >= PROGRESS_FILES_MIN else None
+        )
         for name, path in files:
             try:
-                checked.append(_judged_alone(name, path, terms, is_only=not files[1:]))
+                results.append(_check_one(name, path, options, keep_events=len(files) == 1))
             except AnotherTrace:
-                own = scratch / str(len(checked))
-                own.mkdir()
-                checked += [
-                    _judged_alone(f"{name} (from line {line})", part, terms) for line, part in parted(path, own)
+                (folder := scratch / str(len(results))).mkdir()
+                results += [
+                    _check_one(f"{name} (from line {line})", part, options) for line, part in parted(path, folder)
                 ]
             if meter:
                 meter.advance()
-    return checked
+    return results
 
 
-def _judged_together(files: Sequence[tuple[str, Path]], terms: Terms, scratch: Path, output: str | None) -> Checked:
-    """Returns what the streaming judge says of the logs of one run. With `output`, their trace is written there."""
+def _check_merged(
+    files: Sequence[tuple[str, Path]], options: CheckOptions, scratch: Path, output: str | None
+) -> FileResult:
+    """Check the logs of one run as one trace, and write that trace to `output`, if given."""
+    path = scratch / "run.jsonl"
     if output is None:
-        joined = join(files, path := scratch / "run.jsonl", origins=True)
+        merged = join(files, path, origins=True)
     else:
-        path = Path(output)
         if output == STANDARD_STREAM:
-            raise InputError("-: expected a file for the whole trace, for the answer goes to standard output: name one")
-        if any(path.exists() and path.samefile(each) for _, each in files):
-            raise InputError(f"{output}: expected another file than the logs, which are kept: name a new one")
-        with whole_file(path) as aside:
-            joined = join(files, aside, origins=True)
-            shutil.copy(aside, path := scratch / "run.jsonl")
-    checked = _judged_alone(f"{counted(len(files), 'log')} of one run", path, terms, is_only=True)
-    if checked.check_result is not None and joined.truncated:
-        checked = attrs.evolve(checked, check_result=attrs.evolve(checked.check_result, truncated=True))
-    checked = attrs.evolve(checked, first_lines=joined.first_lines, cut=joined.truncated)
+            raise InputError("the merged trace cannot go to standard output, which has the report. Name a file.")
+        if any(Path(output).exists() and log.exists() and log.samefile(output) for _, log in files):
+            raise InputError(f"{output}: the merged trace would overwrite a log. Choose another file.")
+        with whole_file(Path(output)) as temporary:
+            merged = join(files, temporary, origins=True)
+            shutil.copy(temporary, path)
+    result = _check_one(f"{counted(len(files), 'log')} of one run", path, options, keep_events=True)
+    if result.check_result is not None and merged.truncated:
+        result = attrs.evolve(result, check_result=attrs.evolve(result.check_result, truncated=True))
+    result = attrs.evolve(result, first_lines=merged.first_lines, truncated_logs=merged.truncated)
     if output is None or not Path(output).is_file():
-        return checked
-    return attrs.evolve(checked, file=str(Path(output)), path=Path(output))
+        return result
+    return attrs.evolve(result, file=str(Path(output)), path=Path(output))
 
 
-def _judged_alone(name: str, path: Path, terms: Terms, *, is_only: bool = False) -> Checked:
-    """Returns what the streaming judge says of a file with one trace. Raises AnotherTrace if it has several."""
+def _check_one(name: str, path: Path, options: CheckOptions, *, keep_events: bool = False) -> FileResult:
+    """Check a file with one trace. Raises AnotherTrace if it has several."""
     try:
-        examination = Examination(path, terms)
-        kept = examination if is_only else None
-        return Checked(file=name, path=path, terms=terms, check_result=examination.check_result, examination=kept)
+        check = FileCheck(path, options)
+        kept = check if keep_events else None
+        return FileResult(file=name, path=path, options=options, check_result=check.check_result, file_check=kept)
     except AnotherTrace:
         raise
     except InputError as error:
-        return Checked(file=name, path=path, error=str(error).replace(str(path), name))
+        return FileResult(file=name, path=path, error=str(error).replace(str(path), name))
 
 
-def _judged_by_spec(checked: list[Checked], cores: int | None, terminal: Terminal) -> list[Checked]:
-    """Returns the same with what TLC says of the files that can be judged."""
-    usable = [each for each in checked if each.check_result is not None]
+def _prepare_for_tlc(each: FileResult, lines: int | None, path: Path) -> FileResult:
+    """Add the events that TLC will get. If these are only the first `lines`, write them to `path`."""
+    parts = parts_of(each.loaded()) if lines is None else whole_of(each.loaded(), lines)
+    if lines is not None:
+        with opened(each.path) as source, path.open("wb") as prefix:
+            prefix.writelines(itertools.islice(source, lines + 1))
+    return attrs.evolve(
+        each, parts=parts, parts_result=parts.python_result(), prefix_lines=lines, prefix_path=path if lines else None
+    )
+
+
+def _check_with_tlc(results: list[FileResult], cores: int | None, terminal: Terminal) -> list[FileResult]:
+    """Add TLC's result for each file that could be read."""
+    usable = [each for each in results if each.check_result is not None]
     if not usable:
-        return checked
+        return results
     try:
         with terminal.progress("TLC", 2 * len(usable)) as meter:
-            chosen = {each.part or each.path: each.parts for each in usable if each.parts}
-            paths = [each.part or each.path for each in usable]
-            said = check_by_spec(paths, cores=cores, on_done=meter.advance, chosen=chosen)
+            parts = {each.prefix_path or each.path: each.parts for each in usable if each.parts}
+            paths = [each.prefix_path or each.path for each in usable]
+            verdicts = check_by_spec(paths, cores=cores, on_done=meter.advance, chosen=parts)
     except EngineError as error:
-        return [each if each.error else attrs.evolve(each, error=str(error)) for each in checked]
-    spec = dict(zip((each.file for each in usable), said, strict=True))
+        return [each if each.error else attrs.evolve(each, error=str(error)) for each in results]
+    spec = dict(zip((each.file for each in usable), verdicts, strict=True))
     return [
         attrs.evolve(each, spec=spec[each.file], error=spec[each.file].unusable) if each.file in spec else each
-        for each in checked
+        for each in results
     ]
-
-
-def _as_json(each: Checked) -> dict[str, Any]:
-    return {
-        "file": each.file,
-        "verdict": each.exit.verdict,
-        "error": each.error or None,
-        "judgement": each.check_result.as_json() if each.check_result else None,
-        "spec": each.spec.as_json() if each.spec else None,
-        "prefix": each.lines,
-        "disagreement": each.disagreement or None,
-        "first_lines": dict(each.first_lines),
-        "required_but_not_judged": each.unmet,
-        "views": [attrs.asdict(view) for view in each.views] or None,
-        "events_for_tlc": each.parts.events if each.parts else None,
-    }

@@ -1,7 +1,7 @@
-"""`vsync demo`: runs the example `cars.py` on three real processes, kills one, starts it again, and judges the traces.
+"""`vsync demo`: runs the example `cars.py` on three real nodes, kills one, restarts it, and checks the traces.
 
-JSON: `states`, the last list that each node has printed; `events`, how many were judged; `violated`, names of
-guarantees. For twenty: `step`, `answers`. For fab: `coats`.
+JSON: `states`, the last list that each node printed; `events`, how many were checked; `violated`, names of guarantees.
+For twenty: `step`, `answers`. For fab: `coats`.
 
 Spec: VSProperties. Paper: Birman and Joseph 1987, sections 2.4 and 3.8.
 """
@@ -17,7 +17,8 @@ from rich.text import Text
 
 from vsync.check.checker import check_file
 from vsync.check.results import Status
-from vsync.cli import demo_tools
+from vsync.cli import demo_applications
+from vsync.cli.layout import command, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, InputError
@@ -28,62 +29,91 @@ from vsync.traces.joined import join
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
-    "Start a cluster of three processes on this machine, which keep a list of sold cars. Kill one with SIGKILL, start "
-    "it again, and see it get the list from the others. Then judge what the nodes have recorded. "
-    "Or run an application of the paper: twenty questions, or chip fabrication."
+    "Start a three-node cluster on this host that replicates a list of sold cars. The demo kills one node with "
+    "SIGKILL, restarts it, shows how it receives the list from the others, and checks the traces of all nodes.\n\n"
+    "'twenty' and 'fab' run the two applications of Birman and Joseph's 1987 paper on virtual synchrony: a replicated "
+    "database that plays twenty questions, and the control system of a chip factory."
 )
 EXAMPLES = ("vsync demo -o demo.jsonl", 'vsync demo twenty --step 2 --ask "*price >9000"', "vsync demo fab --live")
+EXIT_CODES = {
+    0: "the demo ran as it should",
+    1: "the replicas differ, a guarantee is violated, or a wafer is spoiled",
+    2: "invalid input, a timeout, or Ctrl-C",
+}
 OPTIONS = {"cars": ("output",), "twenty": ("step", "ask"), "fab": ()}
-SECONDS_MAX = 25
-STYLES = {1: "cyan", 2: "magenta", 3: "yellow"}
+"""The options that apply to only one demo."""
+TIMEOUT_SECONDS = 25
+NODE_STYLES = {1: "cyan", 2: "magenta", 3: "yellow"}
+INTRODUCTION = (
+    "Three nodes replicate a list of sold cars. Each multicasts its own number as a sale, and prints every change of "
+    "the list and of the group's members. Rank 0 is the oldest member."
+)
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    command.add_argument("what", nargs="?", choices=tuple(OPTIONS), default="cars", help="the application (cars)")
-    command.add_argument("--step", type=int, choices=range(1, 8), metavar="N", help="of twenty questions, 1 to 7 (7)")
-    command.add_argument("--ask", metavar="QUESTION", help="put one question about cars, and do not play")
-    command.add_argument("--live", action="store_true", help="run twenty or fab on real processes, which you can kill")
-    command.add_argument("-o", "--output", type=Path, metavar="FILE", help="keep the trace, for vsync show")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("demo", nargs="?", choices=tuple(OPTIONS), default="cars", help="the demo (default: cars)")
+    parser.add_argument("-o", "--output", type=Path, metavar="FILE", help="cars: save the trace, for vsync show")
+    parser.add_argument(
+        "--step", type=int, choices=range(1, 8), metavar="N", help="twenty: the version to run, 1 to 7 (default: 7)"
+    )
+    parser.add_argument("--ask", metavar="QUESTION", help="twenty: ask one question about cars instead of playing")
+    parser.add_argument(
+        "--live", action="store_true", help="twenty, fab: use real processes, which you can kill, not simulated nodes"
+    )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
-    for what, options in OPTIONS.items():
-        if what != arguments.what and (given := [name for name in options if getattr(arguments, name)]):
-            raise InputError(f"expected --{given[0]} with `vsync demo {what}` only; {arguments.what} came")
-    if arguments.what != "cars":
-        return (demo_tools.twenty if arguments.what == "twenty" else demo_tools.fab)(arguments, terminal)
+    """Run the command."""
+    for demo, options in OPTIONS.items():
+        if demo != arguments.demo and (given := [name for name in options if getattr(arguments, name)]):
+            raise InputError(f"--{given[0]} applies only to 'vsync demo {demo}'")
+    demos = {"cars": _cars, "twenty": demo_applications.twenty, "fab": demo_applications.fab}
+    return demos[arguments.demo](arguments, terminal)
+
+
+def _cars(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    terminal.show(Text(INTRODUCTION))
     with tempfile.TemporaryDirectory(prefix="vsync-demo-") as scratch:
         folder = Path(scratch)
         try:
-            states = asyncio.run(_shown(folder, terminal))
+            states = asyncio.run(_kill_and_restart(folder, terminal))
         except TimeoutError:
-            raise EngineError(f"expected the nodes to be done in {SECONDS_MAX} s: try on a less busy machine") from None
+            raise EngineError(
+                f"the nodes did not finish within {TIMEOUT_SECONDS} s. Try again when this host is less busy."
+            ) from None
         join([(log.name, log) for log in sorted(folder.glob("*.jsonl"))], folder / "trace")
-        check_result = check_file(folder / "trace")
+        result = check_file(folder / "trace")
         if arguments.output:
             write_whole(arguments.output, (folder / "trace").read_text(encoding="utf-8"))
-    violated = [violation.guarantee for violation in check_result.violations]
+    violated = [violation.guarantee for violation in result.violations]
     same = all(state == states[1] for state in states.values())
-    held = check_result.with_status(Status.HELD)
+    held = result.with_status(Status.HELD)
     verdict = f"{', '.join(violated)} VIOLATED" if violated else f"{len(held)} guarantees hold, none is violated"
-    said = f"The three lists {'are the same' if same else 'DIFFER'}. {check_result.counts.events} events: {verdict}."
-    holds = same and not violated
-    terminal.show(Text(), Text(said, style="green" if holds else "red"))
-    fields = {"states": states, "events": check_result.counts.events, "violated": violated}
-    return Outcome(exit=Exit.HOLDS if holds else Exit.VIOLATED, fields=fields)
+    success = same and not violated
+    style = "green" if success else "red"
+    terminal.show(
+        Text(),
+        Text(f"The three lists {'are the same' if same else 'DIFFER'}.", style=style),
+        Text(f"Checked the {result.counts.events} events that the nodes recorded: {verdict}.", style=style),
+    )
+    if arguments.output:
+        terminal.show(
+            Text(), suggested({command("vsync", "show", arguments.output): "draws the run"}, terminal.columns)
+        )
+    fields = {"states": states, "events": result.counts.events, "violated": violated}
+    return Outcome(exit=Exit.HOLDS if success else Exit.VIOLATED, fields=fields)
 
 
-async def _shown(folder: Path, terminal: Terminal) -> dict[int, list[int]]:
-    """Plays the story, and returns the list of each node."""
-    states: dict[int, list[int]] = {number: [] for number in STYLES}
-    members = dict.fromkeys(STYLES, 0)
+async def _kill_and_restart(folder: Path, terminal: Terminal) -> dict[int, list[int]]:
+    """Run the three phases of the demo, and return the final list of each node."""
+    states: dict[int, list[int]] = {number: [] for number in NODE_STYLES}
+    members = dict.fromkeys(NODE_STYLES, 0)
 
-    async def watch(is_done: Callable[[], bool]) -> None:
+    async def echo_until(is_done: Callable[[], bool]) -> None:
         while not is_done():
             number, line = await cluster.line()
-            terminal.show(Text(f"  node {number}  {line}", style=STYLES[number]))
+            terminal.show(Text(f"  node {number}  {line}", style=NODE_STYLES[number]))
             if line.startswith("sold:"):
                 states[number] = json.loads(line.removeprefix("sold:"))
             else:
@@ -92,18 +122,21 @@ async def _shown(folder: Path, terminal: Terminal) -> dict[int, list[int]]:
     def all_have(cars: int) -> bool:
         return len({*map(len, states.values())}) == 1 and len(states[1]) >= cars
 
+    def announce(phase: str) -> None:
+        terminal.show(Text(), Text(phase, style="bold"))
+
     write_key(folder / "key")
     settings = {"keys": str(folder / "key"), "trace": str(folder / "node{number}.jsonl")}
     cluster = LocalCluster([str(examples_directory() / "cars.py")], 3, **settings)
-    async with cluster, asyncio.timeout(SECONDS_MAX):
-        terminal.show(Text("Three processes start, and speak TLS over loopback. Each sells a car.", style="bold"))
+    async with cluster, asyncio.timeout(TIMEOUT_SECONDS):
+        announce("1. The nodes start as three processes, and connect by TLS. All see the sales in the same order.")
         await cluster.start()
-        await watch(lambda: all_have(3))
-        terminal.show(Text(), Text("Node 1, which coordinates the views, is killed with SIGKILL.", style="bold"))
+        await echo_until(lambda: all_have(3))
+        announce("2. Node 1 is killed with SIGKILL. The others detect that, and agree on the new membership.")
         await cluster.kill(1)
-        await watch(lambda: members[2] == members[3] == 2)
-        terminal.show(Text(), Text("It starts again, gets the list from the others, and sells a car.", style="bold"))
+        await echo_until(lambda: members[2] == members[3] == 2)
+        announce("3. Node 1 restarts with an empty list, gets the list by state transfer, and sells another car.")
         sold, states[1] = len(states[1]), []
         await cluster.start(1)
-        await watch(lambda: all_have(sold + 1))
+        await echo_until(lambda: all_have(sold + 1))
     return states

@@ -1,6 +1,6 @@
-"""`vsync evict ADDRESS PROCESS`: excludes a process from all its groups.
+"""`vsync evict ADDRESS PROCESS`: removes a process from all its groups.
 
-JSON: `process`, the address of its `node`, and `with_node`: whether that was excluded, too.
+JSON: `process`; `node`, the address of its node; `with_node`, whether the node was evicted as well.
 """
 
 import argparse
@@ -16,22 +16,23 @@ from vsync.node.operator_commands import evict
 from vsync.types import Address
 
 DESCRIPTION = (
-    "Exclude a process that hangs from all its groups; its node goes on, unless that hangs, too. "
-    "Name any node that works. If the process is the last holder of a group's state, that state is lost."
+    "Remove a hung process from all its groups. Its node keeps running, unless the node is hung too. ADDRESS can be "
+    "any healthy node. If the process holds the last copy of a group's state, that state is lost."
 )
+EXIT_CODES = {0: "the process was evicted", 2: "the process is unknown, or the node refuses or does not answer"}
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    status.add_arguments(command)
-    command.add_argument("process", metavar="PROCESS", help="its address, such as 2.1.3; `vsync status` lists them")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    status.add_arguments(parser)
+    parser.add_argument("process", metavar="PROCESS", help="the process, such as 2.1.3, as 'vsync status' lists it")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     process = Address.parse(arguments.process)
     node, with_node = asyncio.run(evict(arguments.address, process, Network(arguments.key)))
     terminal.show(
-        Text(f"{process} at {node} is evicted" + (", with its whole node, which hangs." if with_node else "."))
+        Text(f"{process} at {node} is evicted" + (", together with its node, which is hung." if with_node else "."))
     )
     return Outcome(exit=Exit.HOLDS, fields={"process": str(process), "node": node, "with_node": with_node})

@@ -1,6 +1,7 @@
-"""`vsync go-on ADDRESS`: tells the nodes that are left to go on, although their majority is lost for good.
+"""`vsync force-quorum ADDRESS`: makes the remaining nodes continue after the majority is permanently lost.
 
-JSON: `left` and `written_off`, the addresses of nodes; `goes_on`. The exit code is 1 if they do not go on.
+JSON: `left` and `written_off`, the addresses of the remaining and the evicted nodes; `goes_on`, whether the remaining
+nodes have a quorum again.
 
 Spec: SiteViews (Overrule).
 """
@@ -16,39 +17,50 @@ from vsync.cli import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.force_quorum import loss_at
+from vsync.node.force_quorum import find_quorum_loss
 from vsync.node.network import Network
 
 DESCRIPTION = (
-    "Tell the nodes that are left to go on without the majority that they wait for. Name any one of them. "
-    "The command says whom it would write off, and asks first."
+    "Make the remaining nodes continue after the majority of the cluster is permanently lost. ADDRESS can be any of "
+    "the remaining nodes. If the other nodes are only partitioned away, this causes split brain. The command lists the "
+    "nodes that it would evict, and asks for confirmation."
 )
-RISK: Final = """\
-These nodes are to go on:  {left}
-These are written off:     {lost}
+EXIT_CODES = {
+    0: "the remaining nodes have a quorum again",
+    1: "they are still waiting",
+    2: "you did not confirm, the node has not lost its majority, or it does not answer",
+}
+WARNING: Final = """\
+These nodes will continue:    {left}
+These nodes will be evicted:  {lost}
 
-If any other node of the cluster still runs behind a broken network, there can be two clusters.
-Both would work, and their states could never be merged. What only the others had is lost.
+If any other node is still running behind a network partition, this causes split brain:
+two clusters that both make progress, and whose states can never be merged.
+Updates that only the evicted nodes had are lost.
 
-Make sure that each other node is stopped, or has started anew since the failure.
-Empty its directory, if it has one, before it comes back.
+Make sure that every other node is stopped, or has been restarted since the failure.
+Empty its data directory, if it has one, before it rejoins.
 """
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    status.add_arguments(command)
-    command.add_argument("--yes", action="store_true", help="take the risk without being asked")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    status.add_arguments(parser)
+    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     network = Network(arguments.key)
-    loss = asyncio.run(loss_at(arguments.address, network))
-    print(RISK.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
+    loss = asyncio.run(find_quorum_loss(arguments.address, network))
+    print(WARNING.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
     if not arguments.yes:
-        confirm("Type yes to go on: ")
-    goes_on = asyncio.run(loss.write_off(network))
-    terminal.show(Text("They go on." if goes_on else "They still wait: see `vsync status`, and try again."))
-    fields = {"left": loss.left, "written_off": list(loss.lost.values()), "goes_on": goes_on}
-    return Outcome(exit=Exit.HOLDS if goes_on else Exit.VIOLATED, fields=fields)
+        confirm("Type yes to continue: ")
+    has_quorum = asyncio.run(loss.force_quorum(network))
+    terminal.show(
+        Text(
+            "They have a quorum again." if has_quorum else "They are still waiting. See 'vsync status', and try again."
+        )
+    )
+    fields = {"left": loss.left, "written_off": list(loss.lost.values()), "goes_on": has_quorum}
+    return Outcome(exit=Exit.HOLDS if has_quorum else Exit.VIOLATED, fields=fields)

@@ -1,6 +1,6 @@
-"""`vsync force-recovery ADDRESS SERVICE`: restarts a service from a log that may be behind.
+"""`vsync force-recovery ADDRESS SERVICE`: restarts a service from a log that may be out of date.
 
-JSON: `nodes`, the addresses of those whose logs take part; `restarted`. The exit code is 1 if it has not restarted.
+JSON: `nodes`, the addresses of the nodes whose logs are compared; `restarted`.
 
 Spec: Recovery (the forced restart).
 """
@@ -20,33 +20,41 @@ from vsync.node.network import Network
 from vsync.node.operator_commands import force_restart, waiting_to_restart
 
 DESCRIPTION = (
-    "Restart a service with logs that waits because its latest log is missing. It restarts once, from the farthest log "
-    "of the members that wait now. Name any node of the cluster. The command asks first."
+    "Restart a logged service that is waiting for a log that is lost. The service restarts once, from the most recent "
+    "log among the members that are waiting now, so acknowledged updates may be lost. ADDRESS can be any node of the "
+    "cluster. The command asks for confirmation."
 )
-RISK: Final = """\
-{service!r} would restart from the farthest log at: {nodes}
+EXIT_CODES = {
+    0: "the service has restarted",
+    1: "the service has not restarted yet",
+    2: "you did not confirm, the service is not waiting, or a node does not answer",
+}
+WARNING: Final = """\
+{service!r} would restart from the most recent log at: {nodes}
 
 Updates that only other logs have are lost, even if they were acknowledged.
 If another node may have a later log, start its member instead.
 """
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    status.add_arguments(command)
-    command.add_argument("service", metavar="SERVICE", help="the name of the service")
-    command.add_argument("--yes", action="store_true", help="take the risk without being asked")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    status.add_arguments(parser)
+    parser.add_argument("service", metavar="SERVICE", help="the name of the service")
+    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     network, service = Network(arguments.key), arguments.service
-    lobby = asyncio.run(waiting_to_restart(arguments.address, service, network))
-    print(RISK.format(service=service, nodes=", ".join(lobby.nodes)), file=sys.stderr)
+    waiting = asyncio.run(waiting_to_restart(arguments.address, service, network))
+    print(WARNING.format(service=service, nodes=", ".join(waiting.nodes)), file=sys.stderr)
     if not arguments.yes:
         confirm("Type yes to restart it: ")
-    restarted = asyncio.run(force_restart(arguments.address, lobby, network))
-    terminal.show(Text("It has restarted." if restarted else "It has not restarted yet: see the logs of its nodes."))
+    restarted = asyncio.run(force_restart(arguments.address, waiting, network))
+    terminal.show(
+        Text(f"{service!r} has restarted." if restarted else f"{service!r} has not restarted yet. See its nodes' logs.")
+    )
     return Outcome(
-        exit=Exit.HOLDS if restarted else Exit.VIOLATED, fields={"nodes": lobby.nodes, "restarted": restarted}
+        exit=Exit.HOLDS if restarted else Exit.VIOLATED, fields={"nodes": waiting.nodes, "restarted": restarted}
     )

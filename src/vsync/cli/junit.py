@@ -6,38 +6,39 @@ from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from vsync.check.properties import GUARANTEES
 from vsync.check.results import Status
-from vsync.cli.checked import Checked, said
+from vsync.cli.file_result import FileResult
 from vsync.cli.outcome import Exit
 
-COUNTED = {"failure": "failures", "error": "errors", "skipped": "skipped"}
-NO_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+COUNT_ATTRIBUTES = {"failure": "failures", "error": "errors", "skipped": "skipped"}
+INVALID_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
-def junit(checked: Sequence[Checked]) -> str:
-    """The text of the report."""
+def junit(results: Sequence[FileResult]) -> str:
+    """Return the XML text of the report."""
     suites = Element("testsuites", name="vsync check")
-    for each in checked:
+    for each in results:
         suite = SubElement(suites, "testsuite", name=each.file)
-        for name, result, sentences in _tests(each):
+        for name, result, sentences in _test_cases(each):
             test = SubElement(suite, "testcase", classname=each.file, name=name)
             if result:
                 SubElement(test, result, message=sentences[0]).text = "\n".join(sentences)
     for element in (suites, *suites):
-        for tag, attribute in ({"testcase": "tests"} | COUNTED).items():
+        for tag, attribute in ({"testcase": "tests"} | COUNT_ATTRIBUTES).items():
             element.set(attribute, str(len([*element.iter(tag)])))
     indent(suites)
-    return '<?xml version="1.0" encoding="utf-8"?>\n' + NO_XML.sub("\ufffd", tostring(suites, "unicode")) + "\n"
+    return '<?xml version="1.0" encoding="utf-8"?>\n' + INVALID_XML.sub("\ufffd", tostring(suites, "unicode")) + "\n"
 
 
-def _tests(each: Checked) -> Iterator[tuple[str, str, list[str]]]:
+def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
+    """Yield the name of each test case, the tag of its result ("" if it passed), and its messages."""
     check_result = each.check_result
     if each.error or each.disagreement or (each.exit and check_result and check_result.accepted and not each.unmet):
-        yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or said(each)]
+        yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or each.headline]
     for name in GUARANTEES if check_result else ():
         own = [finding for finding in check_result.findings if finding.guarantee == name] if check_result else []
-        if broken := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
-            yield name, "failure", broken
+        if violations := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
+            yield name, "failure", violations
         elif any(finding.status is Status.HELD for finding in own):
             yield name, "", []
         elif own:
-            yield name, "error" if name in each.unmet else "skipped", [f"not judged: {own[0].reason}"]
+            yield name, "error" if name in each.unmet else "skipped", [f"not checked: {own[0].reason}"]

@@ -1,4 +1,4 @@
-"""`vsync key FILE`: makes the key with which the nodes of a cluster know each other, and encrypt what they say.
+"""`vsync key FILE`: generates the key with which the nodes of a cluster authenticate and encrypt their traffic.
 
 JSON: `file`.
 """
@@ -12,17 +12,21 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.node.keys import write_key
 
-DESCRIPTION = "Make a key for a cluster, in a new file that only you can read. Whoever has it can be a node."
+DESCRIPTION = (
+    "Generate the shared TLS key of a cluster, in a new file that only you can read. Keep it secret: anyone who has it "
+    "can act as a node."
+)
 EXAMPLES = ("vsync key cluster.key",)
+EXIT_CODES = {0: "the key was written", 2: "the file already exists, or cannot be written"}
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    command.add_argument("file", type=Path, metavar="FILE", help="the file, which must not exist")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("file", type=Path, metavar="FILE", help="the file to create")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     write_key(arguments.file)
-    terminal.show(Text(f"The key is in {arguments.file}. Copy it to each node, and name it in the setting keys."))
+    terminal.show(Text(f"Wrote the key to {arguments.file}. Copy it to each node, and set VSYNC_KEYS to its path."))
     return Outcome(exit=Exit.HOLDS, fields={"file": str(arguments.file)})

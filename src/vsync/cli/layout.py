@@ -56,6 +56,11 @@ class Hanging:
     prefix: Text | str
     text: Text
 
+    @property
+    def plain(self) -> str:
+        """The text with its prefix, unwrapped and without styles."""
+        return f"{self.prefix}{self.text}"
+
     def __rich_console__(self, console: Console, options: ConsoleOptions) -> Iterator[Text]:
         indent = cell_len(str(self.prefix))
         lines = [self.text] if options.no_wrap else self.text.wrap(console, max(1, options.max_width - indent))

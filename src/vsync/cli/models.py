@@ -1,10 +1,10 @@
 """`vsync models`: checks models of the specification with TLC, and compares the results with `models.toml`.
 
-By default the quick models are checked, with `--full` all. The name of a model selects this model, even if it is slow.
-The name of a module selects the models that check it. A model is violated if its result is not the expected one, and
-not judged if TLC gives no verdict. `--distributed` uses TLC's distributed mode, with a server and several workers on
-this machine. That mode cannot check temporal properties, so models that have some are checked in the ordinary way.
-`--engine apalache` uses another model checker and other models: see `vsync.cli.symbolic`.
+By default the quick models are checked, with `--full` all. The name of a model selects that model, even if it is slow.
+The name of a module selects the models that check it. A model counts as violated if its result is not the expected one,
+and as not checked if TLC gives no verdict. `--distributed` uses TLC's distributed mode, with a server and several
+workers on this host. That mode cannot check temporal properties, so models that have any are checked the ordinary way.
+`--engine apalache` uses another model checker and other models: see `vsync.cli.apalache_models`.
 A name that is a file selects a model of your own: see `vsync.cli.own_models`.
 
 JSON: `models`, a list of objects, see `vsync.engines.models.results_json`; with `--list` only the expected results
@@ -22,7 +22,7 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.cli import counterexamples, model_answers, own_models, symbolic
+from vsync.cli import apalache_models, counterexamples, model_report, own_models
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
@@ -44,78 +44,89 @@ from vsync.engines.tlc import Verdict
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 
-LONG = 100
-"""So many models take so long that each has a line when it is done."""
+LONG_RUN_MODELS = 100
+"""With more models than this, a line is printed as each one finishes."""
 
 DESCRIPTION = (
-    "Check models of the specification with TLC: the quick ones, the quick ones of a module, or one by its name. Each "
-    "must give the verdict and the number of states in models.toml."
+    "Model-check the TLA+ specification with TLC: all quick models, the quick models of a module, or one model by "
+    "name. Each must give the verdict and the number of states that models.toml records; a model with a planted bug "
+    "must be violated. Given a .cfg file, check a model of your own. Needs Java."
 )
+EXAMPLES = ("vsync models --list", "vsync models Flush", "vsync models MCFlush_ForwardsNothing")
+EXIT_CODES = {
+    0: "every model gave its expected result, or your own model holds",
+    1: "a model gave another result, or your own model is violated",
+    2: "a model could not be checked: invalid input, no Java, or Ctrl-C",
+}
 
 
-def add_arguments(command: argparse.ArgumentParser) -> None:
-    """Declares the arguments of the command."""
-    command.add_argument("name", nargs="*", help="a model; a module: its quick models; or your own .cfg file")
-    command.add_argument("--full", action="store_true", help="all models, not only the quick ones")
-    command.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
-    command.add_argument("--list", action="store_true", help="only list the models")
-    command.add_argument("--pin", action="store_true", help="write the counts of this run into models.toml")
-    command.add_argument("--cores", type=positive, help="how many cores to use (all)")
-    command.add_argument(
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("name", nargs="*", metavar="NAME", help="a model, a module, or a .cfg file of your own")
+    parser.add_argument("--full", action="store_true", help="check all models, not only the quick ones")
+    parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
+    parser.add_argument("--list", action="store_true", help="list the models without checking them")
+    parser.add_argument("--pin", action="store_true", help="write the state counts of this run into models.toml")
+    parser.add_argument("--cores", type=positive, metavar="N", help="the number of cores to use (default: all)")
+    parser.add_argument(
         "--distributed", action="store_true", help="use TLC's distributed mode, with a worker for each core"
     )
-    command.add_argument("--engine", choices=("tlc", "apalache"), default="tlc", help="the model checker (tlc)")
-    command.add_argument(
-        "--time-limit", type=positive, metavar="SECONDS", help="with apalache: the limit for each question (600)"
+    parser.add_argument("--engine", choices=("tlc", "apalache"), default="tlc", help="the model checker (default: tlc)")
+    parser.add_argument(
+        "--time-limit", type=positive, metavar="SECONDS", help="with apalache: the limit per query (default: 600)"
     )
-    command.add_argument(
+    parser.add_argument(
         "--counterexamples",
         type=Path,
         metavar="DIR",
         help="write counterexamples into this directory, as text and as traces",
     )
-    add_spec_directory(command)
+    add_spec_directory(parser)
 
 
-def add_spec_directory(command: argparse.ArgumentParser) -> None:
-    """Declares where the models are."""
-    command.add_argument(
+def add_spec_directory(parser: argparse.ArgumentParser) -> None:
+    """Add the option `--spec-directory`."""
+    parser.add_argument(
         "--spec-directory",
         type=Path,
         metavar="DIR",
-        help="the directory of the models (that of this package)",
+        help="the directory of the models (default: the bundled specification)",
     )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     if arguments.engine == "apalache":
         if arguments.distributed:
-            raise InputError("expected --distributed with --engine tlc only; leave it out")
-        return symbolic.run(arguments, terminal)
+            raise InputError("--distributed requires --engine tlc")
+        return apalache_models.run(arguments, terminal)
     if any(map(own_models.is_file, arguments.name)):
         return own_models.run(arguments, terminal)
     if arguments.time_limit:
-        raise InputError("expected --time-limit with --engine apalache only; leave it out")
-    path, models = chosen(arguments.spec_directory, arguments.name, full=arguments.full)
-    more = Text(model_answers.more(load_models(path), models, arguments.name), style="dim")
+        raise InputError("--time-limit requires --engine apalache")
+    path, models = select_models(arguments.spec_directory, arguments.name, full=arguments.full)
+    more = Text(model_report.skipped(load_models(path), models, arguments.name), style="dim")
     if arguments.list:
-        terminal.show(*model_answers.listed(models), *([more] if more else []))
+        terminal.show(*model_report.listed(models), *([more] if more else []))
         return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
-    results = checked(
-        models, terminal, cores=arguments.cores, distributed=arguments.distributed, each=len(models) > LONG
+    results = check_models(
+        models,
+        terminal,
+        cores=arguments.cores,
+        distributed=arguments.distributed,
+        verbose=len(models) > LONG_RUN_MODELS,
     )
     if arguments.all:
         terminal.show(results_table(results))
     else:
-        many = terminal.is_screen and len(results) > model_answers.MANY
-        terminal.show(*(model_answers.of_modules if many else model_answers.of_models)(results))
-    terminal.show(*([model_answers.summary(results)] if len(results) != 1 else []), *([more] if more else []))
+        many = terminal.is_screen and len(results) > model_report.MODEL_LINES_MAX
+        terminal.show(*(model_report.of_modules if many else model_report.of_models)(results))
+    terminal.show(*([model_report.summary(results)] if len(results) != 1 else []), *([more] if more else []))
     if arguments.distributed:
         terminal.show(Text(_how_distributed(results)))
     fields: dict[str, Any] = {
         "models": results_json(results),
-        **counterexamples.told(results, arguments.counterexamples, terminal),
+        **counterexamples.report(results, arguments.counterexamples, terminal),
     }
     if arguments.pin:
         fields["pinned"] = list(update_pins(results))
@@ -123,56 +134,60 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=exit_of(results), fields=fields)
 
 
-def chosen(directory: Path | None, names: Iterable[str], *, full: bool) -> tuple[Path, tuple[Model, ...]]:
-    """Returns the directory of the models, and those of them that are meant. Raises InputError for unknown names."""
+def select_models(directory: Path | None, names: Iterable[str], *, full: bool) -> tuple[Path, tuple[Model, ...]]:
+    """Return the directory of the models, and the models that the names select. Raises InputError for unknown names."""
     path = directory or spec_directory()
     return path, select(load_models(path), names, None if full else "quick")
 
 
-def checked(
-    models: Sequence[Model], terminal: Terminal, *, cores: int | None, distributed: bool = False, each: bool = False
+def check_models(
+    models: Sequence[Model], terminal: Terminal, *, cores: int | None, distributed: bool = False, verbose: bool = False
 ) -> list[ModelResult]:
-    """Returns the results of the models, with progress on the way: with `each` a line for every one that is done."""
+    """Check the models while showing progress; with `verbose`, print a line as each one finishes."""
     with terminal.progress("models", len(models)) as meter:
         return run_models(
             models,
             cores=cores,
-            on_event=_Told(meter, each=each).tell,
+            on_event=_ProgressReporter(meter, verbose=verbose).on_event,
             library=module_folders() if models else (),
             distributed=distributed,
         )
 
 
+checked = check_models  # TEMPORARY
+chosen = select_models  # TEMPORARY
+
+
 def exit_of(results: Iterable[ModelResult]) -> Exit:
-    """Returns the exit code for results."""
+    """Return the exit code for results."""
     return Exit.worst(map(_exit, results))
 
 
 def _how_distributed(results: Sequence[ModelResult]) -> str:
-    """Returns in a sentence which of the models the distributed mode has checked."""
+    """Return a sentence that says which models ran in distributed mode."""
     ordinary = [result.model.name for result in results if not result.distributed]
-    some = f"TLC's distributed mode has checked {len(results) - len(ordinary)} of them"
+    some = f"TLC's distributed mode checked {len(results) - len(ordinary)} of them"
     if not ordinary:
         return f"{some}."
-    return f"{some}; the ordinary one those with properties, which the other does not check: {', '.join(ordinary)}."
+    return f"{some}. It cannot check temporal properties, so these ran in ordinary mode: {', '.join(ordinary)}."
 
 
 def _exit(result: ModelResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
-    judged = result.tlc is not None and (result.tlc.verdict is Verdict.HOLDS or result.tlc.verdict.violated)
-    return Exit.VIOLATED if judged else Exit.NOT_CHECKED
+    has_verdict = result.tlc is not None and (result.tlc.verdict is Verdict.HOLDS or result.tlc.verdict.violated)
+    return Exit.VIOLATED if has_verdict else Exit.NOT_CHECKED
 
 
-class _Told:
-    """Tells a meter what happens to the models."""
+class _ProgressReporter:
+    """Shows the progress of the models on a meter."""
 
-    def __init__(self, meter: Meter, *, each: bool) -> None:
+    def __init__(self, meter: Meter, *, verbose: bool) -> None:
         self._meter = meter
-        self._each = each
+        self._verbose = verbose
         self._running: dict[str, str] = {}
 
-    def tell(self, event: ModelEvent) -> None:
+    def on_event(self, event: ModelEvent) -> None:
         match event:
             case ModelStarted(model=model):
                 self._running[model.name] = model.name
@@ -180,17 +195,17 @@ class _Told:
                 self._running[model.name] = f"{model.name} ({progress.distinct} states)"
             case ModelFinished(result=result):
                 self._running.pop(result.model.name, None)
-                worth_a_line = self._each or not result.as_expected
-                self._meter.advance(1, f"{result.model.name}: {_told(result)}" if worth_a_line else "")
+                worth_a_line = self._verbose or not result.as_expected
+                self._meter.advance(1, f"{result.model.name}: {_describe(result)}" if worth_a_line else "")
         self._meter.note(", ".join(self._running.values()))
 
 
-def _told(result: ModelResult) -> str:
+def _describe(result: ModelResult) -> str:
     if not result.as_expected:
         return "; ".join(result.reasons)
-    assert result.tlc is not None, "what is as expected has been judged"
-    said = f"violates {result.tlc.violated}, as it must" if result.tlc.violated else "holds"
-    return f"{said}, {result.tlc.distinct} states, {result.tlc.seconds:.1f} s"
+    assert result.tlc is not None, "an expected result comes from TLC"
+    verdict = f"violates {result.tlc.violated}, as expected" if result.tlc.violated else "holds"
+    return f"{verdict}, {result.tlc.distinct} states, {result.tlc.seconds:.1f} s"
 
 
 def _as_json(model: Model) -> dict[str, Any]:

@@ -4,7 +4,7 @@ import argparse
 import sys
 from collections.abc import Callable, Iterable
 
-from vsync.check.profiles import PROFILES, Terms
+from vsync.check.profiles import PROFILES, CheckOptions
 from vsync.check.results import selected
 from vsync.errors import InputError
 
@@ -25,7 +25,7 @@ positive = at_least(1)
 """An argparse type for integers from 1."""
 
 
-def add_terms(parser: argparse.ArgumentParser) -> None:
+def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that select which guarantees a system promises."""
     parser.add_argument(
         "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
@@ -33,7 +33,7 @@ def add_terms(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
 
 
-def terms_of(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> Terms:
+def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:
     """Return the guarantees to check: `only` these, or those of the profile, and `also` these.
 
     Raises InputError for an unknown name.
@@ -41,16 +41,16 @@ def terms_of(arguments: argparse.Namespace, only: Iterable[str] | None, also: It
     also, without = tuple(also), tuple(arguments.without or ())
     only = None if only is None else (*only, *also)
     selected([*(only or ()), *also, *without], None)
-    return Terms(guarantees=only, profile=arguments.profile, promises=also, without=without)
+    return CheckOptions(guarantees=only, profile=arguments.profile, promises=also, without=without)
 
 
-def repeat_options(terms: Terms, violated: Iterable[str], profile: str) -> tuple[str, ...]:
+def repeat_options(options: CheckOptions, violated: Iterable[str], profile: str) -> tuple[str, ...]:
     """Return the options with which another command finds the same violations."""
-    requested = [name for name in violated if name in (*(terms.guarantees or ()), *terms.promises)]
+    requested = [name for name in violated if name in (*(options.guarantees or ()), *options.promises)]
     beyond_profile = [name for name in requested if name not in PROFILES[profile]]
-    pairs = [("--profile", profile)] if terms.profile else []
+    pairs = [("--profile", profile)] if options.profile else []
     pairs += [("--guarantee", name) for name in beyond_profile[:1]]
-    pairs += [("--without", name) for name in terms.without]
+    pairs += [("--without", name) for name in options.without]
     return tuple(word for pair in pairs for word in pair)
 
 

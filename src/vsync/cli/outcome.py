@@ -32,10 +32,19 @@ class Exit(enum.IntEnum):
         """The value of the JSON key `verdict`."""
         return ("holds", "violated", "not judged")[self]
 
+    @property
+    def label(self) -> str:
+        """The verdict as it is shown to people."""
+        return self.name.lower().replace("_", " ")
+
     @classmethod
     def worst(cls, exits: Iterable["Exit"]) -> "Exit":
         """Return the highest of these exit codes."""
         return max(exits, default=cls.HOLDS)
+
+
+STYLES = {Exit.HOLDS: "green", Exit.VIOLATED: "bold red", Exit.NOT_CHECKED: "yellow"}
+"""The rich style of each verdict."""
 
 
 @attrs.frozen(kw_only=True)

@@ -1,13 +1,11 @@
-"""`vsync models my/FiveProcesses.cfg`: TLC on a model of one's own, in whatever folder it is.
+"""`vsync models my/FiveProcesses.cfg`: runs TLC on a user's own model, in any directory.
 
-The module is that of the same name beside the configuration; or, for `FiveProcesses_Crash.cfg`, what stands before the
-underscore. It may extend the modules of the specification, with their bounded models, and modules beside it. No list
-says what TLC has to find, so the model holds, or is violated, or is not judged, as its own properties say. A state
-without successors is no error.
+The module is the one with the same name next to the configuration; for `FiveProcesses_Crash.cfg`, it may also be the
+one named by the part before the underscore. It can extend the modules of the specification, their bounded models, and
+the modules next to it. There is no expected result: the model holds or is violated according to its own properties.
+A deadlock is not an error.
 
 JSON: `models`, as for `vsync models`.
-
-Spec: any.
 """
 
 import argparse
@@ -41,32 +39,32 @@ def is_file(name: str) -> bool:
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command for models that are files."""
-    wanted = ("full", "all", "list", "pin", "distributed", "spec_directory", "time_limit")
-    of_the_lists = [f"--{name.replace('_', '-')}" for name in wanted if getattr(arguments, name)]
-    if of_the_lists:
-        raise InputError(f"expected {of_the_lists[0]} with models of the specification only; leave it out")
+    """Run the command for models that are files."""
+    options = ("full", "all", "list", "pin", "distributed", "spec_directory", "time_limit")
+    unsupported = [f"--{name.replace('_', '-')}" for name in options if getattr(arguments, name)]
+    if unsupported:
+        raise InputError(f"{unsupported[0]} applies only to the models of the specification")
     others = [name for name in arguments.name if not is_file(name)]
     if others:
-        raise InputError(f"expected files only, or names only, came {others[0]} beside a file; ask for them in turn")
+        raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
     models = [_model(Path(name)) for name in arguments.name]
-    results = [_checked(model, arguments.cores, terminal) for model in models]
-    terminal.show(*map(_told, results))
-    fields = {"models": results_json(results), **counterexamples.told(results, arguments.counterexamples, terminal)}
+    results = [_check(model, arguments.cores, terminal) for model in models]
+    terminal.show(*map(_describe, results))
+    fields = {"models": results_json(results), **counterexamples.report(results, arguments.counterexamples, terminal)}
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields)
 
 
 def _model(given: Path) -> Model:
-    """Returns the model of a configuration, or of a module with one of the same name beside it."""
+    """Return the model of a configuration, or of a module that has a configuration of the same name."""
     config = given.with_suffix(".cfg")
     if not config.is_file():
-        raise InputError(f"expected a TLC configuration at {config}, but there is no such file: {_there(config)}")
+        raise InputError(f"the TLC configuration {config} does not exist. {_alternatives(config)}")
     names = [config.stem, *_before_underscores(config.stem)]
     module = next((path for name in names if (path := config.with_name(f"{name}.tla")).is_file()), None)
     if module is None:
         raise InputError(
-            f"expected the module {config.stem}.tla beside {config}, but there is no such file: write it, with EXTENDS "
-            "and the module of the specification that it is about"
+            f"there is no module {config.stem}.tla next to {config}. Write one that EXTENDS the module of the "
+            "specification that you want to check."
         )
     return Model(
         name=config.stem,
@@ -93,14 +91,14 @@ def _before_underscores(name: str) -> Iterator[str]:
         yield name
 
 
-def _there(config: Path) -> str:
-    """Returns what to do about a configuration that is not there."""
+def _alternatives(config: Path) -> str:
+    """Return advice about a configuration that does not exist."""
     others = sorted(path.name for path in config.parent.glob("*.cfg"))
-    return f"there are {', '.join(others[:5])}" if others else "write it, or correct the name"
+    return f"The directory has {', '.join(others[:5])}." if others else "Create it, or correct the name."
 
 
-def _checked(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
-    """Returns what TLC says of a model. Raises InputError if the model cannot be checked, with what is wrong in it."""
+def _check(model: Model, cores: int | None, terminal: Terminal) -> ModelResult:
+    """Run TLC on a model. Raises InputError, with the cause, if TLC cannot check it."""
     with terminal.progress(model.name, None) as meter:
         tlc = run_tlc(
             model.module,
@@ -111,35 +109,35 @@ def _checked(model: Model, cores: int | None, terminal: Terminal) -> ModelResult
             on_progress=lambda progress: meter.note(f"{progress.distinct} states"),
         )
     if tlc.verdict is not Verdict.HOLDS and not tlc.verdict.violated:
-        raise InputError(_wrong(model, tlc))
+        raise InputError(_failure_message(model, tlc))
     return ModelResult(model=model, tlc=tlc, reasons=())
 
 
-def _wrong(model: Model, tlc: TlcResult) -> str:
-    """Returns why TLC could not check a model, and where to look."""
+def _failure_message(model: Model, tlc: TlcResult) -> str:
+    """Return why TLC could not check a model, and where to look."""
     if tlc.verdict is Verdict.CONFIG_ERROR:
         return f"{model.config}: {tlc.verdict.value}: {' '.join(tlc.message.split())}"
     if tlc.verdict is not Verdict.PARSE_ERROR:
         return f"{model.module}: {tlc.verdict.value}: {reason_of_failure(tlc.message)}"
     if missing := _MISSING.search(tlc.output):
         return (
-            f"{model.module}: expected the module {missing[1]}, which {missing[2] or model.checks} extends, beside "
-            "it or in the specification, but it is in neither: correct its name, or put it there"
+            f"{model.module}: cannot find the module {missing[1]}, which {missing[2] or model.checks} extends. "
+            "Correct its name, or put it in the same directory."
         )
-    return f"{model.module}: {tlc.verdict.value}: {_objection(tlc.message)}"
+    return f"{model.module}: {tlc.verdict.value}: {_parse_error(tlc.message)}"
 
 
-def _objection(message: str) -> str:
-    """Returns what is wrong in a module, and where, from the many lines that TLC's parser writes."""
+def _parse_error(message: str) -> str:
+    """Return what is wrong in a module, and where, from the many lines that TLC's parser writes."""
     if syntax := _SYNTAX.search(message):
         module = _IN_FILE.search(message)
         where = f"line {syntax[2]}, column {syntax[3]}" + (f" of module {module[1]}" if module else "")
-        return f"{where}: {syntax[1]} cannot stand there; look at what is before it"
+        return f"{where}: unexpected {syntax[1]}. The mistake may be just before it."
     return " ".join(message.rpartition("*** Errors:")[2].split("\n", maxsplit=1)[-1].split())
 
 
-def _told(result: ModelResult) -> Text:
-    assert result.tlc is not None, "what is not judged ends the command"
+def _describe(result: ModelResult) -> Text:
+    assert result.tlc is not None, "a model without a verdict raises InputError"
     tlc = result.tlc
     if tlc.verdict is Verdict.HOLDS:
         return Text(f"{result.model.name} holds in all {tlc.distinct} states.", style="green")

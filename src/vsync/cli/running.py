@@ -1,4 +1,4 @@
-"""Runs a command: handles the signals that end it, and reports its errors."""
+"""Runs a command, handles the signals that end it, and reports its errors."""
 
 import contextlib
 import os
@@ -15,7 +15,8 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.parser import asks_for_json, load_command
 from vsync.cli.terminal import Terminal
 from vsync.errors import EngineError, VsyncError
-from vsync.jobs.interrupts import ended_by_signals
+from vsync.jobs.interrupts import exit_on_signals
+from vsync.locate import how_to_install
 
 OPTIONAL_PACKAGES = {
     "z3": "z3-solver",
@@ -31,7 +32,7 @@ def run_command(name: str, words: Sequence[str]) -> int:
     """Run the command with these arguments, and return the exit code."""
     code: int = Exit.NOT_CHECKED
     try:
-        with _one_interrupt(), ended_by_signals():
+        with _one_interrupt(), exit_on_signals():
             code = _run(name, words)
             sys.stdout.flush()
             return code
@@ -75,9 +76,7 @@ def _explaining_missing_packages() -> Iterator[None]:
     except ModuleNotFoundError as error:
         if error.name not in OPTIONAL_PACKAGES:
             raise
-        raise EngineError(
-            f"this command needs {error.name}, which is not installed. Run: pip install {OPTIONAL_PACKAGES[error.name]}"
-        ) from None
+        raise EngineError(f"cannot run this command: {how_to_install(OPTIONAL_PACKAGES[error.name])}") from None
 
 
 def _report_bug() -> None:
@@ -118,8 +117,8 @@ def _abandon_output() -> None:
 @contextlib.contextmanager
 def _one_interrupt() -> Iterator[None]:
     """Ignore every Ctrl-C after the first, so that the clean-up is not interrupted."""
-    alone = threading.current_thread() is threading.main_thread()
-    if not alone or signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    if not is_main_thread or signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
         yield
         return
     signal.signal(signal.SIGINT, _interrupt)

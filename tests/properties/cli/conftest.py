@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 
 COUNTER = """
 ---- MODULE Counter ----
@@ -45,7 +45,7 @@ note = "up to the moon"
 
 @pytest.fixture
 def spec(tmp_path: Path) -> Path:
-    """A specification of one module: a quick model that holds, one that is violated, one that never ends."""
+    """A specification of one module: a quick model that holds, one that is violated, one that does not finish."""
     directory = tmp_path / "spec"
     directory.mkdir()
     (directory / "Counter.tla").write_text(COUNTER)
@@ -58,7 +58,7 @@ def spec(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def screen(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> Spoken:
+def screen(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> CommandLine:
     """The command line on a screen of 80 columns."""
     monkeypatch.setenv("COLUMNS", "80")
     return vsync

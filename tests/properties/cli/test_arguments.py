@@ -7,33 +7,49 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import HEADER, VIEW, Spoken, written
+from support.command_line import HEADER, VIEW, CommandLine, unwrapped, written
+from vsync import __version__
+from vsync.cli.commands import COMMANDS, DEV, GROUPS
+from vsync.cli.parser import all_commands
 from vsync.locate import traces_directory
 
 TRACES = traces_directory()
 
 
-BROKEN_TWICE = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
+TWO_VIOLATIONS = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
 
 
-def test_without_arguments_the_help_is_shown(vsync: Spoken) -> None:
+def test_without_arguments_the_help_is_shown(vsync: CommandLine) -> None:
     """`vsync` alone prints the help, but its exit code is not that of success."""
     assert vsync() == 2
     for command in ("verify", "models", "simulate", "check", "replay"):
         assert command in vsync.err
 
 
-def test_help_and_version_are_answers(vsync: Spoken) -> None:
-    """Asking for help or the version succeeds."""
+def test_version_succeeds(vsync: CommandLine) -> None:
+    """`--version` prints the version of the package."""
     assert vsync("--version") == 0
-    assert vsync.out.startswith("vsync ")
-    for command in ("verify", "models", "simulate", "check", "replay"):
-        assert vsync(command, "--help") == 0
-        assert "--json" in vsync.out
+    assert vsync.out == f"vsync {__version__}\n"
 
 
-def test_an_unknown_command_is_told_with_the_nearest(vsync: Spoken) -> None:
-    """An unknown command is answered with the most similar one."""
+def test_the_overview_groups_the_commands(vsync: CommandLine) -> None:
+    """Each command is listed once under its heading, within 80 columns. Old spellings work, but are not listed."""
+    assert vsync("--help") == 0
+    overview = vsync.out
+    assert "cluster" in overview.splitlines()[0]
+    assert max(map(len, overview.splitlines())) <= 80
+    for heading, commands in GROUPS.items():
+        listing = overview.partition(f"\n{heading}:\n")[2].partition("\n\n")[0]
+        assert [line.split()[0] for line in listing.splitlines()] == list(commands)
+    assert "go-on" not in overview
+    assert vsync("go-on", "--help") == 0
+    assert vsync.out.startswith("usage: vsync force-quorum")
+    assert vsync("go-on", "--json") == 2
+    assert vsync.json["command"] == "go-on"
+
+
+def test_an_unknown_command_suggests_a_similar_one(vsync: CommandLine) -> None:
+    """An unknown command gets a suggestion, or a pointer to the help."""
     assert vsync("chekc", "x") == 2
     assert vsync.err == "vsync: unknown command 'chekc'. Did you mean 'check'?\n"
     assert vsync("dance") == 2
@@ -43,7 +59,7 @@ def test_an_unknown_command_is_told_with_the_nearest(vsync: Spoken) -> None:
     assert "--cores: must be a whole number of at least 1, not '0'" in vsync.err
 
 
-def test_a_mistake_in_the_words_is_told_with_what_was_meant(vsync: Spoken, tmp_path: Path) -> None:
+def test_wrong_arguments_get_a_hint(vsync: CommandLine, tmp_path: Path) -> None:
     """Unknown options, missing arguments and files in the place of a command are explained."""
     assert vsync("check", "--gaurantee", "FIFO", "x") == 2
     assert vsync.err == "vsync: unrecognized arguments: --gaurantee. Did you mean --guarantee?\n"
@@ -55,7 +71,7 @@ def test_a_mistake_in_the_words_is_told_with_what_was_meant(vsync: Spoken, tmp_p
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("words", "message"),
     [
         (("simulate", "--seed", "x"), "argument --seed: invalid int value: 'x'"),
         (("simulate", "--seed"), "argument --seed: expected one argument"),
@@ -63,13 +79,15 @@ def test_a_mistake_in_the_words_is_told_with_what_was_meant(vsync: Spoken, tmp_p
         (("scenario", "--golden", "--write-golden"), "argument --write-golden: not allowed with argument --golden"),
     ],
 )
-def test_a_slip_in_an_option_is_told_like_any_other(vsync: Spoken, words: tuple[str, ...], told: str) -> None:
+def test_an_invalid_value_gets_the_message_of_argparse(
+    vsync: CommandLine, words: tuple[str, ...], message: str
+) -> None:
     """The message is argparse's, followed by the command that prints the help."""
     assert vsync(*words) == 2
-    assert vsync.err.startswith(f"vsync: {told}. See 'vsync")
+    assert vsync.err.startswith(f"vsync: {message}. See 'vsync")
 
 
-def test_files_may_stand_before_and_after_options(vsync: Spoken, tmp_path: Path) -> None:
+def test_files_may_come_before_and_after_options(vsync: CommandLine, tmp_path: Path) -> None:
     """Files can be named before and after options."""
     one, two = (written(tmp_path / name, HEADER, VIEW) for name in ("a.jsonl", "b.jsonl"))
     assert vsync("check", one, "--json", two) == 0
@@ -80,23 +98,24 @@ def test_files_may_stand_before_and_after_options(vsync: Spoken, tmp_path: Path)
     "words",
     [("chekc",), ("--json",), ("dev", "dance"), ("check",), ("check", "--cores", "0", "x"), ("replay", "a", "b")],
 )
-def test_with_json_a_mistake_is_an_object_too(vsync: Spoken, words: tuple[str, ...]) -> None:
+def test_with_json_a_usage_error_is_an_object(vsync: CommandLine, words: tuple[str, ...]) -> None:
     """With `--json`, errors are JSON objects, too."""
     assert vsync(*words, "--json") == 2
     assert (vsync.json["verdict"], vsync.json["exit_code"]) == ("not judged", 2)
     assert f"vsync: {vsync.json['error']}\n" == vsync.err
 
 
-def test_with_json_a_defect_is_an_object_too(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whoever reads the answer by program gets one, whatever goes wrong."""
-    monkeypatch.setattr("vsync.cli.explain.Examination", lambda *_: 1 // 0)
+def test_with_json_an_internal_error_is_an_object(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A program that reads the output gets an object, whatever goes wrong."""
+    monkeypatch.setattr("vsync.cli.explain.FileCheck", lambda *_: 1 // 0)
     assert vsync("explain", "run.jsonl", "--json") == 2
     assert vsync.json["verdict"] == "not judged"
     assert "ZeroDivisionError" in vsync.json["error"]
     assert "Traceback" in vsync.err
 
 
-def test_help_answers_at_once() -> None:
+@pytest.mark.slow
+def test_help_imports_no_command() -> None:
     """Help imports only the names of the commands, so it is fast."""
     code = "import sys; from vsync.cli import main; main(sys.argv[1:]); print(*sys.modules, file=sys.stderr)"
     for words in (["--help"], ["help"], ["dev"]):
@@ -108,16 +127,25 @@ def test_help_answers_at_once() -> None:
         assert not imported & {"argparse", "attrs", "json", "rich", "subprocess", "z3"}
 
 
-def test_the_help_of_a_command_fits_a_screen(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The help of the everyday commands has its examples, and fits a terminal."""
+def test_each_help_has_its_own_exit_codes(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each command says what its exit code 0 means, and its help lists the codes. The main ones have examples."""
     monkeypatch.setenv("COLUMNS", "80")
+    commands = list(all_commands())
+    assert len(commands) == len(COMMANDS) + len(DEV)
+    assert [command.name for command in commands if 0 not in command.exit_codes] == []
+    for command in commands:
+        assert vsync(*command.name.split(), "--help") == 0
+        listed = " ".join(f"{code} {meaning}" for code, meaning in command.exit_codes.items())
+        assert unwrapped(vsync.out).endswith(f"exit codes: {listed}")
+        assert "--json" in vsync.out
     for command in ("check", "explain", "show", "simulate", "replay", "scenario"):
         assert vsync("help", command) == 0
-        assert f"  vsync {command}" in vsync.out.partition("example")[2]
+        assert f"  vsync {command}" in vsync.out.partition("examples:")[2]
 
 
-@pytest.mark.skipif(shutil.which("bash") is None, reason="asks bash")
-def test_bash_completes_commands_names_and_files(vsync: Spoken, tmp_path: Path) -> None:
+@pytest.mark.slow
+@pytest.mark.skipif(shutil.which("bash") is None, reason="needs bash")
+def test_bash_completes_commands_names_and_files(vsync: CommandLine, tmp_path: Path) -> None:
     """The completion script makes bash offer commands, options, names and files where they fit."""
     assert vsync("completion", "bash") == 0
     (tmp_path / "script").write_text(vsync.out)
@@ -142,7 +170,7 @@ def test_bash_completes_commands_names_and_files(vsync: Spoken, tmp_path: Path) 
     [
         ("explain", "--examples", "--guarantee", "FIFO"),
         ("explain", "--examples", "-o", "small.jsonl"),
-        ("show", BROKEN_TWICE, "--guarantee", "WeakTotalOrder"),
+        ("show", TWO_VIOLATIONS, "--guarantee", "WeakTotalOrder"),
         ("scenario", "--list", "--spec"),
         ("scenario", "--list", "--write-golden"),
         ("scenario", "flush", "--cores", "2"),
@@ -151,7 +179,7 @@ def test_bash_completes_commands_names_and_files(vsync: Spoken, tmp_path: Path) 
         ("simulate", "--seed", "1", "--groups", "1", "--memberships", "2"),
     ],
 )
-def test_an_option_without_effect_is_refused(vsync: Spoken, words: tuple[str | Path, ...]) -> None:
+def test_an_option_without_effect_is_refused(vsync: CommandLine, words: tuple[str | Path, ...]) -> None:
     """An option that would be ignored is refused, with the reason."""
     assert vsync(*words) == 2
     assert vsync.err.startswith("vsync: ")

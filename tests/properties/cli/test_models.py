@@ -5,13 +5,15 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import HEADER, VIEW, Spoken, needs_proc, stop_in_the_middle, written
-from vsync.cli.model_answers import models_as_expected
+from support.command_line import HEADER, VIEW, CommandLine, needs_proc, stop_in_the_middle, written
+from vsync.cli.model_report import models_as_expected
 from vsync.engines.models import load_models
 from vsync.locate import spec_directory
 
 
-def test_models_are_checked_listed_and_named(vsync: Spoken, spec: Path) -> None:
+@pytest.mark.java
+@pytest.mark.slow
+def test_models_are_checked_listed_and_named(vsync: CommandLine, spec: Path) -> None:
     """The quick models are checked, or those named; they are listed without being checked."""
     where = ("--spec-directory", spec)
     assert vsync("models", "--list", "--full", *where) == 0
@@ -21,28 +23,33 @@ def test_models_are_checked_listed_and_named(vsync: Spoken, spec: Path) -> None:
     (model,) = vsync.json["models"]
     assert (model["model"], model["verdict"], model["states"]) == ("CounterSmall", "holds", 3)
     assert vsync("models", "CounterLarge", *where) == 0
-    assert "violates Small, as it must" in vsync.out
+    assert "violates Small, as expected" in vsync.out
     assert vsync("models", "CounterSmall", "CounterLarge", *where) == 0
     assert "All 2 models are as expected." in vsync.out
 
 
-def test_a_module_means_its_quick_models(vsync: Spoken, spec: Path) -> None:
-    """Of a module the quick models are checked; the answer says how many others there are, and how to check them."""
+@pytest.mark.java
+@pytest.mark.slow
+def test_a_module_selects_its_quick_models(vsync: CommandLine, spec: Path) -> None:
+    """A module's quick models are checked. The report counts the others, and says how to check them."""
     assert vsync("models", "Counter", "--spec-directory", spec) == 0
     assert "CounterSmall" in vsync.out
     assert "CounterLarge" not in vsync.out
-    assert "2 more take longer: vsync models Counter --full" in vsync.out
+    assert "Skipped 2 slow models. To include all: vsync models Counter --full" in vsync.out
 
 
 @pytest.mark.parametrize("columns", ["80", ""])
-def test_names_in_the_list_are_whole(vsync: Spoken, monkeypatch: pytest.MonkeyPatch, columns: str) -> None:
-    """Each name stands in the list as it has to be typed, on a narrow screen and in a pipe."""
+@pytest.mark.slow
+def test_names_in_the_list_are_whole(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch, columns: str) -> None:
+    """Each name is listed unbroken, on a narrow screen and in a pipe."""
     monkeypatch.setenv("COLUMNS", columns)
     assert vsync("models", "--list", "--full") == 0
     assert {model.name for model in load_models(spec_directory())} <= set(vsync.out.split())
 
 
-def test_pins_are_written_and_held(vsync: Spoken, spec: Path) -> None:
+@pytest.mark.java
+@pytest.mark.slow
+def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     """What `--pin` writes is expected from then on, and another count is a violation."""
     where = ("--spec-directory", spec)
     assert vsync("models", *where, "--pin", "--json") == 0
@@ -54,22 +61,24 @@ def test_pins_are_written_and_held(vsync: Spoken, spec: Path) -> None:
     assert "expected 4 distinct states, came 3" in " ".join(vsync.err.split())
 
 
-def test_an_unknown_model_is_told_with_the_nearest(vsync: Spoken, spec: Path, tmp_path: Path) -> None:
-    """A name that is none is answered with what comes near; so is a directory without models."""
+@pytest.mark.java
+@pytest.mark.slow
+def test_an_unknown_model_suggests_a_similar_one(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:
+    """An unknown name, a directory without models and a syntax error exit with 2."""
     assert vsync("models", "CounterSmal", "--spec-directory", spec) == 2
     assert "did you mean CounterSmall" in vsync.err
     (tmp_path / "empty").mkdir()
     assert vsync("models", "--spec-directory", tmp_path / "empty") == 2
     assert "expected a models.toml" in vsync.err
     (spec / "Counter.tla").write_text("---- MODULE Counter ----\n(((\n====\n")
-    assert vsync("models", "--spec-directory", spec) == 2, "what does not parse is not judged"
+    assert vsync("models", "--spec-directory", spec) == 2, "what does not parse is not checked"
 
 
 @pytest.mark.parametrize("variable", ["VSYNC_JAVA", "VSYNC_TLA2TOOLS"])
-def test_without_an_engine_nothing_is_judged(
-    vsync: Spoken, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str
+def test_without_tlc_nothing_is_checked(
+    vsync: CommandLine, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, variable: str
 ) -> None:
-    """No Java, and a jar that is none, are told with what to do, by every command that needs them."""
+    """Every command that needs TLC reports a missing Java or an invalid jar, with the remedy."""
     (tmp_path / "broken").write_text("no jar")
     wrong = tmp_path / ("broken" if variable == "VSYNC_TLA2TOOLS" else "missing")
     monkeypatch.setenv(variable, str(wrong))
@@ -80,7 +89,7 @@ def test_without_an_engine_nothing_is_judged(
     assert f"correct or unset {variable}" in vsync.err
     assert vsync("check", "--spec", trace, "--json") == 2
     assert f"correct or unset {variable}" in vsync.json["files"][0]["error"]
-    assert vsync("check", trace) == 0, "the streaming judge needs no Java"
+    assert vsync("check", trace) == 0, "the trace checker needs no Java"
 
 
 @pytest.mark.parametrize(
@@ -92,13 +101,15 @@ def test_without_an_engine_nothing_is_judged(
     ],
 )
 def test_the_summary_of_models_agrees_with_their_number(wrong: list[str], number: int, sentence: str) -> None:
-    """One model is spoken of in the singular."""
+    """The summary uses the singular for one model."""
     assert models_as_expected(wrong, number) == sentence
 
 
+@pytest.mark.java
+@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize(
-    ("words", "meanwhile"),
+    ("words", "child"),
     [
         (("models", "CounterEndless"), "tlc2.TLC"),
         (("verify", "--runs", "1000000", "--cores", "2"), "spawn_main"),
@@ -106,8 +117,8 @@ def test_the_summary_of_models_agrees_with_their_number(wrong: list[str], number
 )
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_command_that_is_stopped_leaves_nothing(
-    spec: Path, tmp_path: Path, words: tuple[str, ...], meanwhile: str, number: signal.Signals
+    spec: Path, tmp_path: Path, words: tuple[str, ...], child: str, number: signal.Signals
 ) -> None:
     """Ctrl-C in the middle ends all processes, removes all files, and says so."""
     words = (*words, "--spec-directory", str(spec))
-    stop_in_the_middle(words, tmp_path, lambda _, runs: runs(meanwhile), number)
+    stop_in_the_middle(words, tmp_path, lambda _, runs: runs(child), number)

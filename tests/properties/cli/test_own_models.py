@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 
 SMALL = """
 ---- MODULE Small ----
@@ -25,8 +25,10 @@ def my(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_a_model_of_ones_own_is_checked(vsync: Spoken, my: Path) -> None:
-    """It holds, or what contradicts it is told; a module may have several configurations."""
+@pytest.mark.java
+@pytest.mark.slow
+def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
+    """It holds, or its counterexample is printed; a module may have several configurations."""
     assert vsync("models", my / "Small.cfg") == 0
     assert "holds in all 3 states" in vsync.out
     (my / "Small_Tiny.cfg").write_text("SPECIFICATION Spec\nINVARIANT Tiny\n")
@@ -35,30 +37,34 @@ def test_a_model_of_ones_own_is_checked(vsync: Spoken, my: Path) -> None:
     assert [line.split("  ")[-1] for line in vsync.out.splitlines()[-2:]] == ["x = 1", "x = 2"]
 
 
+@pytest.mark.java
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "words"),
     [
-        ("EXTENDS VSTypes", "EXTENDS VSTipes", "expected the module VSTipes, which Small extends"),
+        ("EXTENDS VSTypes", "EXTENDS VSTipes", "cannot find the module VSTipes, which Small extends"),
         ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
         ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),
         ("x = 0 /\\", "x = <<>> /\\", "specification cannot be evaluated"),
         ("Spec ==", "Specification ==", "Small.cfg: configuration is wrong"),
     ],
 )
-def test_a_mistake_in_a_model_is_told_with_its_place(vsync: Spoken, my: Path, old: str, new: str, words: str) -> None:
-    """What TLC cannot check is not judged, and the message says what is wrong, and where."""
+def test_a_mistake_in_a_model_is_reported_with_its_location(
+    vsync: CommandLine, my: Path, old: str, new: str, words: str
+) -> None:
+    """What TLC cannot check is not checked, and the message says what is wrong, and where."""
     (my / "Small.tla").write_text(SMALL.replace(old, new))
     assert vsync("models", my / "Small.cfg") == 2
     assert words in vsync.err
     assert len(vsync.err.strip().splitlines()) <= 2 + len(words) // 80
 
 
-def test_files_that_are_missing_are_told(vsync: Spoken, my: Path) -> None:
-    """Without its module, or with a wrong name, a model is not judged; the message says what is there."""
+def test_missing_files_are_reported(vsync: CommandLine, my: Path) -> None:
+    """Without its module, or with a wrong name, a model is not checked; the message says what is there."""
     assert vsync("models", my / "Smal.cfg") == 2
-    assert "there are Small.cfg" in vsync.err
+    assert "The directory has Small.cfg" in vsync.err
     (my / "Small.tla").unlink()
     assert vsync("models", my / "Small.cfg") == 2
-    assert "expected the module Small.tla beside" in vsync.err
+    assert "there is no module Small.tla next to" in vsync.err
     assert vsync("models", my / "Small.cfg", "MCFlush") == 2
     assert vsync("models", my / "Small.cfg", "--pin") == 2

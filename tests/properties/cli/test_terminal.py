@@ -6,43 +6,46 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import HEADER, VIEW, Spoken, as_process, written
+from support.command_line import HEADER, VIEW, CommandLine, as_process, written
 from vsync.locate import traces_directory
 
 TRACES = traces_directory()
 
 
-BROKEN_TWICE = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
+TWO_VIOLATIONS = TRACES / "foreign" / "one_delivery_moved_across_a_view.jsonl"
 
 
-def test_a_name_cannot_command_the_terminal(screen: Spoken, tmp_path: Path) -> None:
-    """Control characters in names are shown as visible signs, in answers, tables and errors."""
+def test_control_characters_in_names_are_made_visible(screen: CommandLine, tmp_path: Path) -> None:
+    """Control characters in names are shown as visible symbols, in reports, tables and errors."""
     name = "a\\u001b[2J\\u009b\\u202eb"
     trace = written(tmp_path / "names.jsonl", HEADER, VIEW.replace('"a"', f'"{name}"'))
-    assert screen("check", "--all", trace, BROKEN_TWICE) == 1
+    assert screen("check", "--all", trace, TWO_VIOLATIONS) == 1
     crash = f'{{"event":"crash","process":"{name}"}}\n'
     assert screen("explain", written(tmp_path / "twice.jsonl", HEADER, crash, crash)) == 2
-    assert "no event of a␛[2J" in screen.err
+    assert "line 3: a␛[2J" in screen.err
     assert not re.search("[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]", screen.out + screen.err)
 
 
-def test_no_columns_are_no_width(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_zero_columns_are_ignored(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """COLUMNS=0, which some programs set, is ignored."""
-    assert vsync("check", BROKEN_TWICE) == 1
-    told = vsync.out
+    assert vsync("check", TWO_VIOLATIONS) == 1
+    output = vsync.out
     monkeypatch.setenv("COLUMNS", "0")
-    assert vsync("check", BROKEN_TWICE) == 1
-    assert vsync.out == told
+    assert vsync("check", TWO_VIOLATIONS) == 1
+    assert vsync.out == output
 
 
-def test_forced_colours_bring_no_moving_bar(vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_forced_colours_do_not_enable_the_progress_bar(
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """FORCE_COLOR, which many build systems set, colours a log, but does not fill it with progress."""
     monkeypatch.setenv("FORCE_COLOR", "1")
     assert vsync("simulate", "--seed", "1", "-o", tmp_path / "1.jsonl") == 0
     assert "\x1b[2K" not in vsync.err
 
 
-def test_a_full_disk_is_told(tmp_path: Path) -> None:
+@pytest.mark.slow
+def test_a_full_disk_is_reported(tmp_path: Path) -> None:
     """If output cannot be written, there is a one-line error and exit code 2."""
     bad = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
     for words in (
@@ -70,6 +73,7 @@ def test_a_full_disk_is_told(tmp_path: Path) -> None:
     assert Path("/dev/full").is_char_device()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "words",
     [
@@ -79,14 +83,14 @@ def test_a_full_disk_is_told(tmp_path: Path) -> None:
         ("check", "--json", str(traces_directory())),
     ],
 )
-def test_a_reader_that_goes_away_is_no_accident(words: tuple[str, ...]) -> None:
-    """If the reader closes the pipe, there is no complaint, but no success either."""
+def test_a_closed_pipe_ends_the_command_quietly(words: tuple[str, ...]) -> None:
+    """If the reader closes the pipe, no error is printed, but the exit code is 2."""
     command = subprocess.Popen(as_process(*words), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     assert command.stdout is not None
     command.stdout.readline()
     command.stdout.close()
     assert command.stderr is not None
-    complaints = command.stderr.read().decode()
+    errors = command.stderr.read().decode()
     assert command.wait(timeout=120) == 2
-    assert "Traceback" not in complaints
-    assert "rror" not in complaints
+    assert "Traceback" not in errors
+    assert "rror" not in errors

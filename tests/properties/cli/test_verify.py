@@ -5,31 +5,33 @@ from typing import Any
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from support.promises import missing_keys
 from vsync.sim.world import World
 
+pytestmark = [pytest.mark.java, pytest.mark.slow]
 
-def test_verify_tells_of_models_campaign_and_judges(vsync: Spoken, spec: Path, tmp_path: Path) -> None:
-    """The table has each model with its states, the campaign with its counts, and what each judge says."""
+
+def test_verify_reports_models_scenarios_and_runs(vsync: CommandLine, spec: Path, tmp_path: Path) -> None:
+    """The JSON has each model, each scenario, and the campaign with the verdicts of both checkers."""
     few = ("--runs", "6", "--sample", "1", "--seed", "1", "--keep", tmp_path / "kept")
     assert vsync("verify", "--spec-directory", spec, *few, "--json") == 0
-    told = vsync.json
-    assert missing_keys(told) == []
-    assert [model["model"] for model in told["models"]] == ["CounterSmall"]
-    assert len(told["scenarios"]) > 20
-    assert not any(story["failures"] for story in told["scenarios"])
-    (campaign,) = told["campaigns"]
+    report = vsync.json
+    assert missing_keys(report) == []
+    assert [model["model"] for model in report["models"]] == ["CounterSmall"]
+    assert len(report["scenarios"]) > 20
+    assert not any(each["failures"] for each in report["scenarios"])
+    (campaign,) = report["campaigns"]
     assert campaign["runs"] == 6
     assert campaign["spec"]["traces"] == campaign["spec"]["accepted"] == 1
-    assert campaign["spec"]["disagreements"] == campaign["failures"] == told["problems"] == []
+    assert campaign["spec"]["disagreements"] == campaign["failures"] == report["problems"] == []
     assert not (tmp_path / "kept").exists()
 
 
 def test_verify_fails_where_the_implementation_does(
-    vsync: Spoken, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    vsync: CommandLine, spec: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A bug in the implementation ends with 1, and names the guarantee, the seed and the trace."""
+    """A bug in the implementation exits with 1, and names the guarantee, the seed and the trace."""
     original = World._event
 
     def twice(self: World, event: str, process: Any, **fields: Any) -> None:
@@ -43,5 +45,6 @@ def test_verify_fails_where_the_implementation_does(
     assert "vsync replay --step" in vsync.out
     assert "vsync scenario --golden" in vsync.out
     assert vsync.out.rstrip().splitlines()[-1].startswith("NOT VERIFIED")
+    assert "Skipped 2 further models: --full checks all." in vsync.out
     (kept, *_) = (tmp_path / "kept").iterdir()
     assert vsync("check", kept) == 1

@@ -11,6 +11,8 @@ import pytest
 import vsync
 from vsync.cli.commands import COMMANDS, DEV
 
+pytestmark = pytest.mark.slow
+
 IMITATION = Path(__file__).with_name("without_unix")
 RUN_ALL = """
 import json, sys
@@ -33,7 +35,7 @@ QUICK = (
     ("show", GOOD, "-o", "log.html"),
     ("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "--links", "-o", "run.jsonl"),
     ("replay", "run.jsonl"),
-    ("scenario", "flush", "-o", "stories"),
+    ("scenario", "flush", "-o", "scenarios"),
     ("models", "MCAbcastLiveAnswered"),
     ("dev", "campaign", "--runs", "4", "--cores", "2", "--keep", "kept"),
     ("dev", "prove", "--list"),
@@ -44,7 +46,7 @@ QUICK = (
 
 
 def run_without_unix(directory, *words):
-    """Runs Python in a directory, without the parts that only Unix has."""
+    """Run Python in a directory, without the parts that only Unix has."""
     source = Path(vsync.__file__).parent.parent
     environment = {
         **os.environ,
@@ -63,6 +65,7 @@ def test_every_command_starts_without_unix(tmp_path):
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.java
 def test_commands_work_without_unix(tmp_path):
     """Commands read, write and replace files, and start and stop processes."""
     (tmp_path / GOOD).write_text("\n".join(LINES) + "\n")
@@ -71,7 +74,7 @@ def test_commands_work_without_unix(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("code", "complaint"),
+    ("code", "error"),
     [
         ("import fcntl", "No module named 'fcntl', as on Windows"),
         ("import os; os.killpg", "no attribute 'killpg', as on Windows"),
@@ -80,9 +83,9 @@ def test_commands_work_without_unix(tmp_path):
         ("open('a', 'w')", "EncodingWarning"),
     ],
 )
-def test_what_windows_lacks_is_missed(tmp_path, code, complaint):
+def test_the_imitation_lacks_what_windows_lacks(tmp_path, code, error):
     """The imitation really lacks these modules."""
     (tmp_path / "code.py").write_text(code)
     run = "import vsync; exec(open('code.py', encoding='utf-8').read(), {'__name__': 'vsync.planted'})"
     done = run_without_unix(tmp_path, "-c", run)
-    assert complaint in done.stderr
+    assert error in done.stderr

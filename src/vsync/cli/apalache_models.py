@@ -1,10 +1,9 @@
 """`vsync models --engine apalache`: checks models with Apalache, and compares the results with `apalache.toml`.
 
-The name of a model selects this model, the name of a module all models that check it. Without names, the inductive ones
-are checked.
-A model is violated if its result is not the expected one. It is not judged if Apalache gives no verdict or is not
-installed; then the table says "not run", and the sentence below it what to do. If any model is not judged, the exit
-code is 2, even if another one is violated.
+The name of a model selects that model, and the name of a module all models that check it. Without names, the inductive
+models are checked. A model counts as violated if its result is not the expected one. It is not checked if Apalache
+gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do. If any
+model is not checked, the exit code is 2, even if another one is violated.
 
 JSON: `models`, a list of objects, see `vsync.engines.symbolic_models.symbolic_json`; with `--list` only the expected
 results; with `--counterexamples` also `counterexamples`, the paths of the written traces.
@@ -21,7 +20,7 @@ from rich.table import Table
 from rich.text import Text
 
 from vsync.cli.layout import counted
-from vsync.cli.model_answers import models_as_expected
+from vsync.cli.model_report import models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.symbolic_models import (
@@ -30,7 +29,7 @@ from vsync.engines.symbolic_models import (
     expected_json,
     load_symbolic_models,
     run_symbolic_models,
-    said,
+    summary,
     symbolic_json,
     symbolic_table,
     write_counterexample,
@@ -42,26 +41,24 @@ TIME_LIMIT_SECONDS = 600
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
-    """Runs the command."""
+    """Run the command."""
     if arguments.pin:
-        raise InputError("expected --pin with --engine tlc, came apalache, which counts no states; leave it out")
+        raise InputError("--pin requires --engine tlc, because Apalache does not count states")
     directory = arguments.spec_directory or spec_directory()
     own = directory / "apalache.toml"
-    models = _meant(load_symbolic_models(own if own.is_file() else directory / "apalache" / own.name), arguments.name)
+    models = _select(load_symbolic_models(own if own.is_file() else directory / "apalache" / own.name), arguments.name)
     if arguments.list:
         terminal.show(_list(models))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
-    if not arguments.name and (inductive := tuple(model for model in models if model.kind == "inductive")) not in (
-        (),
-        models,
-    ):
+    inductive = tuple(model for model in models if model.kind == "inductive")
+    if not arguments.name and 0 < len(inductive) < len(models):
         models = inductive
         terminal.say("Bounded models are checked only if they are named: they are mostly beyond Apalache's reach.")
     with terminal.progress("models", len(models)) as meter:
         results = run_symbolic_models(
             models,
             timeout_seconds=arguments.time_limit or TIME_LIMIT_SECONDS,
-            on_result=lambda result: meter.advance(1, f"{result.model.name}: {said(result)}"),
+            on_result=lambda result: meter.advance(1, f"{result.model.name}: {summary(result)}"),
         )
     terminal.show(symbolic_table(results), Text(_summary(results)))
     fields: dict[str, Any] = {"models": symbolic_json(results)}
@@ -73,27 +70,24 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=error)
 
 
-def _meant(models: Sequence[SymbolicModel], names: Sequence[str]) -> tuple[SymbolicModel, ...]:
-    """Returns the models that the names mean, or all. Raises InputError for a name that means none."""
+def _select(models: Sequence[SymbolicModel], names: Sequence[str]) -> tuple[SymbolicModel, ...]:
+    """Return the models that the names select, or all. Raises InputError for an unknown name."""
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
     for name in names:
         if name not in known:
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5) or list(known)
-            raise InputError(
-                f"expected the name of a model for Apalache or of a module it checks, came {name!r}; "
-                f"there are {', '.join(near)}"
-            )
+            raise InputError(f"unknown model or module {name!r} for Apalache. Did you mean {', '.join(near)}?")
     return tuple(model for model in models if not names or {model.name, model.checks} & set(names))
 
 
 def _exit(result: SymbolicResult) -> Exit:
     if result.as_expected:
         return Exit.HOLDS
-    return Exit.VIOLATED if result.judged else Exit.NOT_CHECKED
+    return Exit.VIOLATED if result.has_verdict else Exit.NOT_CHECKED
 
 
 def _summary(results: Sequence[SymbolicResult]) -> str:
-    """Returns in a sentence or two what the results say."""
+    """Sum up the results in a sentence or two."""
     missing = [result for result in results if result.not_run is not None]
     wrong = [result.model.name for result in results if result.reasons]
     sentences = []

@@ -1,0 +1,302 @@
+"""The report of `vsync check`: a summary that fits a screen, and the tables of `--all` and `--views`.
+
+The summary has the verdict, then the explanation of `vsync explain`, then commands to run next. Of several violations,
+those with the fewest events are explained, as many as fit. Of several files, each failing one gets a line.
+"""
+
+from bisect import bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
+from pathlib import Path
+
+from rich.console import RenderableType
+from rich.table import Column, Table
+from rich.text import Text
+
+from vsync.check.explain_words import listed
+from vsync.check.profiles import PRIMARY
+from vsync.check.properties import GUARANTEES, Violation
+from vsync.check.results import CheckResult, Finding, Status
+from vsync.check.summary import ViewSummary
+from vsync.cli.file_result import VIOLATIONS_MAX, FileResult
+from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
+from vsync.cli.outcome import STYLES, Exit
+from vsync.engines.agreement import SpecCheckResult
+from vsync.traces.format import KINDS
+from vsync.traces.saved import opened
+
+EXPLAINED_EVENTS_MAX = 100_000
+"""With more events than this, an explanation takes too long."""
+SNIFFED_LINES = 1000
+"""The number of lines that are searched for protocol events."""
+STATUS_STYLES = {Status.HELD: "green", Status.VIOLATED: "bold red", Status.FOLLOWS: "red", Status.NOT_CHECKED: "dim"}
+
+
+# --------------------------------------------------------------------------------------------------- one file
+
+
+def report_one(each: FileResult, columns: int) -> Iterator[RenderableType]:
+    """Yield the summary for a single file."""
+    yield from (head := [Text.assemble(f"{each.file}: ", (each.headline, STYLES[each.exit])), *_notes(each)])
+    if each.check_result is None:
+        return
+    all_explained = True
+    if not each.check_result.accepted:
+        from vsync.cli.explain import z3_hint
+
+        tail = [*z3_hint(each.check_result)]
+        reserved = (*head, Text(), *tail, Text(), *_next_commands(each, columns, all_explained=False))
+        explanations, all_explained = _explain(each, columns, ROWS_MAX - _height(reserved, columns))
+        yield from (Text(), *explanations, *tail)
+    elif not each.check_result.counts.events:
+        kinds = ", ".join(sorted(KINDS))
+        yield Text(f"There are no events of the kinds that the guarantees are about: {kinds}.", style="dim")
+    if commands := _next_commands(each, columns, all_explained=all_explained):
+        yield from (Text(), *commands)
+
+
+def _notes(each: FileResult) -> Iterator[Text]:
+    """Yield the counts of violations, what was skipped, and TLC's verdict."""
+    result = each.check_result
+    if result is None:
+        return
+    times = Counter[str]()
+    for finding in result.findings:
+        times[finding.guarantee] += finding.times * (finding.status is Status.VIOLATED)
+    if max(times.values(), default=0) > 1:
+        yield Text(f"Violations: {', '.join(f'{count:,} of {name}' for name, count in (+times).most_common())}.")
+    if result.notes:
+        yield Text(" ".join(result.notes), style="yellow")
+    if result.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
+        yield Text("If the system is partitionable, say so with --profile.", style="dim")
+    if each.first_lines and result.violations:
+        starts = ", ".join(f"{name} at {line}" for name, line in _logs_involved(each, result))
+        yield Text(f"Lines are counted through all files: {starts}.")
+    if each.truncated_logs:
+        yield Text(f"{listed(each.truncated_logs)}: the last line is incomplete, and was ignored.", style="yellow")
+    elif result.truncated:
+        yield Text("The last line is incomplete, and was ignored.", style="yellow")
+    if result.unknown:
+        names = ", ".join(f"{name} ({count})" for name, count in sorted(result.unknown.items()))
+        yield Text(
+            f"Skipped events of unknown kinds: {names}. The known kinds are {', '.join(sorted(KINDS))}."
+            + (f" If one of yours means {each.missing_event}, rename it." if each.missing_event else ""),
+            style="yellow",
+        )
+    checked = [finding for finding in result.findings if finding.status is not Status.NOT_CHECKED]
+    if checked and all(GUARANTEES[finding.guarantee].own for finding in checked) and each.spec is not None:
+        yield Text("TLC does not check custom guarantees.", style="dim")
+    elif each.spec is not None and not each.disagreement and not each.error:
+        yield _tlc_agrees(each, each.spec)
+    if each.error:
+        yield Text(each.error, style="yellow")
+
+
+def _logs_involved(each: FileResult, result: CheckResult) -> list[tuple[str, int]]:
+    """Return the logs that have lines of the first violations, with the line at which each begins."""
+    logs = list(each.first_lines.items())
+    lines = [line for violation in result.violations[:VIOLATIONS_MAX] for line in violation.lines]
+    indexes = {bisect_right(logs, line, key=lambda log: log[1]) - 1 for line in lines}
+    return [logs[index] for index in sorted(indexes)]
+
+
+def _tlc_agrees(each: FileResult, spec: SpecCheckResult) -> Text:
+    steps = spec.protocol
+    more = f"; it accepts {counted(steps.steps, 'protocol event')}" if steps and steps.steps and steps.accepted else ""
+    if steps and steps.unchecked:
+        more += f"; {steps.unchecked} belong to modules that it does not check"
+    if spec.rejection:
+        more = f"; {spec.rejection}"
+    scope = f" in the first {each.prefix_lines} lines" if each.prefix_lines else ""
+    if each.parts and not each.parts.is_whole:
+        scope = f" in {each.parts.events:,} events, checked in {counted(len(each.parts.sequences), 'part')}"
+    return Text(f"TLC agrees on the guarantees{scope}{more}.", style="green" if spec.accepted else "red")
+
+
+def _explain(each: FileResult, columns: int, height: int) -> tuple[list[RenderableType], bool]:
+    """Return as many explanations as fit `height` rows, and whether all violations are fully explained."""
+    from vsync.check.explain import explanation
+    from vsync.cli.explain import render_explanation
+
+    assert each.check_result is not None, "an unreadable file has no violations"
+    violations = sorted(each.check_result.violations, key=lambda violation: len(violation.lines))
+    if len((loaded := each.loaded()).events) > EXPLAINED_EVENTS_MAX:
+        return [_first_that_fits(columns, height, *_short_forms(violations[0])), *_also(violations[1:])], False
+    record = loaded.record()
+    found = [
+        (explanation(record, one, events_max=EXPLAINED_EVENTS_MAX // 2), one) for one in violations[:VIOLATIONS_MAX]
+    ]
+    found.sort(key=lambda pair: len(pair[0].events))
+    shown: list[RenderableType] = []
+    for one, violation in found:
+        left = height - _height((*shown, *_also(violations)), columns)
+        full, short = render_explanation(one), Text.assemble((f"{one.guarantee}: ", "bold red"), one.short)
+        form = _first_that_fits(columns, left, full, short, *_short_forms(violation))
+        if shown and form is not full:
+            break
+        shown.append(form)
+        violations.remove(violation)
+        if form is not full:
+            return [*shown, *_also(violations)], False
+    return [*shown, *_also(violations)], not violations
+
+
+def _height(renderables: Iterable[RenderableType], columns: int) -> int:
+    return sum(rows(each, columns) for each in renderables)
+
+
+def _first_that_fits(columns: int, height: int, *forms: RenderableType) -> RenderableType:
+    """Return the first form that fits, or else the last."""
+    return next((form for form in forms if rows(form, columns) <= height), forms[-1])
+
+
+def _short_forms(violation: Violation) -> tuple[Text, Text]:
+    """Return two short texts about a violation; the second is short however long the names in the trace are."""
+    name = (f"{violation.guarantee}: ", "bold red")
+    return Text.assemble(name, f"{violation.sentence}."), Text.assemble(name, f"see {_at_lines(violation.lines)}.")
+
+
+def _also(violations: Sequence[Violation]) -> list[Text]:
+    """Return a line about the violations that are not explained, if there are any."""
+    if not violations:
+        return []
+    names = [f"{violation.guarantee} (line {violation.line})" for violation in violations[:VIOLATIONS_MAX]]
+    more = f" and {len(violations) - len(names)} more" if len(violations) > len(names) else ""
+    return [Text(f"Also violated: {', '.join(names)}{more}.", style="bold red")]
+
+
+def _next_commands(each: FileResult, columns: int, *, all_explained: bool) -> list[Text]:
+    """Return commands to run next; none if other commands cannot read the file."""
+    if each.check_result is None or not each.is_file:
+        return []
+    commands = {}
+    if not all_explained:
+        commands[command("vsync", "explain", each.file, *each.flags)] = "says why, event by event"
+    if each.check_result.counts.events:
+        commands[command("vsync", "show", each.file, *each.flags)] = "draws it"
+        if each.check_result.accepted:
+            commands[command("vsync", "check", "--all", each.file, *each.flags)] = "lists what was not checked, and why"
+    if each.check_result.accepted and each.spec is None and _has_protocol_events(each.path):
+        commands[command("vsync", "check", "--spec", each.file)] = "also checks the protocol events"
+    return [suggested(commands, columns)] if commands else []
+
+
+def _has_protocol_events(path: Path | str) -> bool:
+    """Return whether the first lines of a trace have protocol events, which only TLC checks."""
+    with opened(path) as file:
+        return any(b'"action":' in line.replace(b" ", b"") for line in islice(file, SNIFFED_LINES))
+
+
+# ------------------------------------------------------------------------------------------------ several files
+
+
+def report_many(results: Sequence[FileResult], columns: int, *, complete: bool) -> Iterator[Text]:
+    """Yield the summary for several files: a line for each failing one, or unless `complete` for as many as fit."""
+    yield (totals := _totals(results))
+    failing = [each for each in results if each.exit]
+    lines = [Text.assemble(f"  {each.file}: ", (_brief(each), STYLES[each.exit])) for each in failing]
+    tail = [*_notes_on_many(results), *_explain_first(failing, columns)]
+    left = ROWS_MAX - _height((totals, *tail), columns) - 1
+    for index, line in enumerate(lines):
+        if not complete and (left := left - rows(line, columns)) < 0:
+            yield Text(f"  and {len(lines) - index} more, which --all lists, too", style="bold red")
+            break
+        yield line
+    yield from tail
+    if complete and len(lines) > ROWS_MAX:
+        yield totals
+
+
+def _totals(results: Sequence[FileResult]) -> Text:
+    """Return how many files hold, and how many do not."""
+    exits = Counter(each.exit for each in results)
+    verbs = {
+        Exit.HOLDS: ("holds", "hold"),
+        Exit.VIOLATED: ("does not hold", "do not hold"),
+        Exit.NOT_CHECKED: ("was not checked", "were not checked"),
+    }
+    noun = "file" if all(each.is_file for each in results) else "trace"
+    counts = ", ".join(f"{number} {verbs[exit][number != 1]}" for exit, number in sorted(exits.items()))
+    return Text(f"{counted(len(results), noun)}: {counts}.", style=STYLES[Exit.worst(exits)])
+
+
+def _brief(each: FileResult) -> str:
+    """Return the verdict, without TLC's long reason for rejecting a step."""
+    rejected = each.check_result is not None and each.check_result.accepted and each.spec and each.spec.rejection
+    return each.verdict.rpartition(": ")[0] if rejected else each.verdict
+
+
+def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
+    """Yield what was skipped, and why TLC did not run: one line for each reason."""
+    notes: dict[str, list[str]] = defaultdict(list)
+    for each in results:
+        if each.check_result is None:
+            continue
+        if each.check_result.truncated:
+            notes["has an incomplete last line, which was ignored"].append(each.file)
+        if each.check_result.unknown:
+            notes["has events of unknown kinds, which were skipped"].append(each.file)
+        if not each.check_result.counts.events and each.spec is None and _has_protocol_events(each.path):
+            notes["has only protocol events, which --spec checks"].append(each.file)
+    for note, files in notes.items():
+        more = f", like {len(files) - 1} more," if files[1:] else ""
+        yield Text(f"{files[0]}{more} {note}.", style="yellow")
+    errors = (each.error for each in results if each.error and each.check_result is not None)
+    yield from (Text(error, style="yellow") for error in dict.fromkeys(errors))
+
+
+def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
+    """Return the command that explains the first file with a violation."""
+    for each in failing:
+        if each.check_result is not None and not each.check_result.accepted and each.is_file:
+            return [Text(), suggested({command("vsync", "explain", each.file, *each.flags): "says why"}, columns)]
+    return []
+
+
+# ------------------------------------------------------------------------------------------------------ tables
+
+
+def guarantees_table(result: CheckResult) -> Table:
+    """Return a table of the verdicts on all guarantees. Groups with the same verdict share a row."""
+    several_groups = result.counts.groups > 1
+    order = {name: index for index, name in enumerate(GUARANTEES)}
+    merged: dict[tuple[int, Status, str], list[Finding]] = defaultdict(list)
+    for finding in result.findings:
+        merged[order[finding.guarantee], finding.status, _details(finding)].append(finding)
+    groups_column = ["Groups"] if several_groups else []
+    table = Table(
+        Column("Guarantee", no_wrap=True), *groups_column, "Verdict", Column("Cases", justify="right"), "Details"
+    )
+    for (_, status, details), findings in sorted(merged.items(), key=lambda item: item[0][0]):
+        name = findings[0].guarantee
+        groups = "all" if GUARANTEES[name].across_groups else ", ".join(finding.group for finding in findings)
+        cases = sum(finding.cases for finding in findings)
+        cells = (name, *([groups] if several_groups else []), status.label, str(cases or ""), details)
+        table.add_row(*(Text(cell, style=STATUS_STYLES[status]) for cell in cells))
+    return table
+
+
+def views_table(views: Sequence[ViewSummary], title: str | None) -> Table:
+    """Return a table with a row for each view. Deliveries are listed in the order of the members."""
+    table = Table("View", "Line", "Members", "Multicasts", "Deliveries", "Violations", title=title and Text(title))
+    for each in views:
+        deliveries = " ".join(str(each.deliveries.get(name, "-")) for name in each.members)
+        violations = ", ".join(f"{count} of {name}" for name, count in each.violations.items())
+        cells = (f"{each.group} {each.view}".strip(), each.line, " ".join(each.members), each.multicasts, deliveries)
+        table.add_row(*(Text(str(cell)) for cell in (*cells, violations)), style="red" if violations else "")
+    return table
+
+
+def _details(finding: Finding) -> str:
+    """Return the violation with its lines, the reason why the guarantee was not checked, or its rule."""
+    if finding.status is Status.VIOLATED and finding.violation is not None:
+        return f"{_at_lines(finding.violation.lines)}: {finding.violation.sentence}"
+    if finding.reason:
+        return finding.reason
+    return " ".join((GUARANTEES[finding.guarantee].__doc__ or "").partition("\n\n")[0].split())
+
+
+def _at_lines(numbers: Iterable[int]) -> str:
+    lines = [str(number) for number in numbers]
+    return f"line {lines[0]}" if len(lines) == 1 else f"lines {', '.join(lines[:-1])} and {lines[-1]}"

@@ -1,0 +1,201 @@
+"""`vsync demo twenty` and `vsync demo fab`: two larger applications, on simulated nodes or on real processes.
+
+Paper: Birman and Joseph 1987, sections 1 and 5.
+"""
+
+import argparse
+import asyncio
+import concurrent.futures
+import contextlib
+import logging
+import secrets
+import sys
+import tempfile
+import threading
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from rich.console import RenderableType
+from rich.table import Table
+from rich.text import Text
+
+from vsync.cli.layout import counted
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.examples.demo_cluster import EXAMPLE, crash_nodes, real_cluster, simulated_cluster
+from vsync.examples.fab.floor import Floor, launcher
+from vsync.examples.fab.plant import WAFERS, Plant
+from vsync.examples.nodes import STEPS
+from vsync.examples.twenty import front_end
+from vsync.examples.twenty.relation import CATEGORIES, COLUMNS, NMEMBERS, Query, Row, read_file
+from vsync.node import Node, Refused
+from vsync.node.local import free_addresses
+from vsync.node.metrics import HttpResponder
+from vsync.node.network import Network
+from vsync.testing import Cluster
+from vsync.tools.beside import beside
+
+RESTART_SECONDS: Final = 2
+MOTION_SECONDS = 5.0
+"""How long a cart or the bath takes with `--live`."""
+LAST_FETCH_SECONDS: Final = 2
+"""How long the finished page is still served, so that an open browser fetches it and stops polling."""
+STEP_FEATURES: Final = {
+    1: "one server, called by RPC",
+    2: f"{NMEMBERS} members share the work",
+    3: "failed members are replaced",
+    4: "a hot standby takes over",
+    5: "the table can be updated",
+    6: "logs survive the failure of all members",
+    7: "an overloaded member hands over to the standby",
+}
+FAB_INTRODUCTION: Final = (
+    f"A chip factory (Birman and Joseph 1987, section 1). Three services, each replicated on three nodes, take "
+    f"{len(WAFERS)} wafers from the store to a coating bath, and ship them: a scheduler, a transport service with two "
+    "carts, and an emulsion service. A second coat spoils a wafer, so each must get exactly one, even if nodes crash."
+)
+
+
+def twenty(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Ask one question, or play the game."""
+    step = arguments.step or max(STEPS)
+    server = STEPS[step]
+    query = Query(arguments.ask) if arguments.ask else None
+    if query is not None:
+        try:
+            query.parts()
+        except Refused as error:
+            raise InputError(str(error)) from None
+
+    async def hear() -> str:
+        return await _read_line() if arguments.live else sys.stdin.readline()
+
+    async def client(node: Node, *_: object) -> list[str]:
+        if query is None:
+            terminal.show(_table(list(enumerate(read_file()))))
+            await front_end.play(node, secrets.randbelow(100), hear, lambda text: terminal.show(Text(text)))
+            return []
+        answers = await front_end.ask(node, query)
+        terminal.show(*_explain_answers(query, answers, members=min(server.nodes, NMEMBERS)))
+        return answers
+
+    nodes = counted(server.nodes, "real node" if arguments.live else "simulated node")
+    terminal.show(
+        Text("Twenty questions (Birman and Joseph 1987, section 5): a service answers questions about a table."),
+        Text(f"This is step {step} of {len(STEPS)}, on {nodes}: {STEP_FEATURES[step]}."),
+        Text(),
+    )
+    with _without_warnings():
+        if arguments.live:
+            answers = asyncio.run(_run_live(terminal, server.nodes, client, "twenty", str(step)))
+        else:
+            answers = simulated_cluster(0, server.nodes, server.main, client)
+    return Outcome(exit=Exit.HOLDS, fields={"step": step, "answers": answers})
+
+
+def _explain_answers(query: Query, answers: Sequence[str], members: int) -> Iterator[RenderableType]:
+    """Yield the question, the rows that it is about, and each answer with its member and that member's rows."""
+    rows = [(index, row) for index, row in enumerate(read_file()) if row[0] == CATEGORIES[query.secret]]
+    yield Text.assemble("Question: ", (query.text, "bold"))
+    yield _table(rows)
+    if len(answers) > 1:
+        yield Text("The * asks all members at once. Each says whether its own rows match:")
+        for member, answer in enumerate(answers):
+            own = ", ".join(str(index + 1) for index, _ in rows if index % members == member)
+            yield Text.assemble(f"  member {member}, rows {own}: ", (answer, "bold"))
+    else:
+        column, _, _ = query.parts()
+        who = f"The member in charge of the column {COLUMNS[column]}" if members > 1 else "The only server"
+        yield Text(f"{who} says whether the rows match:")
+        yield Text.assemble(f"  member {column % members}, all rows: ", (answers[0], "bold"))
+    yield Text("(yes: all of them match; no: none does; sometimes: some do)", style="dim")
+
+
+def _table(rows: Sequence[tuple[int, Row]]) -> Table:
+    table = Table("row", *COLUMNS)
+    for index, row in rows:
+        table.add_row(*map(str, (index + 1, *row)))
+    return table
+
+
+def fab(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the factory until all wafers are shipped, and count their coats."""
+    floor = Floor()
+
+    async def observe_crashes(node: Node, cluster: Cluster) -> None:
+        async with beside(lambda: crash_nodes(cluster, (1, 2, 3), 2, 4)):
+            await floor.observe(node)
+
+    async def serve_page(node: Node) -> None:
+        (address,) = free_addresses(1)
+        stop = await Network().listen(
+            address, lambda: HttpResponder(lambda request: ("200 OK", "text/html", floor.page()))
+        )
+        try:
+            terminal.show(Text(f"Watch the factory at http://{address}/"))
+            await floor.observe(node)
+            await asyncio.sleep(LAST_FETCH_SECONDS)
+        finally:
+            stop()
+
+    if arguments.live:
+        how = "The nodes are real processes. Kill any of them: it is restarted, and the work continues."
+    else:
+        how = "The nodes are simulated, and crash at random. With --live, they are processes that you can kill."
+    terminal.show(Text(FAB_INTRODUCTION), Text(), Text(how))
+    with _without_warnings(), tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:
+        plant = Plant(Path(scratch), 1)
+        if arguments.live:
+            asyncio.run(_run_live(terminal, 3, serve_page, "fab", scratch, str(MOTION_SECONDS)))
+        else:
+            simulated_cluster(0, 3, lambda node: launcher(plant, node).serve(), observe_crashes)
+        coats = {wafer: plant.coats(wafer) for wafer in WAFERS}
+    success = set(coats.values()) == {1}
+    result = f"{floor.stages['shipped']} wafers are shipped, {'each with one coat' if success else f'with {coats}'}."
+    terminal.show(Text(), Text("The last events that an observer saw:"), *(Text(f"  {event}") for event in floor.news))
+    terminal.show(Text(), Text(result, style="green" if success else "red"))
+    return Outcome(exit=Exit.HOLDS if success else Exit.VIOLATED, fields={"coats": coats})
+
+
+async def _run_live(terminal: Terminal, servers: int, client: Callable[[Node], Awaitable[Any]], *words: str) -> Any:
+    """Run a client against real server processes, and restart each server that the user kills."""
+
+    async def supervise(number: int) -> None:
+        while True:
+            terminal.say(f"Node {number} is running. To crash it: kill -9 {cluster.processes[number].pid}")
+            await cluster.processes[number].wait()
+            await cluster.kill(number)
+            terminal.say(f"Node {number} has exited. It restarts in {RESTART_SECONDS} s.")
+            await asyncio.sleep(RESTART_SECONDS)
+            await cluster.start(number)
+
+    async with (
+        real_cluster(servers, *EXAMPLE, *words) as (node, cluster),
+        beside(lambda: asyncio.gather(*map(supervise, range(1, servers + 1)))),
+    ):
+        return await client(node)
+
+
+async def _read_line() -> str:
+    """Return the next line of standard input. The thread is a daemon, so it cannot block the exit."""
+
+    def read() -> None:
+        line.set_running_or_notify_cancel()
+        with open(0, "rb", buffering=0, closefd=False) as stdin:
+            line.set_result(stdin.readline().decode(errors="replace"))
+
+    line = concurrent.futures.Future[str]()
+    threading.Thread(target=read, daemon=True).start()
+    return await asyncio.wrap_future(line)
+
+
+@contextlib.contextmanager
+def _without_warnings() -> Iterator[None]:
+    """Silence the warnings about failed nodes, which are the point of the demos."""
+    logging.disable(logging.WARNING)
+    try:
+        yield
+    finally:
+        logging.disable(logging.NOTSET)

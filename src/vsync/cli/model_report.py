@@ -1,0 +1,99 @@
+"""The report on checked models: a line for each model, or for each module if there are many."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from rich.text import Text
+
+from vsync.cli.layout import Hanging, command, counted
+from vsync.engines.findings import Step
+from vsync.engines.models import Model, ModelResult
+
+MODEL_LINES_MAX = 18
+"""With more models than this, the report has a line for each module, so that it fits a screen."""
+
+_FOUND = {
+    "planted bug": ("{} planted bug is found", "{} planted bugs are found"),
+    "reached": ("{} case is reached", "{} cases are reached"),
+}
+_HOLDS = ("{} model holds", "{} models hold")
+
+
+def in_columns(rows: Iterable[tuple[str, Text | str]]) -> Iterator[Hanging]:
+    """Yield lines of two aligned columns."""
+    rows = list(rows)
+    width = max((len(first) for first, _ in rows), default=0)
+    return (Hanging(f"{first:{width}}  ", Text.assemble(second)) for first, second in rows)
+
+
+def of_models(results: Sequence[ModelResult]) -> Iterator[Hanging]:
+    """Yield a line for each model."""
+    return in_columns((result.model.name, _of_model(result)) for result in results)
+
+
+def of_modules(results: Sequence[ModelResult]) -> Iterator[Hanging]:
+    """Yield a line for each module: how many of its models hold, how many bugs are found, and what is unexpected."""
+    by_module: dict[str, list[ModelResult]] = defaultdict(list)
+    for result in results:
+        by_module[result.model.checks].append(result)
+    return in_columns((module, _of_module(own)) for module, own in by_module.items())
+
+
+def of_steps(steps: Sequence[Step]) -> Iterator[Hanging]:
+    """Yield a line for each state of a counterexample: the action that led to it, and what that changed."""
+    return in_columns((f"{step.state:>2} {step.action}", "; ".join(step.changes)) for step in steps)
+
+
+def summary(results: Sequence[ModelResult]) -> Text:
+    """Return a sentence that sums up the results."""
+    wrong = [result.model.name for result in results if not result.as_expected]
+    if not results:
+        return Text("No model was selected.")
+    return Text(models_as_expected(wrong, len(results)), style="bold red" if wrong else "green")
+
+
+def models_as_expected(wrong: Sequence[str], number: int) -> str:
+    """Return a sentence that names the models with an unexpected result, or says that there is none."""
+    if wrong:
+        return f"Not as expected: {', '.join(wrong)} ({len(wrong)} of {counted(number, 'model')})."
+    return "The model is as expected." if number == 1 else f"All {number} models are as expected."
+
+
+def listed(models: Sequence[Model]) -> Iterator[Text | Hanging]:
+    """Yield the names and descriptions of the models, grouped by module."""
+    by_module: dict[str, list[Model]] = defaultdict(list)
+    for model in models:
+        by_module[model.checks].append(model)
+    for module, own in by_module.items():
+        yield Text(module, style="bold")
+        yield from in_columns((f"  {model.name}", model.note) for model in own)
+
+
+def skipped(models: Sequence[Model], selected: Sequence[Model], names: Sequence[str]) -> str:
+    """Return a sentence that counts the slow models of the same modules, or "" if none was skipped."""
+    modules = [name for name in names if any(name == model.checks for model in models)]
+    slow = [model for model in models if model not in selected and (not names or model.checks in modules)]
+    if not slow:
+        return ""
+    return (
+        f"Skipped {counted(len(slow), 'slow model')}. To include all: {command('vsync', 'models', *modules, '--full')}"
+    )
+
+
+def _of_model(result: ModelResult) -> Text:
+    if not result.as_expected:
+        return Text(f"NOT AS EXPECTED: {'; '.join(result.reasons)}", style="bold red")
+    assert result.tlc is not None, "an expected result comes from TLC"
+    if result.tlc.violated:
+        return Text(f"violates {result.tlc.violated}, as expected")
+    return Text(f"holds in all {result.tlc.distinct} states{'' if result.pinned else ', not pinned'}")
+
+
+def _of_module(results: Sequence[ModelResult]) -> Text:
+    counts = Counter({_HOLDS: 0})
+    counts.update(_FOUND.get(result.model.kind, _HOLDS) for result in results if result.as_expected)
+    expected = ", ".join(phrases[count > 1].format(count) for phrases, count in counts.items() if count)
+    wrong = [result.model.name for result in results if not result.as_expected]
+    if not wrong:
+        return Text(expected)
+    return Text.assemble((f"NOT AS EXPECTED: {', '.join(wrong)}", "bold red"), f"; {expected}" if expected else "")
