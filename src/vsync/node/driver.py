@@ -39,6 +39,7 @@ from vsync.effects import (
 )
 from vsync.errors import RemoteProtocolError
 from vsync.node.calls import Call, NoticeListener
+from vsync.node.frames import Datagrams, Frame
 from vsync.node.log import Log
 from vsync.node.recorder import Recorder
 from vsync.node.waiters import Waiters
@@ -55,20 +56,19 @@ LIGHT_MESSAGES_MAX: Final = UNSTABLE_MAX // 4
 LIGHT_BYTES_MAX: Final = 1 << 16
 """While a site holds so few messages, and has received so little, senders do not wait for its acknowledgement."""
 
-Told = ToProcess | TakeState | GiveState | StateLost
+ClientEffect = ToProcess | TakeState | GiveState | StateLost
 
 
 class Client(Protocol):
-    """What stands in for a process at the site."""
+    """The proxy of a process at the site."""
 
     address: Address
     listener: NoticeListener
-    hearer: NoticeListener  # TRANSITIONAL
     calls: deque[Call]
 
     def process_calls(self) -> bool: ...
 
-    def handle(self, effect: Told) -> None: ...
+    def handle(self, effect: ClientEffect) -> None: ...
 
     def groups_changed(self) -> None: ...
 
@@ -84,8 +84,6 @@ class Client(Protocol):
 
     def tick(self) -> None: ...
 
-    def second_over(self) -> None: ...  # TRANSITIONAL
-
     def end(self, reason: str) -> None: ...
 
 
@@ -95,7 +93,8 @@ class Host(Protocol):
     log: Log
     counts: Counter[str]
 
-    def send(self, number: int, datagrams: list[bytes]) -> None: ...
+    @property
+    def send(self) -> Callable[[int, Frame], None]: ...
 
     def open_bulk(self, effect: OpenBulk) -> None: ...
 
@@ -111,21 +110,21 @@ class Host(Protocol):
 class Driver:
     """One site. ``ended`` says why it has ended, if it has."""
 
-    def __init__(self, who: Address, founding: SiteView | None, host: Host, recorder: Recorder | None) -> None:
-        self.site = Site(who, founding, recording=bool(recorder and recorder.clock), pace=Pace())
+    def __init__(self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: Recorder | None) -> None:
+        self.site = Site(who, bootstrap_view, recording=bool(recorder and recorder.clock), pace=Pace())
         self.linked = LinkedSite(self.site, recording=False, wide=True)
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
         self.numbers, self.tickets = count(1), count(1)  # for processes, and for monitors
         self.lease_ends_ms: float = 0
-        self.is_active = self.was_active = False  # now, as the clients were told; and at any time so far
-        self.needs_review = False  # whether the host has something to look at after this step
+        self.is_active = self.was_active = False  # as last reported to the clients; at any time so far
+        self.needs_review = False  # whether the host must review the site after this step
         self.waiters = Waiters()
         self.ended = ""
         self._loop = asyncio.get_running_loop()
         self._now_ms = 0
-        self._waited_ms = self._came_bytes = 0  # since the last acknowledgement of deliveries
+        self._waited_ms = self._received_bytes = 0  # since the last acknowledgement of deliveries
         self._datagrams: list[SendDatagram] = []  # of the present input, in the order of their links
         self._busy: dict[Client, None] = {}
         self._revision = self.site.directory_revision()
@@ -159,15 +158,8 @@ class Driver:
             self._step_soon()
 
     def datagrams_received(self, datagrams: list[bytes]) -> None:
-        """Hand the site what has come from another one."""
-
-        def take() -> None:
-            now_ms = self._now_ms
-            for data in datagrams:
-                self._came_bytes += len(data)
-                self._carry_out(self.linked.datagram_received(data, now_ms))
-
-        self.step(take)
+        """Pass datagrams from another site to this one."""
+        self.step(self._receive, datagrams)
 
     def attend(self, client: Client, *, at_once: bool = False) -> None:
         """Let a client make its calls in the next step, and in later ones until it has none left."""
@@ -178,7 +170,7 @@ class Driver:
             self._step_soon()
 
     def check_activity(self) -> bool:
-        """Whether the site may serve its processes now; tell them if that has changed."""
+        """Return whether the site may serve its processes now, and notify them if that has changed."""
         is_active = self.now_ms() < self.lease_ends_ms and self.has_majority and not self.ended
         if is_active != self.is_active:
             self.is_active = is_active
@@ -189,16 +181,16 @@ class Driver:
                 self._loop.call_soon(self.host.reconsider)
         return is_active
 
-    def step(self, take: Callable[[], object] | None = None) -> None:
-        """Take an input and the calls of the clients. On an error the site stops: the others can cope with a crash."""
+    def step(self, handle_input: Callable[..., object] | None = None, *arguments: object) -> None:
+        """Handle an input and the clients' calls. An error stops the site, since the others can survive a crash."""
         if self.ended:
             return
         self._is_stepping = True
         try:
             if self.now_ms() >= self.lease_ends_ms:
                 self.check_activity()
-            if take:
-                take()
+            if handle_input:
+                handle_input(*arguments)
             if self._busy:
                 busy, self._busy = self._busy, {}
                 for client in busy:
@@ -208,9 +200,8 @@ class Driver:
                 self._awaits_more = False
                 self._carry_out(self.linked.timer_fired(BATCH_TIMER, self._now_ms))
         except Exception as error:
-            cause = (
-                "another node has violated the protocol" if isinstance(error, RemoteProtocolError) else "vsync failed"
-            )
+            is_remote = isinstance(error, RemoteProtocolError)
+            cause = "another node has violated the protocol" if is_remote else "internal error in vsync"
             self.host.log.error(cause, traceback=traceback.format_exc())
             self._datagrams.clear()
             self.end(f"{cause}: {error!r}")
@@ -241,6 +232,11 @@ class Driver:
 
     def _clear_step_scheduled(self) -> None:
         self._is_step_scheduled = False
+
+    def _receive(self, datagrams: list[bytes]) -> None:
+        for data in datagrams:
+            self._received_bytes += len(data)
+            self._carry_out(self.linked.datagram_received(data, self._now_ms))
 
     def _carry_out(self, effects: list[LinkedEffect]) -> None:
         """Carry out the effects of one input. A client may give the site another input meanwhile."""
@@ -274,7 +270,7 @@ class Driver:
         if self._store():
             self.host.counts["datagrams"] += len(datagrams)
             for datagram in datagrams:
-                self.host.send(datagram.to.site, [datagram.data])
+                self.host.send(datagram.to.site, Datagrams([datagram.data]))
 
     def _store(self) -> bool:
         """Write the trace, and store the site's votes if they have changed; return whether that has succeeded."""
@@ -310,7 +306,7 @@ class Driver:
             self._awaits_more = True  # all calls that are coming are made in this step
         else:
             due_ms = self._now_ms + in_ms
-            self._loop.call_at(due_ms / 1000, self.step, lambda: self._fire(timer, due_ms))
+            self._loop.call_at(due_ms / 1000, self.step, self._fire, timer, due_ms)
 
     def _fire(self, timer: str, due_ms: int) -> None:
         self._now_ms = max(self._now_ms, due_ms)  # the loop may be a little early, and an early timer is ignored
@@ -319,14 +315,14 @@ class Driver:
             if self._may_wait() or self.host.withholds_acknowledgements():
                 self._set_timer(timer, ACKNOWLEDGE_MS[0])
                 return
-            self._waited_ms = self._came_bytes = 0
+            self._waited_ms = self._received_bytes = 0
         self._carry_out(self.linked.timer_fired(timer, self._now_ms))
 
     def _may_wait(self) -> bool:
         """Whether the acknowledgement of deliveries is not urgent."""
         return (
             self._waited_ms < ACKNOWLEDGE_MS[1]
-            and self._came_bytes <= LIGHT_BYTES_MAX
+            and self._received_bytes <= LIGHT_BYTES_MAX
             and self.site.unstable_messages() <= LIGHT_MESSAGES_MAX
             and not self.site.is_acknowledgement_awaited()
         )

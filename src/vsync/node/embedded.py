@@ -100,7 +100,7 @@ class Embedded:
             self.supervisor.tick()
             self._reporter.tick()
             for client in self.supervisor.clients():
-                client.second_over()
+                client.tick()
 
 
 class SharedSiteAccess:

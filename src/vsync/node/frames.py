@@ -28,8 +28,10 @@ LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
 _COPIED_BYTES_MAX: Final = 1 << 12
 _COUNT: Final = struct.Struct(">I")
-_BYTES: Final = struct.Struct(">BI")  # the MessagePack header of a bytes value
-_DATAGRAMS: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd"  # all that precedes the number of datagrams
+_DATAGRAM_HEAD: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd\0\0\0\1\xc6"
+"""The MessagePack of a ``Datagrams`` frame with one datagram, up to the length of that datagram."""
+_DATAGRAM: Final = struct.Struct(f">I{len(_DATAGRAM_HEAD)}sI")
+_DATAGRAM_OVERHEAD: Final = _DATAGRAM.size - LENGTH_BYTES
 
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
@@ -204,8 +206,9 @@ decoded: Final = decoder_of(Frame)
 
 def framed(frame: object) -> bytes:
     """Encode a frame, with its length."""
-    if type(frame) is Datagrams:
-        return _framed_datagrams(frame.datagrams)
+    if type(frame) is Datagrams and len(frame.datagrams) == 1:  # most frames; the encoder would copy the data twice
+        (data,) = frame.datagrams
+        return _DATAGRAM.pack(_DATAGRAM_OVERHEAD + len(data), _DATAGRAM_HEAD, len(data)) + data
     body = encoded(frame)
     return len(body).to_bytes(LENGTH_BYTES) + body
 
@@ -229,13 +232,3 @@ def frame_at(
         return decode(data[body:end] if end - body < _COPIED_BYTES_MAX else memoryview(data)[body:end]), end
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise RemoteProtocolError(f"invalid frame: {error}") from None
-
-
-def _framed_datagrams(datagrams: list[bytes]) -> bytes:
-    """Encode the most frequent frame with a single copy; the encoder would copy the datagrams twice or more."""
-    pieces, size = [b""], len(_DATAGRAMS) + _COUNT.size
-    for data in datagrams:
-        pieces += (_BYTES.pack(0xC6, len(data)), data)
-        size += _BYTES.size + len(data)
-    pieces[0] = _COUNT.pack(size) + _DATAGRAMS + _COUNT.pack(len(datagrams))
-    return b"".join(pieces)

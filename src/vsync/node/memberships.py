@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from vsync import effects
 from vsync.errors import LocalProtocolError
 from vsync.node import calls
-from vsync.node.driver import Told
+from vsync.node.driver import ClientEffect
 from vsync.node.events import LOBBY, state_lost
 from vsync.node.frames import Fetch
 from vsync.node.notices import Notices, Slot
@@ -180,7 +180,7 @@ class Memberships:
             self._groups.setdefault(group.address, group)
         self.uploads.drop_departed(self.site.group_named)
 
-    def handle(self, effect: Told) -> bool:
+    def handle(self, effect: ClientEffect) -> bool:
         """Handle an effect of the site, and return whether it concerned a membership."""
         match effect:
             case effects.InstallView(view=view, group=Address() as group):

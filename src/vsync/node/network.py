@@ -71,7 +71,7 @@ class Connection(asyncio.BufferedProtocol):
 
     def send(self, frame: Frame) -> None:
         """Send a frame, if the connection is open."""
-        if self._transport and not self._tcp.is_closing() and not self._transport.is_closing():
+        if self._transport and not self._tcp.is_closing():
             self._transport.write(framed(Ping(self.clock.tick())) + framed(frame) if self.clock else framed(frame))
 
     def close(self, reason: str = "") -> None:

@@ -17,7 +17,7 @@ from vsync import effects
 from vsync.errors import LocalProtocolError
 from vsync.node import calls
 from vsync.node.bodies import EVENT_BYTES, UNREAD_FACTOR_IN_CALLS, count_of, weight_of
-from vsync.node.driver import Told
+from vsync.node.driver import ClientEffect
 from vsync.node.events import no_group
 from vsync.node.memberships import Memberships
 from vsync.node.notices import Notices
@@ -38,7 +38,6 @@ class ProcessProxy:
         self.version = version
         self.site = driver.site
         self.listener = listener
-        self.hearer = listener  # TRANSITIONAL
         self.address = self.site.who.process(next(driver.numbers))
         self.notices = Notices(listener, is_open=driver.check_activity())
         self.memberships = Memberships(services, self.address, self.notices, can_stream=version > 1)
@@ -114,7 +113,7 @@ class ProcessProxy:
                 self._emit(calls.Refusal(call.id, str(error)))
         return bool(self.calls)
 
-    def handle(self, effect: Told) -> None:
+    def handle(self, effect: ClientEffect) -> None:
         """Handle an effect that the site has for the process."""
         if type(effect) is effects.Deliver:
             m: Any = effect.message
@@ -176,10 +175,6 @@ class ProcessProxy:
         if self.driver.recorder:
             self.driver.recorder.crashed(self.address, self.memberships.leaving())
         self.listener.notify(calls.Excluded(reason))
-
-    go_on = process_calls  # TRANSITIONAL
-    told = handle  # TRANSITIONAL
-    second_over = tick  # TRANSITIONAL
 
     # -- Helpers --------------------------------------------------------------------------------
 
@@ -278,7 +273,7 @@ class ProcessProxy:
             raise LocalProtocolError(no_group(name))
         return group
 
-    def _handle_other(self, effect: Told) -> None:
+    def _handle_other(self, effect: ClientEffect) -> None:
         match effect:
             case effects.Refuse(name=name, reason=reason) if self._changing is not None:
                 ticket, self._changing = self._changing, None

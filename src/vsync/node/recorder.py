@@ -68,9 +68,6 @@ class Recorder(AppendFile):
         """Record a site's decision about other sites."""
         self._event("mark", site, label=label, sites=list(map(str, sites)))
 
-    told = record  # TRANSITIONAL
-    stepped = record_step  # TRANSITIONAL
-
     def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
         """Return the ``group`` field of a message that a member sends to just that group."""
         view = self._views.get((process, m.to[0])) if len(m.to) == 1 else None

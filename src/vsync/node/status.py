@@ -64,7 +64,7 @@ class StatusReporter:
             "queues": {
                 "unsent": site.queued_requests() + sum(len(client.calls) for client in clients) if site else 0,
                 "unstable": site.unstable_messages() if site else 0,
-                "unread": sum(client.hearer.unread() for client in clients),
+                "unread": sum(client.listener.unread() for client in clients),
             },
             "slows_senders": any(client.congested() for client in clients),
             "watermarks": dict(supervisor.watermarks.values),

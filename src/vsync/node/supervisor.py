@@ -27,7 +27,6 @@ from vsync.node.driver import Client, Driver
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.frames import (
     Bulk,
-    Datagrams,
     Evict,
     Fetch,
     ForceQuorum,
@@ -69,6 +68,7 @@ class SiteSupervisor:
         self.counts: Counter[str] = Counter()
         self.discovery = self._new_attempt(new=settings.new)
         self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
+        self.send = self.peers.send
         self.storage = PersistentState(settings)
         self.watermarks = Watermarks(self.storage, self.peers)
         self.driver: Driver | None = None
@@ -257,10 +257,6 @@ class SiteSupervisor:
         else:
             raise RemoteProtocolError(f"unexpected {type(frame).__name__} frame")
 
-    def send(self, number: int, datagrams: list[bytes]) -> None:
-        """Send datagrams of the site."""
-        self.peers.send(number, Datagrams(datagrams))
-
     def has_stored(self, site: Site) -> bool:
         """Store the votes of the site, and return whether that has succeeded."""
         with self._storing():
@@ -372,10 +368,12 @@ class SiteSupervisor:
         self.services = SiteServices(driver, discovery.system, self)
         self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
         self.has_stored(driver.site)
-        self.log.info(
-            "bootstrapping" if discovery.bootstrap_view else "joining", site=discovery.site, system=discovery.system
-        )
-        driver.do(driver.site.found(driver.now_ms()) if discovery.bootstrap_view else driver.site.join(discovery.sites))
+        if discovery.bootstrap_view:
+            self.log.info("bootstrapping", site=discovery.site, system=discovery.system)
+            driver.do(driver.site.bootstrap(driver.now_ms()))
+        else:
+            self.log.info("joining", site=discovery.site, system=discovery.system)
+            driver.do(driver.site.join(discovery.sites))
 
     def _admit(self, driver: Driver) -> None:
         if view := driver.site.agreed_view():

@@ -40,11 +40,11 @@ async def test_backpressure_is_per_destination(live: Live):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("routine", ["restore", "checkpoint"])
+@pytest.mark.parametrize("method", ["restore", "checkpoint"])
 @pytest.mark.parametrize("size", [10, 10_000_000])
-def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(routine, size):
+def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(method, size):
     """They take turns with it, so its process is excluded, or loads again."""
-    hangs, updated = [routine], []
+    hangs, updated = [method], []
 
     async def main(node):
         async def hang(name):

@@ -17,8 +17,13 @@ from vsync.testing import crashes, simulate
 @pytest.mark.parametrize("seed", range(6))
 def test_an_application_keeps_one_state_under_simulated_faults(seed: int) -> None:
     """Nodes crash, lose power and are partitioned. The application restarts wherever it was excluded."""
+
+    async def faults(cluster) -> None:
+        await crashes(1)(cluster)
+        await crashes(3, cuts=True)(cluster)
+
     logs = {}
-    run = simulate(counting(logs), nodes=3 + 2 * (seed % 2), seed=seed, faults=crashes(4, cuts=True), seconds=40)
+    run = simulate(counting(logs), nodes=3 + 2 * (seed % 2), seed=seed, faults=faults, seconds=40)
     assert all(log == logs[1] for log in logs.values())
     assert len(logs[1]) > 100
     assert run.check_results[0].counts.crashes > len(logs)

@@ -90,7 +90,7 @@ async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(
 
 @cluster_test(worlds=REAL)
 async def test_a_second_node_with_one_address_disturbs_nobody(live: Live) -> None:
-    """It listens elsewhere, as on another machine."""
+    """It listens elsewhere, as on another host."""
     await live.members()
     live.patch.setattr(peers, "REJECTED_SECONDS", 0.1)
     async with vsync.Node(address=live.addresses[2], cluster=live.addresses, listen=free_addresses(1)[0]) as twin:

@@ -40,7 +40,7 @@ async def sell(node, *, logged=True):
 
 
 async def keep(node):
-    """Print what a member sees, for ever; the founder sells once."""
+    """Print what a member sees, for ever; the creator sells once."""
     service, total, _, locks = shop(node, logged=False)
     async with service:
         await service.until(lambda: len(service.members) > 1)
