@@ -23,6 +23,8 @@ def waits_for(settings: Settings, peers: Peers, discovery: DiscoveryMachine, dri
             return ""
         if driver.has_majority:
             return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
+        if spared := [settings.nodes[site.site] for site in driver.site.spared()]:
+            return f"more than half of its view: {_blocked_by_transfer(spared)}"
         view = driver.site.agreed_view()
         sites = view.sites if view else ()
         cause = _no_majority(sites, driver.site.suspects(), discovery.system, settings.address, settings, peers)
@@ -50,6 +52,8 @@ def _not_admitted(status: Mapping[str, Any] | None, address: str, settings: Sett
         return ""
     if status["view"] >= SITE_MAX:
         return f", whose cluster has used all {SITE_MAX} view numbers: stop all nodes, then start them again"
+    if spared := status.get("spared"):
+        return f", which is waiting: {_blocked_by_transfer(spared)}"
     sites = [Address.parse(site) for site in status["sites"]]
     seeking = {settings.number, *(number for number, hello in peers.heard.items() if not hello.system)}
     missing = [site for site in sites if site.site in seeking or status["sites"][str(site)] in status["suspected"]]
@@ -89,6 +93,10 @@ def _no_majority(
         remedy = f"reconnect them, or restart them with their data directories; if they are lost for good, {force}"
         return f"{_listed(unreachable)} cannot be reached; {remedy}"
     return f"{_listed(witnesses)} restarted and can vote; if this lasts, start all other nodes, or {force}"
+
+
+def _blocked_by_transfer(spared: Collection[str]) -> str:
+    return f"{_listed(spared)} is blocked in a state transfer; wait for it, or if it hangs, see `vsync evict`"
 
 
 def _listed(addresses: Collection[str]) -> str:

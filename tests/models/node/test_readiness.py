@@ -6,10 +6,11 @@ import asyncio
 
 import pytest
 
-from support.node_clusters import EMBEDDED, VIRTUAL, Live, Member, cluster_test, until
+from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync.errors import InputError
 from vsync.node import discovery, readiness
 from vsync.node.force_quorum import find_quorum_loss
+from vsync.testing import block, simulate
 
 
 @cluster_test(worlds=EMBEDDED)
@@ -90,3 +91,23 @@ async def test_a_node_says_that_the_cluster_has_used_all_view_numbers(live: Live
     await live.start(3)
     await asyncio.sleep(3)
     assert waits_for(live, 3).endswith("has used all 2 view numbers: stop all nodes, then start them again")
+
+
+def test_a_node_that_waits_for_a_blocking_save_does_not_suggest_forcing_quorum() -> None:
+    """The donor is alive, and has the only copy of the state."""
+
+    class Blocking(Log):
+        def save(self) -> bytes:
+            block(5)
+            return super().save()
+
+    async def main(node) -> None:
+        await asyncio.sleep(node.number - 1)
+        await Member(node, log=Blocking()).task
+
+    async def watch(cluster) -> None:
+        await asyncio.sleep(4)
+        status = cluster.nodes[2].status()
+        assert f"{status['cluster'][0]} is blocked in a state transfer; wait for it" in status["waits_for"]
+
+    simulate(main, nodes=2, faults=watch, seconds=4.5)

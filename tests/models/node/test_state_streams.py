@@ -227,6 +227,7 @@ def with_slow_transfers(faults, save=0, load=0, **options):
 
     async def main(node):
         next(starts)
+        await asyncio.sleep(1 if slow else 0)  # all nodes that restart are admitted before a save blocks the cluster
         async with node.join("g", state=(log := Slow())) as group:
             logs[node.number] = log
             async for event in group:
@@ -257,7 +258,10 @@ def test_the_last_holder_is_never_excluded_for_being_slow(daemons):
         cluster.start(2, 3)
 
     async def restart_one_of_two(cluster):
+        cluster.cut(1)  # both fall silent together, so no view with just one of them is proposed
         cluster.crash(2, 3)
+        await asyncio.sleep(2)
+        cluster.heal()
         cluster.start(2)
 
     assert with_slow_transfers(restart_two, save=5, daemons=daemons) == ([["precious"]] * 3, 5)
