@@ -34,4 +34,11 @@ MODULES: dict[str, str] = {
     "runtime.fuzz": "dev.fuzz.fuzzer",
 }
 
-NAMES: dict[str, dict[str, object]] = {}
+NAMES: dict[str, dict[str, object]] = {
+    "sim.campaign": {
+        "Report.broken_off": "aborted",
+        "Report.struck": "runs_with_fault",
+        "Run.judgement": "check_result",
+        "rough_configuration_for": "base_configuration_for",
+    },
+}

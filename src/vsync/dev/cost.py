@@ -110,7 +110,7 @@ def _primitive(kind: str, number: int, crash: bool) -> PrimitiveCost:
         for site in sites:
             if site != victim:
                 run.make(moves.Suspect(site=site, suspected=victim))
-    run.settle()
+    run.run_until_done()
     remote = [d for d in run.meter.deliveries if d.process != str(sender.process(1))]
     expected = number - (2 if crash else 1)
     assert len(remote) == expected, f"{kind}: {len(remote)} of {expected} have delivered"
@@ -130,7 +130,7 @@ def _one_group(run: MeteredRun, sites: Sequence[Address]) -> Address:
     for site in sites:
         run.make(moves.StartProcess(process=site.process(1)))
         run.make(moves.JoinGroup(process=site.process(1), name="g"))
-        run.settle()
+        run.run_until_done()
     return run.world.groups()[0]
 
 
@@ -148,14 +148,14 @@ def _growth(number: int) -> Growth:
     for process, group in run.world.memberships()[-2:]:
         run.reset_meter()
         run.make(moves.LeaveGroup(process=process, group=group))
-        run.settle()
+        run.run_until_done()
     changing = run.meter
     run.reset_meter()
     begun_ms = run.now_ms
     run.make(moves.CrashSite(site=sites[-1]))
     for site in sites[:-1]:
         run.make(moves.Suspect(site=site, suspected=sites[-1]))
-    run.settle()
+    run.run_until_done()
     assert len(run.meter.installs) == number - 1, "not all sites have installed the next view"
     return Growth(
         sites=number,
@@ -193,7 +193,7 @@ def _overlapping_groups(run: MeteredRun, sites: Sequence[Address]) -> None:
         for name, members in ((f"near {first}", near), (f"far {first}", far)):
             for site in members:
                 run.make(moves.JoinGroup(process=site.process(1), name=name))
-    run.settle()
+    run.run_until_done()
 
 
 def _multicast(run: MeteredRun, count: int) -> None:
@@ -202,12 +202,12 @@ def _multicast(run: MeteredRun, count: int) -> None:
     step = max(len(memberships) // 7, 1) | 1
     for index, (process, group) in enumerate(islice(cycle(memberships[::step] or memberships), count)):
         run.make(moves.Multicast(process=process, to=(group,), payload=f"m{index}"))
-        run.go_on(run.now_ms + run.latency_ms)
-    run.settle()
+        run.run_until(run.now_ms + run.latency_ms)
+    run.run_until_done()
 
 
 def _bootstrap(run: MeteredRun, number: int) -> list[Address]:
     sites = [Address.of_site(each) for each in range(1, number + 1)]
-    run.make(moves.Found(sites=tuple(sites)))
-    run.settle()
+    run.make(moves.Bootstrap(sites=tuple(sites)))
+    run.run_until_done()
     return sites

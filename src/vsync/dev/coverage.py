@@ -36,7 +36,7 @@ from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
 from vsync.sim.simulation import Simulation
-from vsync.sim.stage import perform, record_bundled_scenarios
+from vsync.sim.stage import record_bundled_scenarios, run_scenario
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
 from vsync.traces.format import open_trace
 
@@ -166,7 +166,7 @@ class RunCoverage:
         """Run the scenarios and the recipes, and replay the traces of earlier releases."""
         with self.code.measuring():
             for path in bundled_scenarios().values():
-                self.exercised.take(perform(read_scenario(path)).lines)
+                self.exercised.take(run_scenario(read_scenario(path)).lines)
             for recipe in RUNS.values():
                 self.exercised.take(recipe.make())
             for path in released_traces():

@@ -10,14 +10,12 @@ Paper: Birman and Joseph 1987, sections 3.1, 3.4 and 7 (the cost of the primitiv
 from __future__ import annotations
 
 from collections import Counter, deque
-from random import Random
 from typing import Any
 
 from attrs import Factory, define, frozen
 
 from vsync.messages import Data, Payload
-from vsync.sim.agenda import Agenda
-from vsync.sim.configuration import Configuration
+from vsync.sim.agenda import FixedAgenda
 from vsync.sim.network import Network
 from vsync.sim.world import Line, World
 from vsync.types import Address
@@ -97,7 +95,7 @@ class MeteredNetwork(Network):
             depths.pop()
 
 
-class MeteredRun(Agenda):
+class MeteredRun(FixedAgenda):
     """A simulation whose packets all take ``latency_ms``, and whose timers fire as late as possible.
 
     With ``measuring_bytes`` it counts bytes, too, which is slower.
@@ -105,7 +103,7 @@ class MeteredRun(Agenda):
 
     def __init__(self, *, latency_ms: int = 10, measuring_bytes: bool = True) -> None:
         world = World(recording=False, on_line=self._observe)
-        super().__init__(world, Configuration(latency_ms_max=latency_ms), Random(0), Counter())
+        super().__init__(world, latency_ms=latency_ms, late_timers=True)
         self.latency_ms = latency_ms
         self.network = world.network = MeteredNetwork(measuring_bytes)
 
@@ -118,14 +116,6 @@ class MeteredRun(Agenda):
         """Reset all counts and depths to zero."""
         self.network.meter = Meter()
         self.network.depths.clear()
-
-    def settle(self) -> None:
-        """Run until nothing is left to happen."""
-        while self.entries:
-            self.go_on(self.entries[0][0])
-
-    def _between(self, least: int, most: int) -> int:
-        return most
 
     def _observe(self, line: Line) -> None:
         event: Any = line.get("event")

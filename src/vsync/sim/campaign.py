@@ -41,10 +41,12 @@ from attrs import define, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
+from vsync.compat import keep_old_names
+from vsync.compat.sim import accept_old_keyword
 from vsync.jobs.runner import run_seeds
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import faults_of
-from vsync.sim.replay import in_words, replay
+from vsync.sim.replay import describe_error, replay
 from vsync.sim.simulation import Outcome, Simulation
 from vsync.sim.world import Line
 from vsync.traces.format import PROMISED, Header, open_trace
@@ -318,7 +320,7 @@ def checked_run(
     except Exception as raised:
         if stopped is not None:
             raise
-        error = in_words(raised)
+        error = describe_error(raised)
     return Run(
         seed=seed,
         configuration=configuration,
@@ -513,3 +515,7 @@ def _with_replay_checked(run: Run) -> Run:
     if step.error != run.error:
         return attrs.evolve(run, replayed=f"it ends with {step.error or 'no error'}")
     return run
+
+
+keep_old_names(__name__)
+accept_old_keyword(Run, "judgement", "check_result")

@@ -32,7 +32,7 @@ from vsync.learn.mutants.planting import Mutant, Planting
 from vsync.locate import traces_directory
 from vsync.protocols.state_transfer import Limits, MemberMachine
 from vsync.sim.scenario import read_scenario
-from vsync.sim.stage import perform
+from vsync.sim.stage import run_scenario
 from vsync.types import Address, Kind, View
 
 #: Killers that are invariants of a specification and no guarantee of the service.
@@ -103,7 +103,7 @@ def scenario_holds(name: str) -> Callable[[], None]:
     """A check that a scenario's expectations are met, and that no guarantee is violated in it."""
 
     def check() -> None:
-        done = perform(read_scenario(traces_directory() / "scenarios" / f"{name}.story"))
+        done = run_scenario(read_scenario(traces_directory() / "scenarios" / f"{name}.story"))
         assert not done.unmet
         assert done.check_result.accepted
 

@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 import pytest
 
-from support.scenarios import played
+from support.scenarios import run_steps
 from vsync.dev.mutants.catalogue import CODE
 from vsync.learn.mutants.planting import Planting
 from vsync.messages import FailProcess, GroupChange, LeaveGroup, Message
@@ -134,11 +134,11 @@ def excludes_by_group(plant: Planting) -> None:
 )
 def test_a_bug_breaks_the_guarantee(steps: str, plant: Callable[[Planting], None], guarantee: str) -> None:
     """The scenario passes, and the bug violates this guarantee in it and no other."""
-    assert played(steps).failures == ()
+    assert run_steps(steps).failures == ()
     planting = Planting()
     try:
         plant(planting)
-        broken = {violation.guarantee for violation in played(steps).check_result.violations}
+        broken = {violation.guarantee for violation in run_steps(steps).check_result.violations}
     finally:
         planting.undo()
     assert broken == {guarantee}

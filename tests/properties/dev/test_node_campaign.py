@@ -35,7 +35,7 @@ from vsync.protocols.failure_detector import FailureDetectorMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.sim.campaign import run_campaign
-from vsync.sim.replay import replay
+from vsync.sim.replay import Replay, ReplayResult
 from vsync.site import Site
 from vsync.testing import simulate
 from vsync.traces.format import open_trace
@@ -297,15 +297,15 @@ def test_traces_of_the_earlier_simulator_of_nodes_check_and_replay(path: Path) -
     """Release a663a14 recorded them with ``--nodes``. Some are runs that once violated a liveness guarantee."""
     assert check_file(path).accepted
     with open_trace(path) as reader:
-        steps = list(replay(reader))
-    assert all(step.exact for step in steps), steps[-1]
+        steps = list(replay := Replay(reader))
+    assert replay.result() is not ReplayResult.FAILED, steps[-1]
     kinds = Counter(type(step.move).__name__ for step in steps)
-    assert kinds["StartFounder"] == reader.header.configuration["sites"]
+    assert kinds["StartInitialSite"] == reader.header.configuration["sites"]
     assert kinds["CallWrongly"] or "wrong_calls" not in path.name
 
 
 @pytest.mark.slow
-def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys) -> None:
+def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys, monkeypatch) -> None:
     """The replay makes the run again from the header, and names the first line that differs."""
     path = tmp_path / "run.jsonl"
     assert main(["simulate", "--nodes", "--seed", "5", "-o", str(path), "--json"]) == 0
@@ -316,6 +316,9 @@ def test_a_run_on_nodes_is_written_checked_and_replayed(tmp_path: Path, capsys) 
     capsys.readouterr()
     assert main(["replay", str(path), "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["difference"]["line"] == 3
+    monkeypatch.setattr("vsync.sim.replay.PROTOCOLS", 0)  # as if another version had recorded it
+    assert main(["replay", str(path), "--json"]) == 2
+    assert json.loads(capsys.readouterr().out)["result"] == "departed"
 
 
 @pytest.mark.slow

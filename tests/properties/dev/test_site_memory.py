@@ -16,7 +16,7 @@ from vsync.types import Address
 def site_with_a_group():
     site = Address.of_site(1)
     world = world_of({"links": True})
-    world.make(moves.Found(sites=(site,)))
+    world.make(moves.Bootstrap(sites=(site,)))
     world.make(moves.StartProcess(process=site.process(1)))
     world.make(moves.JoinGroup(process=site.process(1), name="g"))
     return world.linked[site], site.process(1), next(iter(world.sites[site].groups.directory))

@@ -44,9 +44,17 @@ from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.dev.bench import machines
-from vsync.dev.bench.alone import Alone
+from vsync.dev.bench.alone import ProcessCost
 from vsync.dev.bench.host import this_host
-from vsync.dev.bench.measures import Batch, Judged, Rate, hypothesis_steps, judged, simulated, tlc_in_batch
+from vsync.dev.bench.measures import (
+    Batch,
+    CheckerSpeed,
+    Rate,
+    hypothesis_steps,
+    measure_checker,
+    simulated,
+    tlc_in_batch,
+)
 from vsync.dev.live import peers
 from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
 from vsync.dev.live.paired import Ratio
@@ -185,7 +193,9 @@ def _python(name: str) -> Path:
 
 
 def _checker(arguments: argparse.Namespace, meter: Meter) -> Part:
-    found: Judged = judged(arguments.events, path=arguments.trace, beside=arguments.beside, on_step=meter.note)
+    found: CheckerSpeed = measure_checker(
+        arguments.events, path=arguments.trace, beside=arguments.beside, on_step=meter.note
+    )
     megabytes = f"{found.decoding.events:,} events, {found.file_bytes / 2**20:.0f} MB"
     rows = [
         (f"decoding {megabytes}", _speed(found.decoding.events_per_second), _megabytes(found.decoding)),
@@ -330,7 +340,7 @@ def _processor(seconds: float | None) -> str:
     return "" if seconds is None else f", CPU {seconds:.1f} s"
 
 
-def _megabytes(measured: Alone) -> str:
+def _megabytes(measured: ProcessCost) -> str:
     return "" if measured.peak_mb is None else f"{measured.peak_mb:.0f} MB"
 
 

@@ -26,7 +26,7 @@ from vsync.check.checker import check_file
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, judged, negatives_of
+from vsync.dev.negatives import OPERATORS, UNCHANGED, CheckedNegative, Negative, check_negatives, negatives_of
 from vsync.errors import InputError
 from vsync.sim.generated_traces import update_generated_traces
 from vsync.traces.record import record_of
@@ -73,7 +73,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with tempfile.TemporaryDirectory(prefix="vsync-negatives-") as scratch:
         changed = [each for path in paths for each in _changed(path, arguments.each, Path(scratch))]
         with terminal.progress("changed traces checked by TLC, twice each", 2 * len(changed)) as meter:
-            results = judged(changed, cores=arguments.cores, on_done=meter.advance)
+            results = check_negatives(changed, cores=arguments.cores, on_done=meter.advance)
         differing = [(each, _keep(each, arguments.keep)) for each in results if each.disagreement]
     terminal.show(_table(results))
     for each, kept in differing:

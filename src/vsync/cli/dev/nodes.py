@@ -11,6 +11,7 @@ from vsync.cli.terminal import Terminal
 from vsync.dev.nodes.campaign import replay_trace, run_seed
 from vsync.dev.nodes.configuration import node_configuration_for
 from vsync.sim.campaign import Run
+from vsync.sim.replay import ReplayResult, is_from_this_version
 from vsync.traces.format import STANDARD_STREAM, TraceReader
 from vsync.traces.writer import write_whole
 
@@ -32,19 +33,30 @@ def replay_nodes(reader: TraceReader, terminal: Terminal, *, step: bool) -> Outc
     if step:
         terminal.show(*map(Text, recorded.timeline))
     failure = "" if difference else recorded.run.failure
-    if difference:
-        terminal.show(Text(f"{reader.name}: the run differs in {difference}.", style="bold red"))
+    if difference and not is_from_this_version(reader.header):
+        result, code = ReplayResult.DEPARTED, Exit.NOT_CHECKED
+        text = Text(f"another version recorded it, and its seed gives a different run now, from {difference}", "yellow")
+    elif difference:
+        result, code = ReplayResult.DIFFERS, Exit.VIOLATED
+        text = Text(f"the run differs at {difference}", "bold red")
     elif failure:
-        terminal.show(Text(f"{reader.name}: the same run again, and it fails: {failure}.", style="bold red"))
+        result, code = ReplayResult.FAILED, Exit.VIOLATED
+        text = Text(f"the same run again, and it fails: {failure}", "bold red")
     else:
-        terminal.show(Text(f"{reader.name}: the same run again, all {recorded.run.lines} lines.", style="green"))
+        result, code = ReplayResult.EXACT, Exit.HOLDS
+        text = Text(f"the same run again, all {recorded.run.lines} lines", "green")
+    terminal.show(Text.assemble(f"{reader.name}: ", text, "."))
     fields = {
         "file": reader.name,
+        "result": result.value,
+        "release": getattr(reader.header, "release", None),
         "moves": 0,
+        "skipped": 0,
+        "departure": attrs.asdict(difference) if difference and result is ReplayResult.DEPARTED else None,
         "lines": recorded.run.lines - 1,
         "truncated": reader.truncated,
         "difference": attrs.asdict(difference) if difference else None,
         "failure": {"line": recorded.run.lines, "sentence": failure} if failure else None,
         **({"steps": [], "timeline": list(recorded.timeline)} if step else {}),
     }
-    return Outcome(exit=Exit.VIOLATED if difference or failure else Exit.HOLDS, fields=fields)
+    return Outcome(exit=code, fields=fields)

@@ -41,7 +41,7 @@ from vsync.jobs.time_limit import TimedOut, time_limit
 from vsync.learn.mutants.planting import Mutant
 from vsync.sim.campaign import base_configuration_for, checked_run, header_of
 from vsync.sim.configuration import Configuration
-from vsync.sim.replay import in_words
+from vsync.sim.replay import describe_error
 from vsync.sim.world import Line
 
 GUARANTEES: Final = "guarantees"
@@ -231,7 +231,7 @@ def _run_whole_view(seed: int, checker: LiveChecker) -> MutantRun:
     except MemoryError:
         raise
     except Exception as raised:
-        error = in_words(raised)
+        error = describe_error(raised)
     return MutantRun(seed=seed, check_result=checker.result(), error=error, unsettled=unsettled)
 
 

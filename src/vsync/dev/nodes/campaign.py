@@ -71,6 +71,3 @@ def replay_trace(reader: TraceReader) -> tuple[Recorded, Difference | None]:
         if expected != came and not (expected is None and reader.truncated):
             return recorded, Difference(line=last, expected=expected, came=came)
     return recorded, None
-
-
-replay_nodes = replay_trace  # TEMPORARY

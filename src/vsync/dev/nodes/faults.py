@@ -17,7 +17,7 @@ from typing import Final
 
 from vsync.dev.nodes.progress import Progress, now
 from vsync.dev.workloads import Fault
-from vsync.sim.crash_points import DONOR, FLUSH, JOINER, midst_of
+from vsync.sim.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
 from vsync.testing.cluster import Part
 from vsync.testing.virtual_loop import block
 
@@ -341,7 +341,7 @@ class Faults:
                     "daemon crashes" if only else "site crashes" if power else "losses of power", f"node {number}"
                 )
                 if driver := site.supervisor.driver:
-                    self.counts.update(_CRASH_POINTS[what] for what in midst_of(driver.site))
+                    self.counts.update(_CRASH_POINTS[what] for what in operations_in_progress(driver.site))
                 self.premises.failed.add(number)
                 self.premises.has_lost_votes |= not self.cluster.has_directories
             if number not in self._down:

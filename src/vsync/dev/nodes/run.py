@@ -32,7 +32,7 @@ from vsync.dev.workloads import WORKLOADS
 from vsync.errors import VsyncError
 from vsync.node import Node
 from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, Run, Verdict
-from vsync.sim.replay import in_words
+from vsync.sim.replay import describe_error
 from vsync.sim.simulation import Outcome
 from vsync.testing.cluster import Cluster, joined_by_run
 from vsync.testing.virtual_loop import VirtualLoop
@@ -107,7 +107,7 @@ class _NodeRun:
             except Stuck as raised:
                 stuck = str(raised)
             except Exception as raised:
-                error = in_words(_innermost(raised))
+                error = describe_error(_innermost(raised))
                 self._note("".join(traceback.format_exception(raised)))
             seconds = self.loop.time()
             gc.collect(0)  # a task reports an error that nobody has seen when it is collected
@@ -235,7 +235,7 @@ class _NodeRun:
         is_unseen_refusal = "future" in context and isinstance(error, VsyncError)
         if isinstance(error, Exception) and not is_unseen_refusal and not self.is_over:
             self._note("".join(traceback.format_exception(error)))
-            self.errors.append(f"a callback or task has failed: {in_words(_innermost(error))}")
+            self.errors.append(f"a callback or task has failed: {describe_error(_innermost(error))}")
 
 
 def _innermost(error: Exception) -> Exception:

@@ -130,7 +130,7 @@ def _sent(links: Links, payload: bytes) -> list[Line]:
 def _alone(links: Links, *payloads: bytes) -> list[Line]:
     """The steps of one site that sends messages, and gets no answer."""
     steps = [line for payload in payloads for line in _sent(links, payload)]
-    return [moves.move_as_json(moves.Found(sites=(ONE, TWO))), *steps]
+    return [moves.move_as_json(moves.Bootstrap(sites=(ONE, TWO))), *steps]
 
 
 # -- Mistakes -------------------------------------------------------------------------------------

@@ -17,7 +17,7 @@ from vsync.effects import Cease, CompleteFlush, Deliver, InstallSiteView, Instal
 from vsync.messages import Message
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.site_views import SiteViewsMachine, start, stop
-from vsync.sim.moves import Found, move_as_json
+from vsync.sim.moves import Bootstrap, move_as_json
 from vsync.types import Address, Kind, SiteView
 
 
@@ -30,7 +30,7 @@ class OneGroup(MachineNetwork):
         view = SiteView(id=1, sites=initial)
         self.sites = {site: SiteViewsMachine(site, view) for site in initial}
         self.processes: dict[Address, CbcastMachine] = {}
-        self.lines.append(move_as_json(Found(sites=initial)))
+        self.lines.append(move_as_json(Bootstrap(sites=initial)))
 
     # -- Moves ----------------------------------------------------------------------------------
 

@@ -7,30 +7,17 @@ See `vsync.sim.moves`.
 
 from __future__ import annotations
 
-from collections import Counter
-from random import Random
 from typing import Any, Final
 
 from vsync.dev.recorded.draft import Line, actor
 from vsync.errors import InputError
 from vsync.sim import moves
-from vsync.sim.agenda import Agenda
-from vsync.sim.configuration import Configuration
+from vsync.sim.agenda import FixedAgenda
 from vsync.sim.initial_world import world_of
 from vsync.types import Address
 
 MS_MAX: Final = 10_000
 """How long `ScriptedRun.until` waits."""
-
-
-class _NoChance(Random):
-    """Always draws the lower end of a range, and never draws a fault."""
-
-    def getrandbits(self, k: int, /) -> int:
-        return 0
-
-    def random(self) -> float:
-        return 1 - 2**-53
 
 
 class ScriptedRun:
@@ -42,8 +29,8 @@ class ScriptedRun:
     def __init__(self, sites: int, configuration: dict[str, Any]) -> None:
         self.lines: list[Line] = []
         self.world = world_of(configuration, on_line=self.lines.append)
-        self.agenda = Agenda(self.world, Configuration(), _NoChance(), Counter())
-        self.make(moves.Found(sites=tuple(Address.of_site(number) for number in range(1, sites + 1))))
+        self.agenda = FixedAgenda(self.world)
+        self.make(moves.Bootstrap(sites=tuple(Address.of_site(number) for number in range(1, sites + 1))))
 
     def make(self, move: moves.Move) -> None:
         """Make a move now."""
@@ -51,12 +38,11 @@ class ScriptedRun:
 
     def run_until(self, until_ms: int) -> None:
         """Run up to this virtual time."""
-        self.agenda.go_on(until_ms)
+        self.agenda.run_until(until_ms)
 
     def settle(self) -> None:
         """Run until nothing is left to happen; for runs without links and failure detectors."""
-        while not self.agenda.is_done:
-            self.run_until(self.agenda.now_ms + 1)
+        self.agenda.run_until_done()
 
     def until(self, action: str, by: Address) -> None:
         """Run until a site or process takes a step with this action. Raises InputError if it takes none."""
@@ -95,9 +81,9 @@ class ScriptedRun:
     def pause(self, site: Address) -> None:
         """Pause a site."""
         self.make(moves.Pause(site=site))
-        self.agenda.hold_up(site, None)
+        self.agenda.throttle(site, None)
 
     def resume(self, site: Address) -> None:
         """Resume a paused site; it handles all that has arrived meanwhile."""
         self.make(moves.Resume(site=site))
-        self.agenda.let_go(site)
+        self.agenda.unthrottle(site)

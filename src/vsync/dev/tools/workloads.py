@@ -73,17 +73,18 @@ def cohorts(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
 
         await wait_for_members(node, "s", 3)
         caller = Caller.of(await node._sending_process())
-        takes = caller.takes
+        intercept = caller.intercept
 
         def overhear(sender: Address, body: bytes) -> bool:
             if is_envelope(body) and isinstance(said := decoder_of(Envelope)(body), tools.Answer) and said.is_last:
                 repliers[said.number].add(sender)
-            return takes(sender, body)
+            return intercept(sender, body)
 
-        caller.takes = overhear  # type: ignore[method-assign]  # it discards a second reply, but none may come
+        caller.intercept = overhear  # type: ignore[method-assign]  # it would hide a second reply
         await asyncio.gather(inject(cluster, SERVERS, 2, 0.08), *map(call, range(8)))
         await node.gbcast(await node.ready(), None)
         await node.flush()
+        require(len(repliers) >= counts["results"], "some replies were not observed")
         require(all(len(each) == 1 for each in repliers.values()), f"two results were sent: {repliers}")
         left = await node.lookup("s")
         require(
