@@ -42,23 +42,23 @@ APPLICATIONS: Final = {
     "vsync.testing.callbacks.fixtures": "MakesGroup simulated_group",
     "vsync.testing.callbacks.machine": "ApplicationMachine",
     "vsync.testing.histories.history": "Outcome",
-    "vsync.check.checker": "GuaranteeViolated TraceChecker check_file",
-    "vsync.check.properties": "Violation",
-    "vsync.check.results": "CheckResult Counts Finding FirstEvents Status",
+    "vsync.check": ALL,
+    "vsync.check.checker": "GuaranteeViolated TraceChecker check_events check_file",
+    "vsync.check.results": "FirstEvents",
     "vsync.traces.format": (
-        "Crashed Delivered Event Installed JoinAsked Left Marked Moved Multicasted ServiceEvent Stated Stepped "
-        "ToldSafe View"
+        "Crashed Delivered Event Header Installed JoinAsked Left Marked Moved Multicasted ServiceEvent Stated Stepped "
+        "ToldSafe View open_trace"
     ),
     "vsync.traces.recorder": "Name",
     "vsync.sim.configuration": "Configuration",
-    "vsync.sim.scenario": "Numbered Scenario",
+    "vsync.sim.scenario": "NumberedStep Scenario",
     "vsync.sim.simulation": "Outcome Simulation",
     "vsync.sim.world": "Line",
 }
 """For those who build and test applications, check traces, or run the simulator."""
 
 PROTOCOLS: Final = {
-    "vsync.sim.stage": "Stage",
+    "vsync.sim.stage": "ScenarioRunner",
     "vsync.types": "Address Group Kind MessageId Natural Ordinal SiteView Unknown View",
     "vsync.symbol_table": "Field FieldType ItemType Scalar SymbolTable Value",
     "vsync.actions": "ActionTaken",
@@ -71,9 +71,9 @@ PROTOCOLS: Final = {
         "ToProcess TransferEffect Trust Welcomed"
     ),
     "vsync.messages": (
-        "Change Configure Content Delivered EnrolProcess Gathered GroupChange JoinAsked LeaveGroup Message "
-        "MessageBatch Packet Payload Predecessor Primitive ProcessMessage Proposal SiteContent SiteMessage Stamp "
-        "StateBlock TransferPacket ViewsMessage"
+        "Change Configure Content Delivered DirectoryShown EnrolProcess GroupChange GroupChanges JoinAsked LeaveGroup "
+        "Message MessageBatch Packet Payload Predecessor Primitive ProcessMessage Proposal SiteContent SiteMessage "
+        "Stamp StateBlock TransferPacket ViewsMessage Welcome"
     ),
     "vsync.requests": "Changing Creating Flushing Joining Killing Multicasting Request",
     "vsync.wire.codec": "Packets decode encode",
@@ -85,17 +85,17 @@ PROTOCOLS: Final = {
     "vsync.protocols.flush": "FlushMachine",
     "vsync.protocols.gbcast": "GbcastMachine",
     "vsync.protocols.groups": "Asking GroupsMachine",
+    "vsync.protocols.groups.newcomers": "AsTold Newcomer",
+    "vsync.protocols.groups.request_queue": "RequestQueue",
     "vsync.protocols.link": "LinkMachine Links RoundTrip",
-    "vsync.protocols.monitors": "MonitorsMachine",
-    "vsync.protocols.newcomers": "AsTold Newcomer",
     "vsync.protocols.site_views": "SiteViewsMachine",
     "vsync.protocols.site_views.witness": "Votes",
     "vsync.protocols.state_transfer": "Blocks Limits MemberMachine Request Snapshot StateTransferMachine",
     "vsync.protocols.state_transfer.blocks": "Piece",
     "vsync.protocols.state_transfer.inbox": "Inbox",
-    "vsync.protocols.waiting_requests": "OnWay",
     "vsync.site": "Site",
     "vsync.site.linked_site": "LinkedEffect LinkedSite",
+    "vsync.site.monitors": "MonitorsMachine",
 }
 """For those who drive the state machines themselves.
 
@@ -119,8 +119,9 @@ INTERNAL: Final = {
     "vsync.node.Group": "__init__",
     "vsync.node.Node": "__init__.through",
     "vsync.protocols.state_transfer.inbox.Inbox": ALL,
-    "vsync.protocols.newcomers.Newcomer": ALL,
-    "vsync.sim.scenario.Numbered": ALL,
+    "vsync.protocols.groups.newcomers.Newcomer": ALL,
+    "vsync.protocols.groups.request_queue.RequestQueue": ALL,
+    "vsync.sim.scenario.NumberedStep": ALL,
     "vsync.sim.scenario.Scenario": ALL,
     "vsync.testing.Cluster": "__init__ sites",
     "vsync.tools.Replicated": "load_chunks save_chunks transferable",
@@ -154,7 +155,7 @@ def internal_members(cls: type) -> set[str]:
     old = [key.partition(".") for table in NAMES.values() for key in table]
     bases = [base.__name__ for base in cls.__mro__]
     names.update(member for owner, _, member in old if owner in bases and member)
-    if cls.__name__.endswith("Machine") and cls.__module__.startswith("vsync.protocols"):
+    if cls.__name__.endswith("Machine") and cls.__module__.startswith(("vsync.protocols", "vsync.site")):
         names.update(name for name in _members_of(cls) if not _is_interface_of_machine(cls, name))
     return names
 

@@ -41,7 +41,7 @@ from vsync.errors import RemoteProtocolError
 from vsync.node.calls import Call, NoticeListener
 from vsync.node.frames import Datagrams, Frame
 from vsync.node.log import Log
-from vsync.node.recorder import Recorder
+from vsync.node.recorder import SiteRecorder
 from vsync.node.waiters import Waiters
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
 from vsync.protocols.failure_detector import Pace
@@ -110,7 +110,9 @@ class Host(Protocol):
 class Driver:
     """One site. ``ended`` says why it has ended, if it has."""
 
-    def __init__(self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: Recorder | None) -> None:
+    def __init__(
+        self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: SiteRecorder | None
+    ) -> None:
         self.site = Site(who, bootstrap_view, recording=bool(recorder and recorder.clock), pace=Pace())
         self.linked = LinkedSite(self.site, recording=False, wide=True)
         self.host = host

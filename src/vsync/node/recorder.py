@@ -27,7 +27,7 @@ from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, View
 
 
-class Recorder(AppendFile):
+class SiteRecorder(AppendFile):
     """The trace of one site."""
 
     def __init__(self, settings: Settings, system: str, log: Log, clock: Clock | None) -> None:

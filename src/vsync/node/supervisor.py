@@ -44,7 +44,7 @@ from vsync.node.network import Clock, Connection, Network
 from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.persistent_state import PersistentState
 from vsync.node.quorum_recovery import QuorumRecovery, remembered, testify
-from vsync.node.recorder import Recorder
+from vsync.node.recorder import SiteRecorder
 from vsync.node.settings import Settings
 from vsync.node.site_services import SiteServices
 from vsync.node.watermarks import Watermarks
@@ -76,7 +76,7 @@ class SiteSupervisor:
         self.recovery: QuorumRecovery | None = None
         self.failure = ""  # why the node has shut itself down, if it has
         self._on_failure: Callable[[], None] = self.close
-        self._testimonies: Recorder | None = None
+        self._testimonies: SiteRecorder | None = None
         self.is_open = False
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
@@ -332,8 +332,8 @@ class SiteSupervisor:
             with self._storing():
                 self.peers.send(summons.site.site, testify(self.storage, summons, record))
 
-    def _recorder(self, system: str) -> Recorder | None:
-        return Recorder(self.settings, system, self.log, self.network.clock) if self.settings.trace else None
+    def _recorder(self, system: str) -> SiteRecorder | None:
+        return SiteRecorder(self.settings, system, self.log, self.network.clock) if self.settings.trace else None
 
     def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
         settings = self.settings

@@ -9,7 +9,7 @@ import pytest
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, counting, until
-from vsync.engines.agreement import _judge_protocol
+from vsync.engines.agreement import _check_protocol
 from vsync.errors import InputError
 from vsync.node.force_quorum import find_quorum_loss
 from vsync.node.network import Network
@@ -138,10 +138,10 @@ def test_tlc_follows_the_steps_of_nodes(tmp_path) -> None:
     texts += (b"".join(line for line in lines if b'"site": "2.1' not in line and b'"process": "2.1' not in line),)
     for name, text in zip("abc", texts, strict=True):
         (tmp_path / name).write_bytes(text)
-    (right, _), (wrong, _) = _judge_protocol([tmp_path / "a", tmp_path / "b"], None, None, 2)
-    assert (right.accepted, right.unjudged) == (True, 0), right
+    (right, _), (wrong, _) = _check_protocol([tmp_path / "a", tmp_path / "b"], None, None, 2)
+    assert (right.accepted, right.unchecked) == (True, 0), right
     assert wrong.line == lines.index(step) + 1
-    assert "none came of 2.1" in _judge_protocol([tmp_path / "c"], None, None, 1)[0][1]
+    assert "the logs of 2.1" in _check_protocol([tmp_path / "c"], None, None, 1)[0][1]
 
 
 @pytest.mark.slow
