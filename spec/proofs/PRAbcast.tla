@@ -3,15 +3,15 @@
 (* The transition system of src/vsync/prove/total_order.py, which proves    *)
 (* the same order of ABCASTs everywhere (WeakTotalOrder and                 *)
 (* StrongTotalOrder) within a view of Abcast, through the flush that ends   *)
-(* it: common destinations that go on together deliver two ABCASTs in the   *)
-(* same order, and all common destinations do so with uniform ones; for     *)
-(* any number of processes, messages and destination lists. It leaves out:  *)
-(* net, and who knows which proposals (the sender orders when all are       *)
-(* made). It assumes that after a flush all who go on know the same         *)
-(* messages, as `flush` proves, and the same numbers; causal order, as      *)
-(* `causal_order` proves; and finitely many messages, so one of those that  *)
-(* wait is the first, and one the last. Written by `vsync dev prove         *)
-(* --write` from that module; MCProveAbcast shows that Abcast refines it.   *)
+(* it: common destinations that continue together deliver two ABCASTs in    *)
+(* the same order, and all common destinations do so with uniform ones;     *)
+(* for any number of processes, messages and destination lists. It leaves   *)
+(* out: net, and who knows which proposals (the sender orders when all are  *)
+(* made). It assumes that after a flush all continuing members know the     *)
+(* same messages, as `flush` proves, and the same numbers; causal order,    *)
+(* as `causal_order` proves; and finitely many messages, so that those      *)
+(* that wait have a first and a last. Written by `vsync dev prove --write`  *)
+(* from that module; MCProveAbcast shows that Abcast refines it.            *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,
@@ -23,7 +23,7 @@ CONSTANTS
     tie_before(_, _)  \* with the same number, the first message comes first
 
 VARIABLES
-    crashed,   \* the process has stopped
+    crashed,   \* the process has crashed
     sent,      \* it has multicast the message
     uniform,   \* the message is a uniform one
     to,        \* the process is a destination of the message
@@ -49,7 +49,7 @@ VARIABLES
 
 variables == <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, noted, released, delivered, first, staying, kept, last>>
 
-(* What is known of what never changes.                                     *)
+(* The axioms about the constant relations.                                 *)
 Axioms ==
     /\ \* numbers are in order
        ((\A i \in NumberSort : ~ (before(i, i))) /\ (\A i \in NumberSort, j \in NumberSort, k \in NumberSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in NumberSort, j \in NumberSort : (before(i, j) \/ before(j, i) \/ i = j)))

@@ -15,7 +15,7 @@ CONSTANTS
     MessageSort
 
 VARIABLES
-    crashed,   \* the process has stopped
+    crashed,   \* the process has crashed
     sent,      \* it has multicast the message
     to,        \* the process is a destination of the message
     after,     \* at the process, the first message has to wait for the second
@@ -26,7 +26,7 @@ VARIABLES
 
 variables == <<crashed, sent, to, after, context, delivered, seen, past>>
 
-(* What is known of what never changes.                                     *)
+(* The axioms about the constant relations.                                 *)
 Axioms ==
     TRUE
 

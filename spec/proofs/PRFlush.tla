@@ -23,11 +23,11 @@ VARIABLES
     agreed,     \* the sites have agreed on this view
     member,     \* the process is a member of this view
     continuing, \* the process is a member of this view and of the one before: Continuing
-    crashed,    \* the process has stopped
+    crashed,    \* the process has crashed
     known,      \* the process was told of this view, or of a later one
     current,    \* it has installed this view, or a later one
     sent,       \* it has multicast the message, in this view
-    handed,     \* a multicast of it was the message, or brought it along
+    handed,     \* it has multicast or piggybacked the message
     received,   \* it holds the message, which is of its current view or a later one
     delivered,  \* it has delivered the message
     carried,    \* its Flush for this view carried the message
@@ -39,7 +39,7 @@ VARIABLES
 
 variables == <<agreed, member, continuing, crashed, known, current, sent, handed, received, delivered, carried, flushes, confirmed, readies, complete, settled>>
 
-(* What is known of what never changes.                                     *)
+(* The axioms about the constant relations.                                 *)
 Axioms ==
     /\ \* views are in order
        ((\A i \in ViewSort : ~ (before(i, i))) /\ (\A i \in ViewSort, j \in ViewSort, k \in ViewSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in ViewSort, j \in ViewSort : (before(i, j) \/ before(j, i) \/ i = j)))
@@ -247,7 +247,7 @@ ToldInOrderInv ==
 OneSenderInv ==
     ((\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, j \in ViewSort, k \in ViewSort : ((<<p, m, j>> \in sent /\ <<q, m, k>> \in sent) => (p = q /\ j = k))) /\ (\A p \in ProcessSort, m \in MessageSort, k \in ViewSort : (<<p, m, k>> \in sent => (<<k, p>> \in member /\ <<p, m>> \in delivered /\ <<p, k>> \in current))))
 
-(* with its multicasts, a process brings others messages of its view that it holds *)
+(* with its multicasts, a process piggybacks messages of its view that it holds *)
 HandedByMembersInv ==
     (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, k \in ViewSort : ((<<p, m>> \in handed => (<<p, m>> \in received \/ <<p, m>> \in delivered)) /\ ((<<p, m>> \in handed /\ <<q, m, k>> \in sent) => (<<k, p>> \in member /\ <<p, k>> \in current))))
 

@@ -3,13 +3,13 @@
 (* The transition system of src/vsync/prove/site_views.py, which proves     *)
 (* agreement on site views (SiteViews!AgreementInv): two sites never        *)
 (* install different views with the same number, and each installed view    *)
-(* was decided; for any number of sites, views, ballots and take-overs,     *)
-(* and any suspicions. It leaves out: net (a packet that was sent may       *)
-(* arrive at any time, and any number of times); wanted (if no earlier      *)
-(* proposal was found, any view with the next number may be proposed);      *)
-(* found and replies (a majority has answered, or accepted); the            *)
-(* processes. Written by `vsync dev prove --write` from that module;        *)
-(* MCProveSiteViews shows that SiteViews refines it.                        *)
+(* was decided; for any number of sites, views, ballots and takeovers, and  *)
+(* any suspicions. It leaves out: net (a packet that was sent may arrive    *)
+(* at any time, and any number of times); wanted (if no earlier proposal    *)
+(* was found, any view with the next number may be proposed); found and     *)
+(* replies (a majority has answered, or accepted); the processes. Written   *)
+(* by `vsync dev prove --write` from that module; MCProveSiteViews shows    *)
+(* that SiteViews refines it.                                               *)
 (****************************************************************************)
 CONSTANTS
     SiteSort,
@@ -41,7 +41,7 @@ VARIABLES
 
 variables == <<crashed, installed, current, left, accepted, answered, proposed, free, decided, committed>>
 
-(* What is known of what never changes.                                     *)
+(* The axioms about the constant relations.                                 *)
 Axioms ==
     /\ \* ballots are in order
        (((\A i \in BallotSort : ~ (before(i, i))) /\ (\A i \in BallotSort, j \in BallotSort, k \in BallotSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in BallotSort, j \in BallotSort : (before(i, j) \/ before(j, i) \/ i = j))) /\ (\A b \in BallotSort : (b = no_ballot \/ before(no_ballot, b))))

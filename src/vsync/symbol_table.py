@@ -86,7 +86,8 @@ class FieldType(enum.IntEnum):
 class Field:
     """One field: its name, type and value. The value of a list is a tuple.
 
-    Errors: ``LocalProtocolError`` unless the name has 1 to 255 bytes of UTF-8 and the value has the type.
+    Raises:
+        LocalProtocolError: If the name does not have 1 to 255 bytes of UTF-8, or the value does not have the type.
     """
 
     name: str
@@ -97,7 +98,7 @@ class Field:
         _check_name(self.name)
         if self.type.is_list:
             if type(self.value) is not tuple:
-                raise LocalProtocolError(f"{self.name!r} is a list, which is a tuple here; {shown(self.value)} came")
+                raise LocalProtocolError(f"list field {self.name!r} needs a tuple, not {shown(self.value)}")
             for item in self.value:
                 _check_item(self.name, self.type.item, item)
         else:
@@ -105,14 +106,20 @@ class Field:
 
     @classmethod
     def of(cls, name: str, value: Value | list[Scalar], items: ItemType | None = None) -> Field:
-        """Make a field whose type follows from the value. An empty list needs ``items``, the type of its items.
+        """Create a field whose type follows from the value.
 
-        Errors: ``LocalProtocolError`` for a value that no field can contain.
+        Args:
+            name: The name of the field.
+            value: Its value.
+            items: The type of the items. Required for an empty list.
+
+        Raises:
+            LocalProtocolError: If no field can have this name or value.
         """
         if not isinstance(value, tuple | list):
             return cls(name, _type_of(name, type(value)), value)
         if items is None and not value:
-            raise LocalProtocolError(f"expected the type of the items of {name!r}, which is empty: give items=")
+            raise LocalProtocolError(f"the type of the empty list {name!r} is unknown: pass items=")
         one = _type_of(name, items or type(value[0]))
         return cls(name, one.list, tuple(value))
 
@@ -128,8 +135,14 @@ class Field:
 class SymbolTable(FormerAttrsClass):
     """The contents of a message: fields with different names, sorted by name.
 
-    Applications make tables with ``SymbolTable.of`` and ``with_field``. The constructor is for the protocols: it also
+    Applications create tables with ``SymbolTable.of`` and ``with_field``. The constructor is for the protocols: it also
     accepts system fields.
+
+    Args:
+        fields: The fields, sorted by name.
+
+    Raises:
+        LocalProtocolError: If the names are not sorted and unique, or tables are nested more than 16 deep.
     """
 
     __slots__ = ("_depth", "_fields", "_is_plain", "_only", "_weight")
@@ -144,12 +157,12 @@ class SymbolTable(FormerAttrsClass):
         for before, after in itertools.pairwise(fields):
             if before.name >= after.name:
                 raise LocalProtocolError(
-                    f"the names of fields ascend, each once; {after.name!r} came after {before.name!r}"
+                    f"field {after.name!r} follows {before.name!r}; the names must be sorted and unique"
                 )
         self._is_plain = all([each.type in _PLAIN and each.name[0] != SYSTEM for each in fields])
         depth = 1 if self._is_plain else 1 + max((table.depth for each in fields for table in _tables(each)), default=0)
         if depth > DEPTH_MAX:
-            raise LocalProtocolError(f"tables may stand {DEPTH_MAX} deep in each other; {depth} deep came")
+            raise LocalProtocolError(f"tables are nested {depth} deep, but the limit is {DEPTH_MAX}")
         self._fields = fields
         self._depth = depth
         self._only = None
@@ -173,12 +186,12 @@ class SymbolTable(FormerAttrsClass):
 
     @property
     def depth(self) -> int:
-        """How deep tables stand in this one; 1 if there are none in it."""
+        """The depth of nesting: 1 if the table contains no tables."""
         return self._depth if self._only is None else 1
 
     @property
     def is_plain(self) -> bool:
-        """Whether the table can be sent without a closer look: it has no system fields, addresses or tables."""
+        """Whether the table can be sent without validation: it has no system fields, addresses or tables."""
         return self._only is not None or self._is_plain
 
     @property
@@ -188,7 +201,7 @@ class SymbolTable(FormerAttrsClass):
 
     @property
     def weight(self) -> int:
-        """How many bytes the table has at most when it is encoded."""
+        """An upper bound on the size of the encoded table, in bytes."""
         if self._weight < 0:
             fields = [2 + _HEADER_BYTES + _bytes_of(each.name) + _weight_of(each.value) for each in self.fields]
             self._weight = _HEADER_BYTES + sum(fields)
@@ -196,20 +209,20 @@ class SymbolTable(FormerAttrsClass):
 
     @property
     def encodable(self) -> Sequence[tuple[str, int, Any]]:
-        """The fields as they travel: name, type, value.  Errors: ``ValueError`` for system fields."""
+        """The name, type and value of each field, for the encoder. Raises ``ValueError`` for system fields."""
         if (only := self._only) is not None:
             return ((TEXT, TEXT_CODE, only) if type(only) is str else (DATA, BYTES_CODE, only),)
         if not self.is_plain and (system := [each.name for each in self if each.is_system]):
-            came = ", ".join(system)
-            raise ValueError(f"system fields do not travel, and {came} came: send its without_system_fields()")
-        # There are many NaNs, and one encoding.
+            raise ValueError(f"system fields cannot be sent ({', '.join(system)}): call without_system_fields() first")
+        # All NaNs have the same encoding.
         return [(each.name, int(each.type), math.nan if each.value != each.value else each.value) for each in self]
 
     @classmethod
     def of_text(cls, text: str) -> SymbolTable:
-        """Make a table with one text; its field is made when somebody looks at it.
+        """Create a table with the single field ``text``. This is cheap, because the ``Field`` is created lazily.
 
-        Errors: ``LocalProtocolError`` for half of a surrogate pair.
+        Raises:
+            LocalProtocolError: If the text contains a lone surrogate.
         """
         size = len(text) if text.isascii() else len(_utf8(text, f"the text in {TEXT!r}"))
         table = cls.__new__(cls)
@@ -218,9 +231,10 @@ class SymbolTable(FormerAttrsClass):
 
     @classmethod
     def of_bytes(cls, data: bytes) -> SymbolTable:
-        """Make a table with the one field ``data``, as cheaply as ``of_text`` does.
+        """Create a table with the single field ``data``, as cheaply as ``of_text`` does.
 
-        Errors: ``LocalProtocolError`` for anything but bytes.
+        Raises:
+            LocalProtocolError: If ``data`` is not ``bytes``.
         """
         if type(data) is not bytes:
             _check_item(DATA, FieldType.BYTES, data)
@@ -230,23 +244,27 @@ class SymbolTable(FormerAttrsClass):
 
     @classmethod
     def of(cls, values: Mapping[str, Value | list[Scalar]]) -> SymbolTable:
-        """Make a table from values by name; the types of the fields are those of the Python values.
+        """Create a table from a mapping of names to values. The types of the fields are those of the values.
 
-        Errors: ``LocalProtocolError`` for names and values that an application cannot set.
+        Raises:
+            LocalProtocolError: If a name begins with ``$``, or no field can have a name or value.
         """
-        fields = [Field.of(_free(name), value) for name, value in values.items()]
+        fields = [Field.of(_user_name(name), value) for name, value in values.items()]
         return cls(tuple(sorted(fields, key=lambda each: each.name)))
 
     @classmethod
     def from_json(cls, value: object) -> SymbolTable:
         """Read a table that ``as_json`` has written.
 
-        Errors: ``VsyncError``, ``TypeError`` or ``ValueError`` for anything else.
+        Raises:
+            TypeError: If the value is neither a string nor an object.
+            ValueError: If a key or a value is malformed.
+            VsyncError: If a field or an address is invalid.
         """
         if isinstance(value, str):
             return cls.of({TEXT: value})
         if not isinstance(value, dict):
-            raise TypeError(f"expected a text, or an object with keys like 'amount:integer'; {shown(value)} came")
+            raise TypeError(f"{shown(value)} is neither a string nor an object with keys like 'amount:integer'")
         fields = [_field_from_json(key, item) for key, item in value.items()]
         return cls(tuple(sorted(fields, key=lambda each: each.name)))
 
@@ -255,22 +273,39 @@ class SymbolTable(FormerAttrsClass):
     def with_field(self, name: str, value: Value | list[Scalar], items: ItemType | None = None) -> SymbolTable:
         """Return the table with one more field.
 
-        Arguments: a new name; its value; for an empty list, the type of its items, as in
-        ``with_field("names", (), str)``.
-        Errors: ``LocalProtocolError`` for a name that exists, or a name or value that an application cannot set.
+        Args:
+            name: A name that is not in the table yet.
+            value: The value.
+            items: For an empty list, the type of its items, as in ``with_field("names", (), str)``.
+
+        Raises:
+            LocalProtocolError: If the name exists or begins with ``$``, or no field can have this name or value.
         """
-        if _free(name) in self:
-            raise LocalProtocolError(f"expected a new name, but there is a field {name!r}: use with_replaced")
+        if _user_name(name) in self:
+            raise LocalProtocolError(f"field {name!r} already exists: use with_replaced")
         return self._with(Field.of(name, value, items))
 
     def with_replaced(self, name: str, value: Value | list[Scalar], items: ItemType | None = None) -> SymbolTable:
-        """Return the table with a new value, of any type, for an existing field."""
-        self._field(_free(name))
+        """Return the table with a new value, of any type, for an existing field.
+
+        Args:
+            name: The name of the field.
+            value: The new value.
+            items: For an empty list, the type of its items.
+
+        Raises:
+            LocalProtocolError: If there is no such field, it is a system field, or no field can have this value.
+        """
+        self._field(_user_name(name))
         return self.without(name)._with(Field.of(name, value, items))
 
     def without(self, name: str) -> SymbolTable:
-        """Return the table without this field, which must exist."""
-        gone = self._field(_free(name))
+        """Return the table without the field of this name.
+
+        Raises:
+            LocalProtocolError: If there is no such field, or it is a system field.
+        """
+        gone = self._field(_user_name(name))
         return SymbolTable(tuple(each for each in self.fields if each is not gone))
 
     def without_system_fields(self) -> SymbolTable:
@@ -284,19 +319,32 @@ class SymbolTable(FormerAttrsClass):
     def look_up(self, name: str, of: type[T]) -> T:
         """Return the value of a field and check its type: ``look_up("amount", int)``.
 
-        Errors: ``LocalProtocolError`` if there is no such field, or it has another type.
+        Args:
+            name: The name of the field.
+            of: The Python type of its value.
+
+        Raises:
+            LocalProtocolError: If there is no such field, or it has another type.
         """
         found = self._field(name)
         if found.type.is_list or type(found.value) is not of:
-            raise LocalProtocolError(f"expected {_type_of(name, of)} in {name!r}, but it holds {found.type}")
+            raise LocalProtocolError(f"field {name!r} holds {found.type}, not {_type_of(name, of)}")
         return found.value
 
     def look_up_list(self, name: str, of: type[T]) -> tuple[T, ...]:
-        """Return the items of a list and check their type: ``look_up_list("names", str)``."""
+        """Return the items of a list and check their type: ``look_up_list("names", str)``.
+
+        Args:
+            name: The name of the field.
+            of: The Python type of its items.
+
+        Raises:
+            LocalProtocolError: If there is no such field, or it is not a list of this type.
+        """
         found = self._field(name)
         expected = _type_of(name, of).list
         if found.type is not expected:
-            raise LocalProtocolError(f"expected {expected} in {name!r}, but it holds {found.type}")
+            raise LocalProtocolError(f"field {name!r} holds {found.type}, not {expected}")
         return found.value  # type: ignore[return-value]
 
     def as_json(self) -> Any:
@@ -311,7 +359,7 @@ class SymbolTable(FormerAttrsClass):
 
     @property
     def text(self) -> str:
-        """The text of a message that was sent as one."""
+        """The text of a message that was sent as a string."""
         return self.look_up(TEXT, str)
 
     @property
@@ -344,13 +392,13 @@ class SymbolTable(FormerAttrsClass):
     def _field(self, name: str) -> Field:
         place = self._place(name)
         if place is None:
-            raise LocalProtocolError(f"expected a field {name!r}, but there {self._names()}: ask with `in` first")
+            raise LocalProtocolError(f"there is no field {name!r}; the table has {self._names()}")
         return self.fields[place]
 
     def _names(self) -> str:
         names = [repr(each.name) for each in self.fields[:_NAMES_SHOWN]]
         more = len(self.fields) - len(names)
-        return ("are " + ", ".join(names) + (f" and {more} more" if more else "")) if names else "is none at all"
+        return (", ".join(names) + (f" and {more} more" if more else "")) if names else "no fields"
 
     def _with(self, new: Field) -> SymbolTable:
         place = bisect_left(self.fields, new.name, key=lambda each: each.name)
@@ -365,7 +413,7 @@ T = TypeVar("T", bool, int, float, str, bytes, Address, SymbolTable)
 TEXT = "text"
 """The name of the field, for a message that is only one text."""
 DATA = "data"
-"""The same for one that is only bytes."""
+"""The name of the field, for a message that is only bytes."""
 TEXT_CODE, BYTES_CODE = int(FieldType.TEXT), int(FieldType.BYTES)
 
 SENDER = "$sender"
@@ -399,7 +447,8 @@ _PLAIN = frozenset(kind for kind in FieldType if kind.item not in (FieldType.ADD
 def as_message(content: str | SymbolTable) -> SymbolTable:
     """Turn the content of a multicast into a table: a text becomes its field ``text``.
 
-    Errors: ``LocalProtocolError`` if it has system fields.
+    Raises:
+        LocalProtocolError: If the content has system fields, or is neither a string nor a table.
     """
     if type(content) is str:
         return SymbolTable.of_text(content)
@@ -408,30 +457,29 @@ def as_message(content: str | SymbolTable) -> SymbolTable:
     if isinstance(content, str):
         return SymbolTable.of({TEXT: content})
     if not isinstance(content, SymbolTable):
-        raise LocalProtocolError(f"expected a text or a SymbolTable as a message; {type(content).__name__} came")
+        raise LocalProtocolError(f"a message must be a str or a SymbolTable, not {type(content).__name__}")
     if system := [each.name for each in content if each.is_system]:
         raise LocalProtocolError(
-            f"only sites set system fields, but a message with {', '.join(system)} came: "
-            "multicast its without_system_fields()"
+            f"the message has {', '.join(system)}, but only sites set system fields: call without_system_fields() first"
         )
     return content
 
 
 def as_messages(contents: Iterable[str | SymbolTable]) -> tuple[list[SymbolTable], list[SymbolTable]]:
-    """``as_message`` for each, with no call for a usual text; and those of the tables that are not plain."""
-    tables, intricate, new = [], [], SymbolTable.__new__
+    """Apply ``as_message`` to each content. Return all tables, and separately those that are not plain."""
+    tables, not_plain, new = [], [], SymbolTable.__new__
     for content in contents:
         if type(content) is str and content.isascii():
             table = new(SymbolTable)
             table._only, table._weight = content, _ONLY_FRAME_BYTES + len(content)
         elif not (table := as_message(content)).is_plain:
-            intricate.append(table)
+            not_plain.append(table)
         tables.append(table)
-    return tables, intricate
+    return tables, not_plain
 
 
 def weight_of_all(tables: Collection[SymbolTable]) -> int:
-    """The sum of the weights."""
+    """The sum of the weights of these tables."""
     known: list[int] = [*map(_WEIGHT, tables)]
     return sum([table.weight for table in tables] if -1 in known else known)
 
@@ -440,10 +488,12 @@ def stamped(table: SymbolTable, values: Mapping[str, Value]) -> SymbolTable:
     """Return the message as it is delivered: the sender's fields, and these system fields.
 
     Only sites call this. It removes all system fields that the message had before.
-    Errors: ``LocalProtocolError`` for a name that is no system field, or a value of the wrong type.
+
+    Raises:
+        LocalProtocolError: If a name is not that of a system field, or a value has the wrong type.
     """
     if unknown := sorted(values.keys() - SYSTEM_FIELDS.keys()):
-        raise LocalProtocolError(f"the system fields are {', '.join(SYSTEM_FIELDS)}; {', '.join(unknown)} came")
+        raise LocalProtocolError(f"unknown system field {', '.join(unknown)}; there are {', '.join(SYSTEM_FIELDS)}")
     stamps = (Field(name, SYSTEM_FIELDS[name], value) for name, value in values.items())
     fields = (*table.without_system_fields().fields, *stamps)
     return SymbolTable(tuple(sorted(fields, key=lambda each: each.name)))
@@ -472,9 +522,9 @@ def _field_from_json(key: str, value: Any) -> Field:
     name, _, word = key.rpartition(":")
     kind = next((kind for kind in FieldType if str(kind) == word), None)
     if kind is None:
-        raise ValueError(f"expected a name and a type, as in 'amount:integer'; {key!r} came")
+        raise ValueError(f"key {key!r} has no known type; write a name and a type, as in 'amount:integer'")
     items = tuple(_item_from_json(kind.item, item) for item in (value if kind.is_list else (value,)))
-    return Field(_free(name), kind, items if kind.is_list else items[0])
+    return Field(_user_name(name), kind, items if kind.is_list else items[0])
 
 
 def _item_from_json(kind: FieldType, value: Any) -> Any:
@@ -496,32 +546,29 @@ def _item_from_json(kind: FieldType, value: Any) -> Any:
 
 def _check_name(name: object) -> None:
     if type(name) is not str or not name:
-        raise LocalProtocolError(f"the name of a field is text, not empty; {shown(name)} came")
+        raise LocalProtocolError(f"the name of a field must be a non-empty str, not {shown(name)}")
     size = len(_utf8(name, "the name of a field"))
     if size > NAME_BYTES_MAX:
-        raise LocalProtocolError(f"the name of a field has at most {NAME_BYTES_MAX} bytes of UTF-8; {size} came")
+        raise LocalProtocolError(f"the name of a field has {size} bytes of UTF-8, but the limit is {NAME_BYTES_MAX}")
 
 
 def _check_item(name: str, expected: FieldType, value: Any) -> None:
     if _TYPES.get(type(value)) is not expected:
-        raise LocalProtocolError(f"expected {expected} in {name!r}, but {shown(value)} came")
+        raise LocalProtocolError(f"field {name!r} must hold {expected}, not {shown(value)}")
     match expected:
         case FieldType.INTEGER if not INTEGER_MIN <= value <= INTEGER_MAX:
-            raise LocalProtocolError(f"an integer has 64 bits with sign; {name!r} has more: send it as text or bytes")
+            raise LocalProtocolError(f"{name!r} does not fit into a signed 64-bit integer: send it as text or bytes")
         case FieldType.TEXT:
             _utf8(value, f"the text in {name!r}")
         case FieldType.TABLE if any(each.is_system for each in value.fields):
-            raise LocalProtocolError(
-                f"expected no system fields in a table inside another, but {name!r} has some: "
-                "take its without_system_fields()"
-            )
+            raise LocalProtocolError(f"the nested table {name!r} has system fields: call without_system_fields() first")
 
 
-def _free(name: str) -> str:
+def _user_name(name: str) -> str:
     """Returns the name; raises LocalProtocolError if only sites may set the field."""
     if isinstance(name, str) and name.startswith(SYSTEM):
         raise LocalProtocolError(
-            f"only sites set system fields, whose names begin with {SYSTEM}; {name!r} came: take another name"
+            f"{name!r} begins with {SYSTEM}, and only sites set system fields: choose another name"
         )
     return name
 
@@ -530,20 +577,20 @@ def _utf8(text: str, what: str) -> bytes:
     try:
         return text.encode()
     except UnicodeEncodeError as error:
-        raise LocalProtocolError(f"expected characters in {what}, but half of a surrogate pair came") from error
+        raise LocalProtocolError(f"{what} contains a lone surrogate, which UTF-8 cannot encode") from error
 
 
 def _type_of(name: str, python: type) -> FieldType:
     if python not in _TYPES:
         known = ", ".join(each.__name__ for each in _TYPES)
         raise LocalProtocolError(
-            f"a field holds one of {known} or a list of one of them; {name!r} is {python.__name__}"
+            f"field {name!r} cannot hold a {python.__name__}; use one of {known}, or a list of one of them"
         )
     return _TYPES[python]
 
 
-#: The longest encoding of a number or an address; of what stands before a text, a list or a table; and the same of a
-#: table with one text, its name included.
+#: Upper bounds on the encoded size of a number or address, of the header of a text, list or table, and of the overhead
+#: of a table with a single text.
 _PLAIN_BYTES, _HEADER_BYTES = 9, 5
 _ONLY_FRAME_BYTES = 3 * _HEADER_BYTES + 2 + max(len(TEXT), len(DATA))
 

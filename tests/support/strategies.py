@@ -21,7 +21,7 @@ ADDRESSES: st.SearchStrategy[Address] = st.one_of(
     st.builds(Address, _NUMBERS, _NUMBERS, st.integers(1, NUMBER_MAX), _INSIDE),
 )
 
-#: How many sites found the system; few systems are so small that nothing can go wrong in them.
+#: How many sites bootstrap the system; few systems are so small that nothing can go wrong in them.
 FOUNDING_SITES = st.sampled_from((2, 3, 4, 5, 3, 4, 1))
 
 #: Who starts together: for each process the number of its site, from 1.
@@ -30,7 +30,7 @@ FOUNDING_PROCESSES = st.lists(st.integers(1, 5), min_size=2, max_size=5)
 #: How many processes are in the first view, where the test itself agrees on the views.
 FOUNDERS = st.sampled_from((3, 4, 2, 5, 1))
 
-#: Which of those who founded it multicast at once, so that something is under way from the beginning.
+#: Which of the initial members multicast at once, so that something is in flight from the beginning.
 BUSY = st.lists(st.integers(0, 4), max_size=6)
 
 #: Whether crashes may take more than a minority: in few runs, as little happens after that.

@@ -1,4 +1,4 @@
-"""Hypothesis strategies for what travels between sites: the fuzzer's samples, with Hypothesis as their chance."""
+"""Hypothesis strategies for packets: the fuzzer's samples, with Hypothesis as their source of randomness."""
 
 from typing import get_args
 

@@ -130,7 +130,11 @@ NAMES: dict[str, dict[str, object]] = {
     "messages": {"Gathered": "MessageBatch", "Propounded": "ViewProposal"},
     "effects": {"Effect.__attrs_attrs__": ATTRS_FIELDS},
     "wire.link_format": {"Fragment.__attrs_attrs__": ATTRS_FIELDS, "LinkPacket.__attrs_attrs__": ATTRS_FIELDS},
-    "protocols.failure_detector": {"FailureDetectorMachine.time_out": "timeout_for"},
+    "prove.induction": {"judge": "check_proof"},
+    "protocols.failure_detector": {
+        "FailureDetectorMachine.deaf": "unresponsive",
+        "FailureDetectorMachine.time_out": "timeout_for",
+    },
     "protocols.link.round_trip": {"RoundTrip.come_back": "undo_back_off"},
     "protocols.site_views.machine": {
         "SiteViewsMachine.asks_in_vain": "cannot_join",

@@ -1,34 +1,35 @@
-"""Failure detector: suspect a site that is silent for longer than an adaptive time-out.
+"""Failure detector: suspect a site that is silent for longer than an adaptive timeout.
 
-The sites of a view send each other heartbeats; any other packet counts as one too. The time-out for a site depends on
-the intervals between its packets so far:
+The sites of a view send each other heartbeats, and any other packet counts as one too. The timeout for a site depends
+on the intervals between its packets so far:
 
-- An estimator after Jacobson gives the mean interval plus four times the mean deviation. So the time-out grows when a
-  site becomes slower or less regular, *before* the site is late.
-- The time-out is always a quarter longer than the longest silence after which the site was heard again. So a site that
-  is overloaded now and then is suspected once for each degree of slowness, not again and again.
-- Time-outs have a minimum and a maximum. A silence shorter than the minimum goes unnoticed; a site that is silent for
-  longer than the maximum is as good as failed.
+- Jacobson's estimator gives the mean interval plus four mean deviations, so the timeout grows when a site becomes
+  slower or less regular, *before* the site is late.
+- The timeout is always a quarter longer than the longest silence after which the site was heard again. A site that is
+  overloaded now and then is therefore suspected once for each degree of slowness, and not repeatedly.
+- Timeouts have a minimum and a maximum. A silence shorter than the minimum goes unnoticed, and a site that is silent
+  for longer than the maximum is always suspected.
 
-Silences that begin together are judged together, because the network or this site itself may have failed:
+Silences that begin together are evaluated together, because the network or this site itself may have failed:
 
-- None of these sites is suspected before each of them was heard or has timed out. Then the silent ones are suspected in
-  one step, so no view is proposed without one of them that keeps another.
-- While nobody is heard, all silences count as one: the last heartbeats of a site may have been lost.
-- When one of them is heard again, the others are excused: they are trusted, and their time-outs begin anew.
-- If all were silent, that was nobody's slowness, and no time-out grows.
+- None of these sites is suspected before each of them has been heard or has timed out. The silent ones are then
+  suspected in one step, so that no proposed view excludes one of them and keeps another.
+- While no site is heard, all silences count as one, because the last heartbeats of a site may have been lost.
+- When one of the sites is heard again, the others are excused: they are trusted, and their timeouts restart.
+- If all sites were silent, none of them was slow, and no timeout grows.
 
-If only two sites do not hear each other, the others hear both, and what needs all sites cannot go on. So a site that
-hears a majority, but has missed another site for two time-outs, tells all (``Unheard``). Whoever hears that suspects
-the younger of the two, for as long as it is so. A site that hears nobody cannot tell that. It is known by its silence
-to what others send: if it has acknowledged nothing for two time-outs (``unanswered``), it has to go.
+In a partial partition, two sites cannot reach each other while the others reach both, and nothing that needs all sites
+makes progress. A site that hears a majority, but has missed another site for two timeouts, therefore tells all sites
+(``Unheard``). They suspect the younger of the two for as long as that lasts. In a one-way partition, a site can send
+but not receive, and cannot report that. It is suspected when it has acknowledged nothing for two timeouts
+(``unanswered``).
 
-Silence is measured in time during which this site itself was running. If its own timer fires late, the site was held
-up, and it does not count that time as silence of the others.
+Silence is measured only in time during which this site was running. If its own timer fires late, the site was paused,
+and it does not count the pause as silence of the others.
 
-The next packet from a suspected site withdraws the suspicion, also one that came from outside (``doubt``).
+The next packet from a suspected site withdraws the suspicion, even one that another site reported (``doubt``).
 
-Time-outs have nothing to do with the crash of a single process: its site notices that for certain (``Site``).
+The crash of a single process needs no timeout, because its site notices it for certain.
 
 Spec: FailureDetector.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2; Jacobson 1988, Congestion Avoidance and Control.
@@ -54,11 +55,16 @@ BEAT = "heartbeat"
 
 @frozen(kw_only=True)
 class Pace:
-    """The heartbeat interval and the bounds of the time-outs, in milliseconds.
+    """The heartbeat interval and the bounds of the timeouts, in milliseconds.
 
-    ``period_ms`` is the time between two heartbeats; ``floor_ms`` and ``cap_ms`` bound the time-outs. If a timer fires
-    more than ``slack_ms`` late, the site itself was held up.
-    Errors: ``LocalProtocolError`` unless 0 < period < floor <= cap and 0 <= slack.
+    Args:
+        period_ms: The time between two heartbeats.
+        floor_ms: The shortest timeout.
+        cap_ms: The longest timeout.
+        slack_ms: If a timer fires more than this much too late, the site itself was paused.
+
+    Raises:
+        LocalProtocolError: Unless ``0 < period_ms < floor_ms <= cap_ms`` and ``0 <= slack_ms``.
     """
 
     period_ms: int = 100
@@ -68,7 +74,7 @@ class Pace:
 
     def __attrs_post_init__(self) -> None:
         if not 0 < self.period_ms < self.floor_ms <= self.cap_ms or self.slack_ms < 0:
-            raise LocalProtocolError(f"a pace has 0 < period < floor <= cap and 0 <= slack; {self} came")
+            raise LocalProtocolError(f"invalid {self}: it needs 0 < period < floor <= cap and 0 <= slack")
 
 
 @define(kw_only=True)
@@ -102,10 +108,16 @@ class Estimator:
 
 @define(kw_only=True)
 class Record:
-    """What a detector knows of one site: when it was last heard, its longest silence, and its time-out.
+    """What a detector knows of one site. All times are in milliseconds.
 
-    ``since_ms`` is when the time-out began: when the site was last heard, or when its silence was excused. ``back_ms``
-    is when it was first heard, or heard again after a silence that can count as a failure.
+    Attributes:
+        heard_ms: When the site was last heard.
+        since_ms: When its timeout started: when it was last heard, or when its silence was excused.
+        back_ms: When it was first heard, or heard again after a silence of at least the shortest timeout.
+        estimator: The estimate of the interval between its packets.
+        longest: The longest silence after which it was heard again.
+        timeout: After how long a silence it is suspected.
+        withdrawn: How often this detector has suspected it wrongly.
     """
 
     heard_ms: int
@@ -120,9 +132,14 @@ class Record:
 class FailureDetectorMachine:
     """The part of a site that suspects other sites.
 
-    Arguments: ``who`` is the address of the site; ``pace`` sets the times; with ``recording``, actions record their
-    trace lines. The attributes bear the names of the TLA+ variables; those of one watched site are together in its
-    ``Record``. The machine has no clock: each input gives the time.
+    It has no clock. Each input takes a monotonic time in milliseconds, raises ``LocalProtocolError`` if that goes
+    backwards, and returns the effects that the caller must carry out, in order. The attributes have the names of the
+    TLA+ variables; those about one watched site are in its ``Record``.
+
+    Args:
+        who: The address of the site.
+        pace: The heartbeat interval and the bounds of the timeouts.
+        recording: Whether each action also returns an ``ActionTaken`` for the trace.
     """
 
     def __init__(self, who: Address, pace: Pace | None = None, *, recording: bool = False) -> None:
@@ -133,8 +150,8 @@ class FailureDetectorMachine:
         self.view: tuple[Address, ...] = ()
         self.suspected: set[Address] = set()
         self.blamed: set[Address] = set()
-        self.unheard: dict[Address, tuple[Address, ...]] = {}  # whom each site, this one too, has last told not to hear
-        self.told_ms: dict[Address, int] = {}  # when that site told so
+        self.unheard: dict[Address, tuple[Address, ...]] = {}  # whom each site last reported as unheard
+        self.told_ms: dict[Address, int] = {}  # when each other site reported that
         self.mute: dict[Address, int] = {}  # for how many heartbeats a site has been heard, and has answered nothing
         self.records: dict[Address, Record] = {}
         self.now_ms = 0
@@ -145,24 +162,25 @@ class FailureDetectorMachine:
     def watch(self, sites: tuple[Address, ...], now_ms: int) -> list[FailureDetectorEffect]:
         """Watch the sites of a new view.
 
-        Errors: ``LocalProtocolError`` if this site is not among them.
+        Raises:
+            LocalProtocolError: If this site is not among them.
         """
         if self.who not in sites:
-            raise LocalProtocolError(f"{self.who} watches the sites of a view that it is in; {sites} came")
-        self._wake(now_ms)
+            raise LocalProtocolError(f"{self.who} cannot watch {sites}, because it is not one of them")
+        self._advance_clock(now_ms)
         effects = self._watch(sites)
         return effects if self.due_ms is not None else [*effects, self._set_timer()]
 
     def heard(self, site: Address, now_ms: int) -> list[FailureDetectorEffect]:
-        """Note that a packet has come from a site: a heartbeat, or any other."""
+        """Note that a packet has arrived from a site: a heartbeat, or any other packet."""
         if now_ms != self.now_ms:
-            self._wake(now_ms)
+            self._advance_clock(now_ms)
         return self._attend(site)
 
     def doubt(self, sites: Iterable[Address], now_ms: int) -> list[FailureDetectorEffect]:
-        """Adopt suspicions that come from outside, where this site has none of its own."""
+        """Adopt the suspicions that another site has reported."""
         if now_ms != self.now_ms:
-            self._wake(now_ms)
+            self._advance_clock(now_ms)
         if not sites or not (doubted := set(sites) - self.suspected):
             return []
         watched = tuple([site for site in self.watched if site in doubted])
@@ -170,15 +188,15 @@ class FailureDetectorMachine:
 
     def told(self, site: Address, unheard: tuple[Address, ...], now_ms: int) -> list[FailureDetectorEffect]:
         """Learn which sites another site does not hear."""
-        self._wake(now_ms)
+        self._advance_clock(now_ms)
         if site in self.records:
             self.unheard[site], self.told_ms[site] = unheard, now_ms
-        return self._allot()
+        return self._update_blame()
 
     def unanswered(self, sites: Collection[Address]) -> None:
-        """Note, before each heartbeat, which sites have acknowledged nothing since the last, although something waits.
+        """Note, before each heartbeat, which sites have left data unacknowledged since the last one.
 
-        A site that does not hear the others is heard by them: only this shows that it cannot take part.
+        This is the only sign of a one-way partition in which a site can send but not receive.
         """
         if not sites and not self.mute:
             return
@@ -189,9 +207,9 @@ class FailureDetectorMachine:
         """Send heartbeats, and suspect the sites that are overdue; a stale timer is ignored."""
         if timer != BEAT or self.due_ms is None or now_ms < self.due_ms:
             return []
-        self._wake(now_ms)
+        self._advance_clock(now_ms)
         due = self.due()
-        return [*(self._suspect(due) if due else ()), *self._allot(), *self._tell(), *self._beat()]
+        return [*(self._suspect(due) if due else ()), *self._update_blame(), *self._report_unheard(), *self._beat()]
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -201,15 +219,15 @@ class FailureDetectorMachine:
         return tuple(filter(self.who.__ne__, self.view))
 
     def silence(self, site: Address) -> int:
-        """How long nothing has come from a site, in time during which this one was running."""
+        """How long nothing has arrived from a site, not counting pauses of this site."""
         return self.now_ms - self.records[site].heard_ms
 
     def waited(self, site: Address) -> int:
-        """How long the present time-out of a site has lasted."""
+        """How long the current timeout of a site has lasted."""
         return self.now_ms - self.records[site].since_ms
 
     def overdue(self, site: Address) -> bool:
-        """Whether a site that is not suspected yet has been silent for its time-out.  Spec: FailureDetector!Overdue."""
+        """Whether a site that is not suspected yet has been silent for its timeout.  Spec: FailureDetector!Overdue."""
         return site not in self.suspected and self.waited(site) >= self.records[site].timeout
 
     def silent_with(self, site: Address) -> tuple[Address, ...]:
@@ -253,28 +271,28 @@ class FailureDetectorMachine:
         return tuple(other for other in (site, *self.excused_by(site)) if other in self.suspected - self.blamed)
 
     def missed(self) -> tuple[Address, ...]:
-        """The sites that this one has not heard for two time-outs. While it hears no majority, it tells nothing new."""
+        """The sites that this one has not heard for two timeouts. Without a majority, it reports nothing new."""
         if 2 * (len(self.view) - len(self.suspected)) <= len(self.view):
             return self.unheard.get(self.who, ())
         return tuple([site for site, of in self.records.items() if self.now_ms - of.since_ms >= 2 * of.timeout])
 
     def to_blame(self) -> tuple[Address, ...]:
-        """The sites that have to go: who is deaf; and of two of which one does not hear the other, the younger."""
+        """The sites to exclude: the unresponsive ones, and the younger of two that cannot reach each other."""
         told = [(site, other) for site in self.told_ms for other in self.unheard[site] if other in self.view]
-        going = {max(pair, key=self.view.index) for pair in told if self.confirmed(*pair)} | self.deaf()
-        return tuple(site for site in self.watched if site in going)
+        blamed = {max(pair, key=self.view.index) for pair in told if self.confirmed(*pair)} | self.unresponsive()
+        return tuple(site for site in self.watched if site in blamed)
 
-    def deaf(self) -> set[Address]:
-        """The sites that have answered nothing for two time-outs; none if so many do that it is this site's fault."""
+    def unresponsive(self) -> set[Address]:
+        """The sites that have answered nothing for two timeouts; none if so many have that this site is at fault."""
         mute = {site for site in self.mute if self.muted_ms(site) >= 2 * self.records[site].timeout}
         return mute if 2 * len(mute) < len(self.view) else set()
 
     def confirmed(self, site: Address, other: Address) -> bool:
-        """Whether one site has told rightly that it does not hear the other.
+        """Whether a site's report that it does not hear the other can be believed.
 
-        This site must hear both, and have heard them some time after it was told. Else the report may be an old one, or
-        one of the two may have crashed, or be deaf. And it must have heard both for a while: when a site comes back,
-        the others hear it, too, and say so a moment later.
+        This site must have heard both some time after the report. Otherwise the report may be stale, or one of the two
+        may have crashed or be unresponsive. It must also have heard both for a while, because when a site comes back,
+        the others withdraw their reports only a moment later.
         """
         floor_ms = self.pace.floor_ms
         return all(
@@ -295,20 +313,17 @@ class FailureDetectorMachine:
         return site if site in self.records else None
 
     def least(self, broken: int) -> int:
-        """The shortest time-out for a site that was heard again after such a silence.  Spec: FailureDetector!Least."""
+        """The shortest timeout for a site that was heard again after such a silence.  Spec: FailureDetector!Least."""
         longer, pace = broken + broken // 4 + 1, self.pace
         return pace.floor_ms if longer < pace.floor_ms else min(longer, pace.cap_ms)
 
     def timeout_for(self, record: Record) -> int:
-        """The time-out that follows from a site's record.  Spec: one of FailureDetector!TimeOuts."""
+        """The timeout that follows from a site's record.  Spec: one of FailureDetector!TimeOuts."""
         least, estimate_ms = self.least(record.longest), record.estimator.estimate_ms
         return least if estimate_ms <= least else min(estimate_ms, self.pace.cap_ms)
 
     def slept_ms(self, now_ms: int) -> int:
-        """How long this site itself was held up: by how much its timer is late.
-
-        Spec: FailureDetector!Measures.
-        """
+        """How long this site itself was paused: how late its timer is.  Spec: FailureDetector!Measures."""
         if self.due_ms is None or now_ms <= self.due_ms:
             return 0
         late = now_ms - max(self.due_ms, self.now_ms)
@@ -318,7 +333,7 @@ class FailureDetectorMachine:
 
     @action("FailureDetector!Watch")
     def _watch(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
-        """Watch these sites: keep the records of those already watched, and begin new ones for the others."""
+        """Watch these sites: keep the records of those already watched, and create new ones for the others."""
         self.view = Q
         self.suspected &= set(self.watched)
         self.blamed &= set(self.watched)
@@ -339,7 +354,7 @@ class FailureDetectorMachine:
     @action("FailureDetector!Hear")
     def _hear(self, t: Address) -> list[FailureDetectorEffect]:
         """Hear from a site, with no suspicion to withdraw."""
-        self._broken(t)
+        self._end_silence(t)
         return []
 
     @action("FailureDetector!Trust")
@@ -349,7 +364,7 @@ class FailureDetectorMachine:
         if t in self.suspected and self.waited(t) >= record.timeout and not self.all_silent_with(t):
             record.withdrawn += 1  # this site's own suspicion was wrong
         trusted = self.trusted_by(t)
-        self._broken(t)
+        self._end_silence(t)
         self.suspected.difference_update(trusted)
         return [Trust(site=site) for site in trusted]
 
@@ -360,7 +375,7 @@ class FailureDetectorMachine:
 
     @action("FailureDetector!Suspect")
     def _suspect(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
-        """Suspect the sites that have been silent for their time-outs."""
+        """Suspect the sites that have been silent for their timeouts."""
         self.suspected.update(Q)
         return [Suspect(site=site) for site in Q]
 
@@ -372,7 +387,7 @@ class FailureDetectorMachine:
 
     @action("FailureDetector!Blame")
     def _blame(self, Q: tuple[Address, ...]) -> list[FailureDetectorEffect]:
-        """Suspect the sites that have to go because another site does not hear them; trust those that have not."""
+        """Suspect the sites Q because of a partial partition, and trust those that are no longer blamed."""
         released = [t for t in self.watched if t in self.blamed and t not in Q]
         trusted = [t for t in released if self.waited(t) < self.records[t].timeout]
         new = [t for t in Q if t not in self.suspected]
@@ -382,14 +397,14 @@ class FailureDetectorMachine:
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    def _allot(self) -> list[FailureDetectorEffect]:
-        """Blame whoever has to go for what the sites do not hear of each other, if that has changed."""
+    def _update_blame(self) -> list[FailureDetectorEffect]:
+        """Take the action Blame if the set of sites to blame has changed."""
         if not (self.told_ms or self.mute or self.blamed):
             return []
         blamed = self.to_blame()
         return self._blame(blamed) if set(blamed) != self.blamed else []
 
-    def _tell(self) -> list[FailureDetectorEffect]:
+    def _report_unheard(self) -> list[FailureDetectorEffect]:
         """Tell all sites whom this one does not hear, if that has changed."""
         missed = self.missed()
         if missed == self.unheard.get(self.who, ()):
@@ -405,11 +420,11 @@ class FailureDetectorMachine:
         return self._trust(alive) if self.suspected and self.trusted_by(alive) else self._hear(alive)
 
     def _capped(self, site: Address) -> int:
-        """The silence of a site; beyond the longest time-out, all silences are alike."""
+        """The silence of a site; beyond the longest timeout, all silences are alike."""
         return min(self.silence(site), self.pace.cap_ms + 1)
 
-    def _broken(self, site: Address) -> None:
-        """Adapt the time-out of a site that was heard from, and excuse others.  Spec: FailureDetector!Broken."""
+    def _end_silence(self, site: Address) -> None:
+        """Adapt the timeout of a site that was heard from, and excuse others.  Spec: FailureDetector!Broken."""
         record, now_ms = self.records[site], self.now_ms
         silence_ms, interval_ms = now_ms - record.heard_ms, now_ms - record.since_ms
         excused = self.excused_by(site) if silence_ms > self.apart else ()
@@ -424,14 +439,13 @@ class FailureDetectorMachine:
             record.back_ms = now_ms
         record.heard_ms = record.since_ms = now_ms
 
-    def _wake(self, now_ms: int) -> None:
-        """Advance the time; time during which this site was held up does not count as silence of others.
+    def _advance_clock(self, now_ms: int) -> None:
+        """Advance the time; a pause of this site does not count as silence of others.
 
         Spec: FailureDetector!Tick, as seen by this site.
-        Errors: ``LocalProtocolError`` if time goes back.
         """
         if now_ms < self.now_ms:
-            raise LocalProtocolError(f"time goes on; it was {self.now_ms} ms, and {now_ms} ms came")
+            raise LocalProtocolError(f"time went backwards, from {self.now_ms} ms to {now_ms} ms")
         slept_ms = self.slept_ms(now_ms)
         self.now_ms = now_ms
         if slept_ms:

@@ -1,15 +1,15 @@
 """Heartbeats over links: as few as the failure detectors need.
 
-A detector asks for a heartbeat to each site of its view, once in a period. This module decides what is sent for it.
+A detector asks for a heartbeat to each site of its view once per period. This module decides what is actually sent.
 
-- Every datagram shows that its sender runs. So a busy link needs no heartbeat, and on an idle one it is a mere
-  acknowledgement, which nobody answers. If data is unacknowledged, its oldest fragment is sent again instead.
-- In a large view, heartbeats are gathered. Each site exchanges them with the oldest one, which vouches for the others.
-- A site that was not heard of lately, in either way, gets a probe: a packet, which its link answers. So nothing depends
-  on the oldest site, or on whether the other one has the same view.
-- A site takes nobody's word for another from which it awaits an answer: the two may not reach each other.
-- Only an answer shows that another site hears this one. So each site probes the others in turn, and at once any site
-  that is reported to it as failed: it may be deaf, and this site may be the one that has to exclude it.
+- Every datagram shows that its sender is running, so a busy link needs no heartbeat. On an idle link, the heartbeat is
+  a bare acknowledgement, which is not answered. If data is unacknowledged, its oldest fragment is retransmitted.
+- In a large view, each site exchanges heartbeats only with the oldest site, which vouches for the others.
+- A site that was neither heard nor vouched for recently gets a probe: a packet that its link must acknowledge. Nothing
+  therefore depends on the oldest site, or on both sites having the same view.
+- A site ignores a vouch for a peer whose acknowledgement it is waiting for, because the two may be partitioned.
+- Only an answer shows that another site hears this one. To detect one-way partitions, each site probes the others in
+  turn, and immediately probes any site that is reported to it as failed, since it may have to exclude that site.
 
 Spec: Heartbeats.
 Paper: Birman and Joseph 1987, section 2.1.
@@ -26,22 +26,22 @@ from vsync.protocols.link import LinkMachine, Links
 from vsync.types import Address, SiteView
 
 FEW = 8
-"""In a view with more sites, heartbeats are gathered."""
+"""In a view with more sites, the oldest site relays the heartbeats."""
 
 BUSY: Final = 4
 """A link is busy if it has sent a datagram in the last quarter of a period."""
 
 TURN_PERIODS: Final = 10
-"""Once in so many periods, a site probes the next one in turn."""
+"""Once in this many periods, a site probes the next site in turn."""
 
 VOUCHES_MAX: Final = 8
-"""How many fragments may wait for a stalled peer that still gets vouches: it may merely be far away."""
+"""Up to this many fragments may be queued for a stalled peer that still gets vouches: its latency may be high."""
 
 Sign = Literal["nothing", "beat", "probe", "vouch"]
 
 
 class Heartbeats:
-    """The heartbeats of one site. ``stalled`` are the peers that have acknowledged nothing for a period, but should."""
+    """The heartbeats of one site. ``stalled`` are the peers that have left data unacknowledged for a period."""
 
     def __init__(self, detector: FailureDetectorMachine, links: Links) -> None:
         self.detector = detector
@@ -68,7 +68,7 @@ class Heartbeats:
         self.doubted = self.detector.records.keys() & {*self.doubted, *sites}
 
     def sign(self, to: Address, link: LinkMachine | None) -> Sign:
-        """What this site gets in the present period, over this link.  Spec: Heartbeats!Round."""
+        """What this site gets in the current period, over this link.  Spec: Heartbeats!Round."""
         detector = self.detector
         if to not in detector.records:
             return "beat"
@@ -88,7 +88,7 @@ class Heartbeats:
         return "nothing" if is_busy else "beat"
 
     def lately(self, site: Address) -> bool:
-        """Whether the site was heard of in the last two periods.  Spec: Heartbeats!Lately."""
+        """Whether the site was heard or vouched for in the last two periods.  Spec: Heartbeats!Lately."""
         return self.detector.silence(site) <= self.detector.apart
 
     def vouched(self, view: SiteView) -> Vouch:
@@ -96,7 +96,7 @@ class Heartbeats:
         return Vouch(view=view.id, but=tuple([site for site in self.detector.watched if not self.lately(site)]))
 
     def believed(self, source: Address, vouch: Vouch, view: SiteView | None) -> list[Address]:
-        """The sites that count as heard when this has come.  Spec: Heartbeats!Hears, Believes."""
+        """The sites that count as heard when this vouch arrives.  Spec: Heartbeats!Hears, Believes."""
         if view is None or (view.id, view.sites[0]) != (vouch.view, source):
             return []
         unheard = {source, *vouch.but, *self.stalled}

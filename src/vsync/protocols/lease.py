@@ -1,8 +1,8 @@
 """Leases: a site acts for its processes only while no view without it can have been committed.
 
 A site asks all sites of its view, itself included, for a lease. A grant is a promise neither to propose nor to accept a
-view without the asker for that long. With grants from a majority, the site holds a lease, which it counts from its own
-requests. Every majority that could exclude it contains a site that has to wait until that lease has ended.
+view without the requester for that long. With grants from a majority, the site holds a lease, which it counts from its
+own requests. Every majority that could exclude it contains a site that has to wait until that lease has expired.
 
 A lease outlasts the view in which it was granted, and the majorities of later views need not meet the one that granted
 it. So a site grants nothing once it has accepted a proposal, which makes every lease of a view older than the next
@@ -28,21 +28,23 @@ DRIFT: Final = 0.05
 
 
 def promise_ms(lease_ms: int) -> int:
-    """How long the promise for a lease of this length lasts, on the granter's clock."""
+    """How long the promise for a lease of this length lasts, on the grantor's clock."""
     return math.ceil(lease_ms * (1 + DRIFT)) + 1  # clocks are read in whole milliseconds
 
 
 class LeaseMachine:
     """The lease of one site, and its promises to the others. It has no clock: each input gives the time.
 
-    Arguments: ``lease_ms`` is the length of this site's leases. ``ends_ms`` is when the one that it holds ends.
+    Attributes:
+        lease_ms: The length of this site's leases.
+        ends_ms: When the lease that it holds expires.
     """
 
     def __init__(self, lease_ms: int) -> None:
         self.lease_ms = lease_ms
         self.view: SiteView | None = None
         self.ends_ms = 0
-        self.grants: dict[Address, int] = {}  # for each granter in this view, when the granted request was made
+        self.grants: dict[Address, int] = {}  # for each grantor in this view, when the granted request was made
         self.promises: dict[Address, int] = {}  # until when each site must stay; none for a site that has ended
 
     # -- Decisions ------------------------------------------------------------------------------
@@ -73,7 +75,7 @@ class LeaseMachine:
         self.promises[site] = max(self.promises.get(site, 0), now_ms + promise_ms(lease_ms))
 
     def receive_grant(self, site: Address, view: int, asked_ms: int) -> None:
-        """Take a site's grant of the request that was made in this view at this time.  Spec: Lease!ReceiveGrant."""
+        """Handle a site's grant of the request that was made in this view at this time.  Spec: Lease!ReceiveGrant."""
         if self.view is None or self.view.id != view or site not in self.view.sites:
             return
         self.grants[site] = max(self.grants.get(site, asked_ms), asked_ms)

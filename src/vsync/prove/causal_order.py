@@ -40,7 +40,7 @@ P = Sort("Process", "p")
 M = Sort("Message", "m")
 
 RELATIONS = (
-    Relation("crashed", (P,), "the process has stopped"),
+    Relation("crashed", (P,), "the process has crashed"),
     Relation("sent", (P, M), "it has multicast the message"),
     Relation("to", (M, P), "the process is a destination of the message"),
     Relation("after", (M, M, P), "at the process, the first message has to wait for the second"),

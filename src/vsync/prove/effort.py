@@ -1,7 +1,7 @@
 """Bounds z3's work for a question by z3's own count of steps (its "rlimit").
 
-The count does not depend on the machine or its load, so neither does the answer. z3 takes one to two million steps a
-second. Callers can add a bound on time; the answer then depends on the machine.
+The count does not depend on the host or its load, so neither does the answer. z3 takes one to two million steps a
+second. Callers can add a bound on time; the answer then depends on the host.
 """
 
 import time

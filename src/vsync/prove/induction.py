@@ -3,7 +3,7 @@
 `vsync.prove.questions` lists the questions for z3. A question *holds* if z3 proves that there is no counterexample.
 Otherwise small states are searched for one, and elements are removed from it as long as it remains a counterexample. If
 none is found, the question is *unknown*. Seeds are fixed, and bounds are counts of z3's steps: so the verdict is the
-same on every machine.
+same on every host.
 
 Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
@@ -16,6 +16,7 @@ import attrs
 import z3
 from z3 import Not
 
+from vsync.compat import keep_old_names
 from vsync.jobs.interrupts import held_back, let_through
 from vsync.prove.effort import EASY, HARD, Effort
 from vsync.prove.language import Action, Formula, Proof, State
@@ -23,7 +24,9 @@ from vsync.prove.picture import Picture, draw
 from vsync.prove.questions import Kind, Question, questions, questions_of_vacuity, whether_taken
 from vsync.prove.small import Small, constants_of, small_sorts
 
-__all__ = ["Answer", "Kind", "Question", "Report", "Verdict", "judge", "questions", "refute", "unneeded", "vacuity"]
+__all__ = [
+    "Answer", "Kind", "Question", "Report", "Verdict", "check_proof", "questions", "refute", "unneeded", "vacuity",
+]  # fmt: skip
 
 SIZES = (2, 3)
 """The numbers of elements of each sort in the small states that are searched for a counterexample."""
@@ -82,7 +85,7 @@ class Report:
 
 
 @held_back()
-def judge(
+def check_proof(
     proof: Proof,
     *,
     effort: int = 1,
@@ -92,7 +95,7 @@ def judge(
     """Asks z3 every question about the proof, one after the other, and returns the answers.
 
     `effort` multiplies the bound on z3's work for each question. `timeout_seconds` also bounds the time for each; the
-    verdict then depends on the load of the machine.
+    verdict then depends on the load of the host.
     """
     answers = []
     for question in (*questions(proof), *questions_of_vacuity(proof)):
@@ -107,7 +110,7 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
     """Returns a smallest counterexample to induction that the planted bug causes, or None if none was found.
 
     Only the action with the bug is checked. The counterexample is for the first invariant that a small state breaks.
-    The bounds are those of `judge`, for each question and each size of states.
+    The bounds are those of `check_proof`, for each question and each size of states.
     """
     mistake = proof.planted[bug]
     proof = proof.with_bug(bug)
@@ -257,3 +260,8 @@ def _model(
 def _sizes(proof: Proof) -> Iterator[Sequence[int]]:
     """Yields the sizes of the sorts in small states, the smallest first."""
     yield from proof.small or ([size] * len(proof.sorts) for size in SIZES)
+
+
+judge = check_proof  # TEMPORARY
+
+keep_old_names(__name__)

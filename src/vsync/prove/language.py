@@ -35,11 +35,11 @@ __all__ = [
     "Term",
     "action",
     "become",
-    "count_anew",
     "exists",
     "forall",
     "grow",
     "put",
+    "reset_numbering",
 ]
 
 Formula = Any
@@ -158,7 +158,7 @@ class State:
         try:
             return self._holding[name]
         except KeyError:
-            raise AttributeError(f"expected a relation, came {name!r}: choose from {sorted(self._holding)}") from None
+            raise AttributeError(f"unknown relation {name!r}: choose from {sorted(self._holding)}") from None
 
     def changed_by(self, changes: Sequence[Change]) -> "State":
         """Returns the state after these changes."""
@@ -268,7 +268,7 @@ class Proof:
         mistake = self.planted[bug]
         if isinstance(mistake, str):
             kept = {name: axiom for name, axiom in self.axioms.items() if name != mistake}
-            assert len(kept) < len(self.axioms), f"expected the name of an axiom, came {mistake!r}"
+            assert len(kept) < len(self.axioms), f"there is no axiom named {mistake!r}"
             return attrs.evolve(self, axioms=kept)
         assert any(a.name == mistake.name for a in self.actions), f"{mistake.name} replaces no action"
         return attrs.evolve(self, actions=[mistake if a.name == mistake.name else a for a in self.actions])
@@ -312,6 +312,6 @@ def total_order(sort: Sort, before: Relation) -> Formula:
     )
 
 
-def count_anew() -> None:
+def reset_numbering() -> None:
     """Restarts the numbering of variables, so that formulas do not depend on those made before."""
     _fresh[-1] = itertools.count()

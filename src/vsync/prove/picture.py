@@ -55,7 +55,7 @@ def draw(
 ) -> Picture:
     """Returns the picture of a z3 model with finite sorts."""
     assert invariant is not None, "a counterexample breaks something"
-    looked = _Looked(proof, model, small)
+    looked = _ModelReader(proof, model, small)
     holds = {r.name: looked.tuples(r.sorts, getattr(before, r.name)) for r in proof.relations}
     afterwards = {r.name: looked.tuples(r.sorts, getattr(after, r.name)) for r in proof.variables}
     return Picture(
@@ -82,7 +82,7 @@ def _tuples(tuples: Sequence[tuple[str, ...]]) -> str:
     return ", ".join(map(_tuple, tuples))
 
 
-class _Looked:
+class _ModelReader:
     """Reads relations and elements from a model, and names the elements."""
 
     def __init__(self, proof: Proof, model: z3.ModelRef, small: Small) -> None:

@@ -17,7 +17,7 @@ import attrs
 import z3
 
 from vsync.jobs.interrupts import let_through
-from vsync.prove.language import Action, Formula, Invariant, Proof, State, count_anew
+from vsync.prove.language import Action, Formula, Invariant, Proof, State, reset_numbering
 
 __all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of_vacuity", "whether_taken"]
 
@@ -56,7 +56,7 @@ class Question:
 
 def questions(proof: Proof) -> Iterator[Question]:
     """Yields the questions about a proof, except those of vacuity."""
-    count_anew()
+    reset_numbering()
     axioms = list(proof.axioms.values())
     s = proof.state()
     start = _Formulas(proof.initial())

@@ -49,7 +49,7 @@ class _Writer:
         lines += _listed(constants)
         lines += ["", "VARIABLES", *_listed([(r.name, r.meaning) for r in proof.variables])]
         lines += ["", f"variables == <<{', '.join(self._variables)}>>", ""]
-        lines += ["(* What is known of what never changes.                                     *)", "Axioms =="]
+        lines += ["(* The axioms about the constant relations.                                 *)", "Axioms =="]
         for name, axiom in proof.axioms.items():
             lines += [f"    /\\ \\* {name}", f"       {self._text(axiom, {})}"]
         lines += [] if proof.axioms else ["    TRUE"]

@@ -3,7 +3,7 @@
 The proof is about `spec/Abcast.tla`, with any destination lists:
 
 - before a flush, all processes deliver ABCASTs in the order of their numbers (TotalOrder);
-- members that go on to the next view together deliver the ABCASTs of a view in the same order (WeakTotalOrder);
+- members that continue into the next view together deliver the ABCASTs of a view in the same order (WeakTotalOrder);
 - all processes, also those that crash or are excluded, deliver uniform ABCASTs in the same order (StrongTotalOrder).
 
 Each destination proposes a number greater than all that it has seen, and the sender chooses one that is at least as
@@ -483,13 +483,13 @@ PROOF = Proof(
     module="Abcast",
     proves=(
         "the same order of ABCASTs everywhere (WeakTotalOrder and StrongTotalOrder) within a view of Abcast, through "
-        "the flush that ends it: common destinations that go on together deliver two ABCASTs in the same order, and "
+        "the flush that ends it: common destinations that continue together deliver two ABCASTs in the same order, and "
         "all common destinations do so with uniform ones; for any number of processes, messages and destination lists"
     ),
     abstracts=(
         "net, and who knows which proposals (the sender orders when all are made). It assumes that after a flush all "
-        "who go on know the same messages, as `flush` proves, and the same numbers; causal order, as `causal_order` "
-        "proves; and finitely many messages, so one of those that wait is the first, and one the last"
+        "continuing members know the same messages, as `flush` proves, and the same numbers; causal order, as "
+        "`causal_order` proves; and finitely many messages, so that those that wait have a first and a last"
     ),
     sorts=(P, M, N, C),
     relations=RELATIONS,

@@ -45,7 +45,7 @@ zero = ZERO.z3
 RELATIONS = (
     LESS,
     TIE,
-    Relation("crashed", (P,), "the process has stopped"),
+    Relation("crashed", (P,), "the process has crashed"),
     Relation("sent", (P, M), "it has multicast the message"),
     Relation("uniform", (M,), "the message is a uniform one"),
     Relation("to", (M, P), "the process is a destination of the message"),

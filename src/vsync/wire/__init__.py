@@ -1,1 +1,1 @@
-"""What sites send each other, as bytes."""
+"""The wire format: how packets and datagrams between sites are encoded and validated."""

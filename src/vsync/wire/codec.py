@@ -1,14 +1,14 @@
 """The codec: packets between sites as bytes, and back.
 
-An encoding is the byte of the version, and then MessagePack, written and read by msgspec: it follows the types of the
-fields, and refuses what does not fit them.  This module adds what types do not say: how addresses and symbol tables
-are written, and that each value has one encoding only.  What its fields must say together is in
-``vsync.wire.rules``.
+An encoding is one version byte followed by MessagePack. msgspec derives the MessagePack from the types of the fields,
+and rejects what does not fit them. This module adds how addresses and symbol tables are encoded, and that each value
+has exactly one encoding. Constraints that span several fields are in ``vsync.wire.rules``.
 
-``FORMAT.md``, beside this module, says the same to who writes another decoder.  To add a packet is to add its class,
-with a tag that no class ever had, to ``vsync.messages`` and to ``Packets`` here, and its line to ``FORMAT.md``.
+To add a packet, add its class to the module of its protocol in ``vsync.messages``, with a tag that no class has ever
+had, and to the union at the end of that module. To add a field, append it to its class with a default. If the encoding
+of an existing packet changes, ``VERSION`` must change too. ``docs/reference/wire-format.md`` describes the format for
+authors of other decoders.
 
-The machines exchange values.
 Paper: Birman and Joseph 1987, section 4.
 """
 
@@ -37,44 +37,60 @@ _COPIED_BYTES_MAX: Final = 1 << 12
 
 Body = bytes | memoryview
 Packets = Payload | Part | Bundle | Vouch
-"""What sites send each other."""
+"""Everything that ``decode`` can return."""
 
 
 def encode(value: Any, bytes_max: int = BYTES_MAX) -> bytes:
-    """The bytes of a packet, or of a part of one.
+    """Encode a packet, or a value that a packet can contain.
 
-    Errors: ``LocalProtocolError`` if it does not travel, or has more than ``bytes_max`` bytes.
+    Args:
+        value: The packet or value.
+        bytes_max: The largest allowed size of the result.
+
+    Returns:
+        The version byte, followed by the MessagePack of the value.
+
+    Raises:
+        LocalProtocolError: If the value cannot be encoded, or the result would be larger than ``bytes_max``.
     """
     try:
         data = _PREFIX + _ENCODER.encode(value)
-    except AttributeError as error:  # neither msgspec knows it, nor is it an address or a symbol table
-        raise LocalProtocolError(f"expected something that travels, but {type(error.obj).__name__} came") from None
+    except AttributeError as error:  # unknown to msgspec, and neither an address nor a symbol table
+        raise LocalProtocolError(f"cannot encode a value of type {type(error.obj).__name__}") from None
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
-        raise LocalProtocolError(f"expected something that travels, but {error}") from error
+        raise LocalProtocolError(f"cannot encode the value: {error}") from error
     if len(data) > bytes_max:
-        raise LocalProtocolError(f"an encoding has at most {bytes_max} bytes; {len(data)} came: send it in parts")
+        raise LocalProtocolError(f"the encoding has {len(data)} bytes, but the limit is {bytes_max}: send it in parts")
     return data
 
 
 def decode(data: bytes, bytes_max: int = BYTES_MAX) -> Packets:
-    """The packet of these bytes.
+    """Decode and validate a packet.
 
-    Errors: ``RemoteProtocolError`` unless they are what ``encode`` gives for some packet that keeps all rules.
+    Args:
+        data: The bytes that were received.
+        bytes_max: The largest allowed size of ``data``.
+
+    Returns:
+        The packet.
+
+    Raises:
+        RemoteProtocolError: If ``data`` is not exactly what ``encode`` returns for a valid packet.
     """
     body = _body(data, bytes_max)
     packet = _packet(body)
     if rule := broken_rule(packet):
-        raise _refusal(f"expected {rule}, but something else came in {type(packet).__name__}")
-    if not _encodes(body, packet):
-        raise _refusal(f"expected the one encoding of this {type(packet).__name__}, but another came")
+        raise _invalid(f"in {type(packet).__name__}, {rule}")
+    if not _is_canonical(body, packet):
+        raise _invalid(f"this is not the canonical encoding of a {type(packet).__name__}")
     return packet
 
 
 def _body(data: bytes, bytes_max: int) -> Body:
     if len(data) > bytes_max:
-        raise _refusal(f"expected at most {bytes_max} bytes, but {len(data)} came")
+        raise _invalid(f"it has {len(data)} bytes, but the limit is {bytes_max}")
     if data[:1] != _PREFIX:
-        raise _refusal(f"expected version {VERSION}, but {data[:1].hex() or 'nothing'} came")
+        raise _invalid(f"it has version {data[0]} of the format, not {VERSION}" if data else "it is empty")
     return data[1:] if len(data) < _COPIED_BYTES_MAX else memoryview(data)[1:]
 
 
@@ -82,36 +98,36 @@ def _packet(body: Body) -> Packets:
     try:
         packet: Packets = _DECODER.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise _refusal(str(error)) from None
+        raise _invalid(str(error)) from None
     return packet
 
 
-def _encodes(body: Body, packet: Packets) -> bool:
-    """Whether these are the bytes that ``encode`` gives for the packet: no longer form, no other order of a set."""
+def _is_canonical(body: Body, packet: Packets) -> bool:
+    """Whether this is the canonical encoding of the packet, with numbers in their shortest form and sorted sets."""
     again = _ENCODER.encode(packet)
     return len(again) == len(body) and again.startswith(body)  # `==` would compare a view byte by byte
 
 
-def _refusal(reason: str) -> RemoteProtocolError:
-    return RemoteProtocolError(f"{reason}: drop what was received")
+def _invalid(reason: str) -> RemoteProtocolError:
+    return RemoteProtocolError(f"invalid packet: {reason}")
 
 
 # -- Addresses ------------------------------------------------------------------------------------
 
 
-_KNOWN: Final = 1 << 9  # addresses: the same few come again and again, and others fill no memory
+_CACHED_ADDRESSES: Final = 1 << 9  # the same few addresses recur; the bound keeps a peer from filling memory
 
 
-@lru_cache(maxsize=_KNOWN)
+@lru_cache(maxsize=_CACHED_ADDRESSES)
 def _address(number: object) -> Address:
     if type(number) is not int or not 0 <= number < 1 << 64:
-        raise ValueError("expected the number of an address")
+        raise ValueError("an address must be an unsigned 64-bit integer")
     try:
         address = Address.of_bytes(number.to_bytes(8, "big"))
     except InputError as error:
         raise ValueError(str(error)) from None
     if not address.names_something:
-        raise ValueError(f"expected the address of a site, a process or a group; {address} came")
+        raise ValueError(f"{address} is not the address of a site, a process or a group")
     return address
 
 
@@ -123,11 +139,11 @@ _EMPTY: Final = SymbolTable()
 
 def _table(fields: object, depth: int = 1) -> SymbolTable:
     if type(fields) is not list:
-        raise ValueError("expected the fields of a symbol table")
+        raise ValueError("a symbol table must be a list of fields")
     if not fields:
         return _EMPTY
-    if depth > DEPTH_MAX:  # looked for on the way down: a packet may have thousands
-        raise ValueError(f"expected symbol tables at most {DEPTH_MAX} deep in each other")
+    if depth > DEPTH_MAX:  # checked before recursing: a packet may have thousands of levels
+        raise ValueError(f"symbol tables are nested more than {DEPTH_MAX} deep")
     match fields:
         case [["data", code, data]] if code == BYTES_CODE and type(data) is bytes:
             return SymbolTable.of_bytes(data)
@@ -146,11 +162,11 @@ def _fields(fields: list[Any], depth: int) -> tuple[Field, ...]:
 def _field(depth: int, name: Any, code: Any, value: Any) -> Field:
     kind = FieldType(code)
     if _is_system(name):
-        raise ValueError(f"expected no system field, but {name!r} came")
+        raise ValueError(f"{name!r} is a system field, which cannot be sent")
     if not kind.is_list:
         return Field(name, kind, _item(kind, value, depth))
     if not isinstance(value, list):
-        raise ValueError(f"expected a list in {name!r}")
+        raise ValueError(f"field {name!r} must be a list")
     return Field(name, kind, tuple([_item(kind.item, item, depth) for item in value]))
 
 
@@ -168,7 +184,7 @@ def _item(kind: FieldType, value: Any, depth: int) -> Any:
 
 
 def _read(python: type, value: Any) -> Any:
-    """The value that this stands for."""
+    """The decoder's hook for the types that msgspec does not know."""
     return _address(value) if python is Address else _table(value)
 
 

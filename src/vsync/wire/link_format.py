@@ -1,4 +1,4 @@
-"""The format of the datagrams between sites, and a strict reader.
+"""The format of the datagrams between sites, and a strict decoder.
 
 A datagram is a header of 40 bytes and up to 4096 bytes of a message; numbers are unsigned, with
 the most significant byte first.
@@ -14,12 +14,12 @@ the most significant byte first.
     36      4      CRC-32 of all other bytes, before and after it
     40             a part of a message
 
-Every datagram carries an acknowledgement. Every fragment but the last has 4096 bytes, so a message can be cut in only
-one way. A pure acknowledgement has no message bytes. Source and destination are different sites. The reader rejects
+Every datagram carries an acknowledgement. Every fragment but the last has 4096 bytes, so a message can be split in only
+one way. A pure acknowledgement has no message bytes. Source and destination are different sites. The decoder rejects
 everything else: each packet has one encoding, and each encoding stands for one packet.
 
-Version 2 is the same with fragments of 64,000 bytes, for links over streams. A datagram has it exactly if its length is
-more than 4096.
+Version 2 is the same with fragments of 64,000 bytes, for links over streams. A datagram has version 2 if and only if
+its length is more than 4096.
 
 The fragment numbers of a link never wrap around: 64 bits last longer than any incarnation.
 
@@ -113,22 +113,24 @@ def datagram(source: Address, to: Address, number: int, fragment: Fragment | Non
 def decode(data: bytes) -> LinkPacket:
     """Decode a datagram.
 
-    Errors: ``RemoteProtocolError`` unless ``data`` is exactly what ``encode`` gives for some packet. No allocation is
-    larger than ``data``.
+    No allocation is larger than ``data``.
+
+    Raises:
+        RemoteProtocolError: If ``data`` is not exactly what ``encode`` returns for some packet.
     """
     size = len(data) - HEADER_BYTES
     is_wide = size > FRAGMENT_BYTES_MAX and data[0] == WIDE_VERSION
     most = WIDE_BYTES_MAX if is_wide else FRAGMENT_BYTES_MAX
     if size < 0 or size > most:
-        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {HEADER_BYTES + most} bytes; {len(data)} came")
-    version, kind, length, ends, number, acknowledgement, came = _READ(data)
+        raise RemoteProtocolError(f"a datagram has {HEADER_BYTES} to {HEADER_BYTES + most} bytes, not {len(data)}")
+    version, kind, length, ends, number, acknowledgement, crc = _READ(data)
     if version != VERSION and not is_wide:
-        raise RemoteProtocolError(f"the version of a datagram is {VERSION}; {version} came")
+        raise RemoteProtocolError(f"the datagram has version {version}, not {VERSION}")
     if length != size:
-        raise RemoteProtocolError(f"{length} bytes should follow the header; {size} came")
+        raise RemoteProtocolError(f"{length} bytes should follow the header, not {size}")
     part, crc32 = (memoryview(data)[HEADER_BYTES:], _wide_crc32()) if is_wide else (data[HEADER_BYTES:], zlib.crc32)
-    if came != (expected := crc32(part, crc32(data[:_CRC_AT]))):
-        raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}; {came:#010x} came")
+    if crc != (expected := crc32(part, crc32(data[:_CRC_AT]))):
+        raise RemoteProtocolError(f"the CRC of this datagram is {expected:#010x}, but its header says {crc:#010x}")
     source, to = _ends(ends)
     if kind == LAST_FRAGMENT or (kind == FRAGMENT and size == most):
         fragment = Fragment(part=part, last=kind == LAST_FRAGMENT)
@@ -137,7 +139,7 @@ def decode(data: bytes) -> LinkPacket:
     else:
         raise RemoteProtocolError(f"no datagram has type {kind} and {size} bytes of a message")
     if (number == 0) != (fragment is None):
-        raise RemoteProtocolError(f"a fragment has a number from 1, an acknowledgement 0; {number} came")
+        raise RemoteProtocolError(f"wrong number {number}: fragments count from 1, and an acknowledgement has 0")
     return LinkPacket(source=source, to=to, number=number, fragment=fragment, acknowledgement=acknowledgement)
 
 
@@ -151,11 +153,11 @@ def _wide_crc32() -> Callable[..., int]:
     return zlib_ng.crc32
 
 
-@lru_cache(maxsize=1 << 9)  # the same few come again and again
+@lru_cache(maxsize=1 << 9)  # the same few pairs recur
 def _ends(both: bytes) -> tuple[Address, Address]:
     source, to = _site(both[:8]), _site(both[8:])
     if source.site == to.site:
-        raise RemoteProtocolError(f"a datagram goes from one site to another; this one from {source} to {to}")
+        raise RemoteProtocolError(f"the datagram goes from {source} to {to}, not from one site to another")
     return source, to
 
 
@@ -163,9 +165,9 @@ def _site(data: bytes) -> Address:
     try:
         address = Address.of_bytes(data)
     except InputError as error:
-        raise RemoteProtocolError(f"a datagram names two sites; instead: {error}") from error
+        raise RemoteProtocolError(f"the datagram does not name two sites: {error}") from error
     if address.kind is not Kind.SITE or address.incarnation == 0:
-        raise RemoteProtocolError(f"the ends of a link are sites, of incarnation 1 or more; {address} came")
+        raise RemoteProtocolError(f"the ends of a link are sites of incarnation 1 or more, not {address}")
     return address
 
 

@@ -1,14 +1,13 @@
-"""Large packets in parts, and no content twice.
+"""Large packets: splitting them into parts, and omitting contents that the receiver already has.
 
-A packet may contain every message that its sender holds, or all groups. Two things keep it from holding up a link:
+A packet may contain every message that its sender holds, or all groups. Two things keep it from blocking a link:
 
-- a message that the receiver has had before goes without its content, which the receiver puts in again. If the receiver
-  has forgotten the message, then nobody needs the content;
-- a large encoding is sent in parts, each of which a link takes when it has room.
+- A message that the receiver has had before is sent without its content, which the receiver restores from its own copy.
+  If the receiver has already forgotten the message, the content is no longer needed.
+- A large encoding is sent in parts, each of which the link takes when it has room.
 
-Both need links that keep the order. The protocols above do not notice.
+Both need FIFO links. They are invisible to the protocols and the specification.
 
-There, a packet is a set of messages, and a message has no content.
 Paper: Birman and Joseph 1987, section 4 (fragments).
 """
 
@@ -44,7 +43,7 @@ OMITTED: Final = Omitted()
 
 
 def held_in(packet: Any) -> tuple[Message, ...]:
-    """The messages that a packet passes on: those in it that may have been sent before."""
+    """The messages that a packet forwards, and that the receiver may therefore already have."""
     return packet.carried if type(packet) is Data else messages_in(packet)
 
 
@@ -81,7 +80,7 @@ def _holding(packet: Packet, held: tuple[Message, ...]) -> Packet:
 
 
 def in_parts(data: bytes) -> list[bytes]:
-    """What to send, one after the other, for a packet with this encoding: the encoding itself if it is small."""
+    """Split an encoded packet into encoded parts, or return it as the only item if it is small."""
     if len(data) <= PART_BYTES:
         return [data]
     starts = range(0, len(data), PART_BYTES)
@@ -89,25 +88,26 @@ def in_parts(data: bytes) -> list[bytes]:
 
 
 class Parts:
-    """The parts of a packet that have come from one site."""
+    """The parts of a packet that have arrived from one site."""
 
     def __init__(self) -> None:
-        self.came: list[bytes] = []
+        self.received: list[bytes] = []
         self.bytes = 0
 
     def joined(self, part: Part) -> Payload | None:
-        """The packet, if this is its last part.
+        """Add a part, and return the packet if it is complete.
 
-        Errors: ``RemoteProtocolError`` for what no correct site sends; what has come is then dropped.
+        Raises:
+            RemoteProtocolError: If the parts do not form a valid packet. They are dropped.
         """
-        self.came.append(part.data)
+        self.received.append(part.data)
         self.bytes += len(part.data)
         if not part.last and self.bytes <= PACKET_BYTES_MAX:
             return None
-        data = b"".join(self.came)
-        self.came, self.bytes = [], 0
+        data = b"".join(self.received)
+        self.received, self.bytes = [], 0
         packet = decode(data, PACKET_BYTES_MAX)
         if isinstance(packet, Part | Bundle | Vouch):
             kind = type(packet).__name__.lower()
-            raise RemoteProtocolError(f"expected the parts of a packet, but a part of a {kind} came: drop it")
+            raise RemoteProtocolError(f"invalid packet: a {kind} cannot be sent in parts")
         return packet

@@ -1,4 +1,4 @@
-"""What must hold of a packet, whatever the state of its receiver, and types do not say.
+"""Constraints on packets that their types cannot express, and that do not depend on the receiver's state.
 
 Spec: the types of the packets, in the modules that send them.
 """
@@ -34,27 +34,27 @@ from vsync.messages import (
 )
 from vsync.types import Address, Group, Kind, SiteView
 
-SUCCESSIVE = "views, at least one, numbered one after the other"
-SITES = "sites, at least one, each once"
-AT_SITES = "members at the sites of the view, each once"
-WHO = "a site that fails or joins, no group that starts or stops"
-CONTENT = "what sites multicast, no text"
-PREDECESSORS = "predecessors of a message, each once"
-SENDER = "the sender of a message, no group"
-GATHERED = "at least two multicasts that travel together, each with its payload"
-GROUP = "a group: its address, and members, at least one, each once"
-NEWCOMERS = "newcomers that are members of their groups"
+SUCCESSIVE = "the views must be consecutive, and at least one"
+SITES = "a view must have at least one site, and only distinct sites"
+AT_SITES = "the members of a view must be distinct, and at its sites"
+WHO = "only a site can fail or join, and a group cannot start or stop"
+CONTENT = "the content of a message cannot be plain text"
+PREDECESSORS = "the predecessors of a message must be distinct"
+SENDER = "the sender of a message cannot be a group"
+BATCH = "a batch must have at least two multicasts, each with a payload"
+GROUP = "a group must have a group address, and one or more distinct members"
+NEWCOMERS = "newcomers must be members of their groups"
 
-_GROUP: Final = Kind.GROUP  # an enumeration is slow to ask
+_GROUP: Final = Kind.GROUP  # looking up the member of an enum is slow
 
 
 def broken_rule(packet: Any) -> str | None:
-    """The first rule that a packet breaks, in words that follow "expected"; None if it keeps all."""
+    """Return the first constraint that a packet violates, as a sentence, or None if it is valid."""
     rules = _RULES.get(type(packet))
     return rules(packet) if rules else None
 
 
-def _of_views(packet: ViewsMessage) -> str | None:
+def _check_views(packet: ViewsMessage) -> str | None:
     views = packet.views
     if not views or any(after.id != before.id + 1 for before, after in itertools.pairwise(views)):
         return SUCCESSIVE
@@ -65,10 +65,10 @@ def _of_views(packet: ViewsMessage) -> str | None:
             views = (*views, proposal.view)
         case Report(wanted=wanted) if not all(map(_may_change, wanted)):
             return WHO
-    return next(filter(None, map(_of_view, views)), None)
+    return next(filter(None, map(_check_view, views)), None)
 
 
-def _of_view(view: SiteView) -> str | None:
+def _check_view(view: SiteView) -> str | None:
     if not view.sites or not _distinct(view.sites) or any(site.kind is not Kind.SITE for site in view.sites):
         return SITES
     if not _distinct(view.members) or not {member.at for member in view.members} <= set(view.sites):
@@ -81,14 +81,14 @@ def _may_change(change: Change) -> bool:
     return change.who.kind is Kind.SITE if of_site else change.who.kind is not Kind.GROUP
 
 
-def _of_messages(packet: Data | Flush | Close | Handover) -> str | None:
+def _check_messages(packet: Data | Flush | Close | Handover) -> str | None:
     for message in messages_in(packet):
-        if rule := _of_message(message):
+        if rule := _check_message(message):
             return rule
     return None
 
 
-def _of_message(message: Message) -> str | None:
+def _check_message(message: Message) -> str | None:
     after, content = message.stamp.after, message.payload
     if len(after) > 1 and len({x.id for x in after}) < len(after):
         return PREDECESSORS
@@ -99,13 +99,13 @@ def _of_message(message: Message) -> str | None:
             return SENDER
     if type(content) is ProcessMessage:
         return SENDER if content.id.sender.kind is _GROUP else None
-    if _of_senders(senders_in(content)):
+    if _check_senders(senders_in(content)):
         return SENDER
     match content:
         case str():
             return CONTENT
         case MessageBatch(ids=ids, payloads=payloads) if not 1 < len(ids) == len(payloads):
-            return GATHERED
+            return BATCH
         case DirectoryShown(groups=groups) if not all(map(_is_group, groups)):
             return GROUP
         case DirectoryShown(groups=groups, unwelcomed=unwelcomed):
@@ -115,11 +115,11 @@ def _of_message(message: Message) -> str | None:
             return None
 
 
-def _of_number(said: NumberProposed | NumberGiven | NumberNoted | Released) -> str | None:
-    return SENDER if said.id.sender.kind is _GROUP else None
+def _check_number(packet: NumberProposed | NumberGiven | NumberNoted | Released) -> str | None:
+    return SENDER if packet.id.sender.kind is _GROUP else None
 
 
-def _of_senders(senders: Iterable[Address]) -> str | None:
+def _check_senders(senders: Iterable[Address]) -> str | None:
     for sender in senders:
         if sender.kind is _GROUP:
             return SENDER
@@ -137,8 +137,8 @@ def _distinct(items: Iterable[Address]) -> bool:
 
 
 _RULES: Final[dict[type, Callable[[Any], str | None]]] = {
-    **dict.fromkeys(get_args(ViewsMessage), _of_views),
-    **dict.fromkeys(WITH_MESSAGES, _of_messages),
-    **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), _of_number),
-    Stability: lambda said: _of_senders([id.sender for id in said.stable]),
+    **dict.fromkeys(get_args(ViewsMessage), _check_views),
+    **dict.fromkeys(WITH_MESSAGES, _check_messages),
+    **dict.fromkeys((NumberProposed, NumberGiven, NumberNoted, Released), _check_number),
+    Stability: lambda packet: _check_senders([id.sender for id in packet.stable]),
 }

@@ -1,7 +1,4 @@
-"""How many bytes a process may hand in at once, and how many a message has.
-
-There, a message has no content.
-"""
+"""The size limit of a request, and estimates of the size of a message."""
 
 from __future__ import annotations
 
@@ -14,24 +11,24 @@ from vsync.symbol_table import SymbolTable, weight_of_all
 from vsync.wire.codec import BYTES_MAX, PACKET_BYTES_MAX, encode
 
 CALL_BYTES_MAX: Final = 1 << 20
-"""How many bytes a process may hand in with one call, unless its site is made with another number."""
+"""The default limit on the encoded size of one request."""
 
 CALL_BYTES_LIMIT: Final = BYTES_MAX // 2
-"""The greatest such number: what is sent has room for the rest of the packet."""
+"""The highest such limit that a site accepts. It leaves room for the rest of the packet."""
 
 
 def check_size(request: Request, bytes_max: int) -> None:
-    """Raise ``LocalProtocolError`` if a call hands in more than ``bytes_max`` bytes, encoded.
+    """Raise ``LocalProtocolError`` if the content of a request encodes to more than ``bytes_max`` bytes.
 
-    Ask before anything else happens, so that a refused call changes nothing.
+    Call this first, so that a rejected request changes nothing.
     """
-    size = len(encode(_handed_in(request))) - 1  # without the version
+    size = len(encode(_content_of(request))) - 1  # without the version
     if size > bytes_max:
-        raise LocalProtocolError(f"expected at most {bytes_max} bytes in one call; {size} came: send them in parts")
+        raise LocalProtocolError(f"the request has {size} bytes, but the limit is {bytes_max}: send them in parts")
 
 
-def _handed_in(request: Request) -> Any:
-    """What others get of a request: the table of a multicast, the change of a group, or names and credentials."""
+def _content_of(request: Request) -> Any:
+    """The part of a request that is sent: the table of a multicast, the change of a group, or names and credentials."""
     match request:
         case Multicasting(payload=content) | Changing(change=content):
             return content
@@ -44,7 +41,7 @@ def _handed_in(request: Request) -> Any:
 
 
 def weight(content: Content | SymbolTable) -> int:
-    """About how many bytes a content has: for a multicast of a process, those of its texts and other values."""
+    """The approximate encoded size of a content. For the multicast of a process, only its payload counts."""
     if type(content) is ProcessMessage:
         return content.payload.weight
     if type(content) is MessageBatch:

@@ -45,7 +45,7 @@ def test_the_heartbeats_of_a_site_do_not_grow_with_the_view() -> None:
     assert 20 <= idle_datagrams(3) < idle_datagrams(9) < idle_datagrams(40) < 33
 
 
-def test_heartbeats_are_gathered_over_long_distances_too() -> None:
+def test_heartbeats_are_relayed_at_high_latency_too() -> None:
     """An answer takes three periods."""
     sites = running()
     sites.latency_ms = 150
@@ -56,7 +56,7 @@ def test_heartbeats_are_gathered_over_long_distances_too() -> None:
 
 
 @pytest.mark.parametrize(("number", "waits"), [(3, False), (10, False), (3, True), (24, True)])
-def test_a_deaf_oldest_site_goes(number: int, waits: bool) -> None:
+def test_an_oldest_site_that_receives_nothing_is_excluded(number: int, waits: bool) -> None:
     """The second site has to take over, though it has nothing for the oldest; at once, if the third one waits."""
     sites = running(number)
     sites.run(1500)
@@ -68,7 +68,7 @@ def test_a_deaf_oldest_site_goes(number: int, waits: bool) -> None:
     assert sites.site(SITES[1]).views.current.sites == tuple(sites.linked)[1:]
 
 
-def test_a_cut_between_two_idle_sites_is_found_in_the_end() -> None:
+def test_a_partition_between_two_idle_sites_is_eventually_detected() -> None:
     """Each site probes the others in turn."""
     sites = running()
     sites.cut.add((SITES[3], SITES[6]))
@@ -77,7 +77,7 @@ def test_a_cut_between_two_idle_sites_is_found_in_the_end() -> None:
 
 
 def test_a_busy_link_needs_no_heartbeats(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nor is a fragment sent again that is just under way."""
+    """Nor is a fragment sent again that is just in flight."""
     sites, needless = running(2), []
     for name in ("greet", "remind"):
         monkeypatch.setattr(LinkMachine, name, lambda self, _: needless.append(self.who) or [])
@@ -91,7 +91,7 @@ def test_a_busy_link_needs_no_heartbeats(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.parametrize("crashed", [[0], [5], [0, 1], [0, 9], [3, 4, 5]])
-def test_who_crashes_is_excluded_and_nobody_else(crashed: list[int]) -> None:
+def test_only_the_crashed_site_is_excluded(crashed: list[int]) -> None:
     """That holds for the oldest site, too, and when the view becomes a small one."""
     sites = running()
     for number in crashed:
@@ -101,8 +101,8 @@ def test_who_crashes_is_excluded_and_nobody_else(crashed: list[int]) -> None:
 
 
 @pytest.mark.parametrize("crashed", [[], [0], [7]])
-def test_all_who_work_go_on_after_an_outage(crashed: list[int]) -> None:
-    """The whole network is away for three seconds."""
+def test_all_running_sites_continue_after_an_outage(crashed: list[int]) -> None:
+    """The whole network is down for three seconds."""
     sites = running()
     sites.cut.update(itertools.permutations(SITES, 2))
     sites.run(3000)
@@ -114,8 +114,8 @@ def test_all_who_work_go_on_after_an_outage(crashed: list[int]) -> None:
 
 
 @pytest.mark.parametrize("cut", [[(3, 6)], [(6, 3)], [(3, 6), (6, 3)]])
-def test_a_cut_between_two_is_found_when_one_waits_for_the_other(cut: list[tuple[int, int]]) -> None:
-    """The oldest vouches for both. The younger of the two goes."""
+def test_a_partition_between_two_sites_is_detected_when_one_sends(cut: list[tuple[int, int]]) -> None:
+    """The oldest vouches for both. The younger of the two is excluded."""
     sites = running()
     sites.cut.update((SITES[one], SITES[other]) for one, other in cut)
     sites.ask(SITES[3], lambda site: site.start(SITES[3].process(1)))
@@ -125,7 +125,7 @@ def test_a_cut_between_two_is_found_when_one_waits_for_the_other(cut: list[tuple
 
 
 class Silences(RuleBasedStateMachine):
-    """Four sites whose time-outs never end, so that the view stays: how long does each not hear of another?"""
+    """Four sites whose timeouts never end, so that the view stays: how long does each not hear of another?"""
 
     one = st.sampled_from(SITES[:4])
 
@@ -157,7 +157,7 @@ class Silences(RuleBasedStateMachine):
 
 
 def test_silences_are_bounded_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who runs is heard of, whatever befalls the oldest; who has crashed is not."""
+    """A running site is heard of, whatever happens to the oldest; a crashed one is not."""
     monkeypatch.setattr(heartbeats, "FEW", 2)
     run_state_machine_as_test(Silences, settings=settings(max_examples=40, stateful_step_count=15))
 

@@ -1,76 +1,32 @@
-"""A new coordinator takes over: rare cases, played as fixed lists of moves.
-
-Three sites, and a fourth that would join.  The coordinator's proposal is accepted by the second site; the
-coordinator commits it, installs it, and crashes before its Commit has left.  The second site takes over, and
-must complete the proposal that it finds: the view was decided.
+"""A new coordinator completes a proposal that may have been committed.
 
 Spec: SiteViews!TakeOver, SiteViews!Proposals; planted bug MCSiteViews_ForgetsProposal.
 """
 
 from __future__ import annotations
 
-from typing import Any
-
 import pytest
 
+from support.takeover import THREE, TWO, check_takeover, played, second_views
 from vsync.engines.protocol import check_protocol_with_tlc
 from vsync.protocols.site_views import SiteViewsMachine
-from vsync.sim import moves
-from vsync.sim.moves import Move
 from vsync.sim.world import World
-from vsync.types import Address, SiteView
-
-ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
+from vsync.types import SiteView
 
 
-def schedule(accepts: Address, other: Address) -> list[Move]:
-    """The moves in which this site accepts the coordinator's proposal, and the other one does not get it."""
-    return [
-        moves.Found(sites=(ONE, TWO, THREE)),
-        moves.StartSite(site=FOUR, contacts=(ONE,)),
-        moves.Arrive(source=FOUR, destination=ONE),
-        moves.Arrive(source=ONE, destination=accepts),
-        moves.Arrive(source=accepts, destination=ONE),
-        moves.CrashSite(site=ONE, lost=((accepts, 2), (other, 3), (FOUR, 1))),
-        moves.Suspect(site=TWO, suspected=ONE),
-        moves.Arrive(source=TWO, destination=THREE),
-        moves.Arrive(source=THREE, destination=TWO),
-        moves.Arrive(source=TWO, destination=THREE),
-        moves.Arrive(source=THREE, destination=TWO),
-    ]
-
-
-def played(accepts: Address = TWO, other: Address = THREE) -> list[dict[str, Any]]:
-    """The trace of these moves."""
-    lines: list[dict[str, Any]] = []
-    world = World(on_line=lines.append)
-    for move in schedule(accepts, other):
-        world.make(move)
-    return lines
-
-
-def second_views(lines: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """View 2 as each site has installed it."""
-    installed = [line["variables"]["known"] for line in lines if line.get("action") == "SiteViews!Install"]
-    return [view for view in installed if view["id"] == 2]
-
-
-def test_a_take_over_completes_the_proposal_that_it_finds() -> None:
+def test_a_takeover_completes_its_own_accepted_proposal() -> None:
     """The new coordinator completes the proposal that it has accepted, because the old one may have installed it."""
-    views = second_views(played())
-    assert len(views) == 2
-    assert views[0] == views[1]
-    assert views[0]["sites"] == ["1.1", "2.1", "3.1", "4.1"]
+    check_takeover(accepts=TWO, other=THREE)
 
 
 def test_a_take_over_completes_the_proposal_that_it_is_told_of() -> None:
     """The new coordinator also completes a proposal that it only hears of from another site."""
-    views = second_views(played(accepts=THREE, other=TWO))
-    assert len(views) == 2
-    assert views[0] == views[1]
+    check_takeover(accepts=THREE, other=TWO)
 
 
-def test_a_take_over_that_forgets_the_proposal_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.java
+@pytest.mark.slow
+def test_a_takeover_that_forgets_the_proposal_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     """If the new coordinator proposes its own view instead, AgreementInv is broken, and TLC names the line."""
     to_propose = SiteViewsMachine.to_propose
 

@@ -1,4 +1,4 @@
-"""States as they travel: in pieces that fit into packets, so that a joiner gets the same blocks, whatever their sizes.
+"""Snapshots are split into pieces that fit into packets, and a joiner gets the same blocks, whatever their sizes.
 
 Spec: StateTransfer!Cut, StateTransfer!Assembled.
 """
@@ -32,7 +32,7 @@ FIRST, SECOND = View(id=1, members=(OLD,)), View(id=2, members=(OLD, NEW))
     bulk=st.integers(0, 60),
 )
 def test_the_pieces_of_a_state_make_the_same_blocks(blocks: Blocks, piece: int, bulk_piece: int, bulk: int) -> None:
-    """Cut into pieces and put together again, a state has the same blocks, and no piece is too large."""
+    """Split into pieces and reassembled, a state has the same blocks, and no piece is too large."""
     limits = Limits(piece_bytes_max=piece, bulk_piece_bytes_max=bulk_piece, bulk_bytes_min=bulk)
     state = Snapshot(blocks, limits)
     pieces = [state.piece(number) for number in range(1, state.total + 1)]
@@ -71,7 +71,7 @@ def transferred(blocks: Blocks, limits: Limits) -> tuple[Blocks, list[StateBlock
                 work += ((to, each) for block in sent for each in machines[to].bulk_received(decode(encode(block))))
             case GiveState(blocks=given_blocks):
                 return given_blocks, carried
-    raise AssertionError("the joiner waits for its state, and nothing is under way")
+    raise AssertionError("the joiner waits for its state, and nothing is in flight")
 
 
 @pytest.mark.parametrize(
@@ -90,12 +90,12 @@ def test_a_state_of_any_size_arrives(size: int) -> None:
 
 
 def test_small_and_large_blocks_arrive_alike() -> None:
-    """A joiner gets the blocks as the application has cut them."""
+    """A joiner gets the blocks as the application has split them."""
     blocks = (b"", b"small", bytes(3 * PIECE_BYTES_MAX + 7), b"", b"small again")
     assert transferred(blocks, Limits())[0] == blocks
 
 
-def test_a_state_that_is_too_large_is_told() -> None:
+def test_a_state_that_is_too_large_is_rejected() -> None:
     """The largest state is a limit; a larger one is refused, and changes nothing: a shorter one may follow."""
     limits = Limits(state_bytes_max=100)
     for size in (99, 100):

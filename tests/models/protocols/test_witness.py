@@ -1,4 +1,4 @@
-"""Sites with a memory: however many crash, there is one sequence of views, and whoever is left goes on.
+"""Witnesses: however many sites crash, there is one sequence of views, and the remaining sites make progress.
 
 Spec: SiteViews (Summon, Testify), MCSiteViews_Memory (GoesOnInv).
 """
@@ -9,7 +9,7 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule, run_state_machine_as_test
 
-from models.protocols import test_site_views
+from support.site_views_search import SiteViewsSearch
 from support.strategies import one_of, some_of
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Commitment, Interrogation, Proposal, Refusal, ViewProposal
@@ -20,8 +20,8 @@ ONE, TWO, THREE, FOUR = map(Address.of_site, range(1, 5))
 FIRST = SiteView(id=1, sites=(ONE, TWO, THREE))
 
 
-class WitnessSearch(test_site_views.SiteViewsSearch):
-    """Each site that crashes leaves a witness. What that is asked comes late, twice or never."""
+class WitnessSearch(SiteViewsSearch):
+    """Each site that crashes leaves a witness. Requests to it arrive late, twice or never."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -79,8 +79,8 @@ def test_witnesses() -> None:
     run_state_machine_as_test(WitnessSearch)
 
 
-def test_a_witness_keeps_its_word() -> None:
-    """It tells what it has accepted, refuses earlier ballots, and shows later views."""
+def test_a_witness_remembers_its_votes() -> None:
+    """It reports what it has accepted, refuses earlier ballots, and shows later views."""
     second = SiteView(id=2, sites=(ONE, THREE))
     proposed = ViewProposal(views=(FIRST,), proposal=Proposal(ballot=1, view=second, free=True))
     witness = WitnessMachine(THREE, Votes(), recording=False)

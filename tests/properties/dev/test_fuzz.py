@@ -11,7 +11,7 @@ import pytest
 from vsync.cli import main
 from vsync.dev.fuzz import fuzzer as fuzz
 from vsync.dev.fuzz.fuzzer import DECODERS, Decoder
-from vsync.dev.fuzz.mutations import WAYS
+from vsync.dev.fuzz.mutations import MUTATIONS
 from vsync.dev.fuzz.planted import BUGS, HANGS, Bug
 from vsync.errors import RemoteProtocolError
 
@@ -26,16 +26,16 @@ def told(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, dict[str
     return code, result
 
 
-def test_the_decoders_stand_what_comes() -> None:
+def test_the_fuzzer_finds_nothing_in_the_decoders() -> None:
     """Nothing crashes, hangs, allocates without bound, or is accepted though malformed; and both verdicts occur."""
     report = fuzz.fuzz(6000, seed=2)
     assert report.findings == []
     assert report.one_sided == []
     assert report.inputs == 6000
-    assert {how for _, how, _ in report.verdicts} == {way.__name__.replace("_", " ") for way in WAYS}
+    assert {how for _, how, _ in report.verdicts} == {way.__name__.replace("_", " ") for way in MUTATIONS}
 
 
-def test_what_is_valid_is_accepted() -> None:
+def test_valid_input_is_accepted() -> None:
     """An encoding that is left as it is, is accepted: the decoders do not refuse everything."""
     report = fuzz.fuzz(3000, seed=3)
     for decoder in DECODERS:
@@ -79,8 +79,8 @@ def greeting(data: bytes) -> str:
     return "hello"
 
 
-def test_a_decoder_is_added_by_a_line() -> None:
-    """Whatever decodes what comes from outside is fuzzed as these are."""
+def test_any_decoder_can_be_fuzzed() -> None:
+    """The fuzzer takes any decoder with its encoder and samples."""
     more = Decoder(name="greetings", decode=greeting, encode=str.encode, sample=lambda chance: b"hello")
     report = fuzz.fuzz(3000, seed=1, decoders=(*DECODERS, more))
     assert report.findings == []
@@ -94,7 +94,7 @@ def picky(data: bytes) -> str:
 
 
 def test_a_decoder_that_refuses_everything_is_not_said_to_hold() -> None:
-    """Of a decoder that gives one verdict only nothing is known."""
+    """A run in which a decoder always gives the same verdict is inconclusive."""
     deaf = Decoder(name="deaf", decode=picky, encode=str.encode, sample=lambda chance: chance.randbytes(3))
     assert fuzz.fuzz(200, seed=1, decoders=(deaf,)).one_sided == ["deaf"]
 
@@ -131,7 +131,7 @@ def test_the_command_ends_with_1_if_something_is_found(capsys: pytest.CaptureFix
     first = result["findings"]["shown"][0]
     assert first["symptom"] == "accepts"
     with BUGS["any_version"].applied():
-        verdict = fuzz.judge(DECODERS[0], bytes.fromhex(first["input"]))
+        verdict = fuzz.check_input(DECODERS[0], bytes.fromhex(first["input"]))
     assert verdict.symptom == "accepts"
     code, result = told(capsys, "--inputs", "1", "--first", str(first["number"]), "--planted", "any_version")
     assert result["findings"]["shown"] == [first]
@@ -146,12 +146,12 @@ def test_the_command_ends_with_2_if_nothing_is_known(capsys: pytest.CaptureFixtu
 
 @pytest.mark.parametrize("words", [["--inputs", "0"], ["--seed", "-1"], ["--inputs", "many"], ["--planted", "none"]])
 def test_a_wrong_command_line_ends_with_2(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    """What cannot be done is refused in words."""
+    """Invalid arguments are rejected with a message."""
     assert main(["dev", "fuzz", *words]) == 2
     assert "vsync: argument" in capsys.readouterr().err
 
 
-def test_people_are_told_what_was_found(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_text_output_lists_the_findings(capsys: pytest.CaptureFixture[str]) -> None:
     """Without --json there is a table, each finding, and the verdict in the last line."""
     assert main(["dev", "fuzz", "--inputs", "2000", "--seed", "1", "--planted", "any_version"]) == 1
     out = capsys.readouterr().out

@@ -1,4 +1,4 @@
-"""`vsync prove` proves what it says, says no to planted mistakes, and is about the specification's own actions."""
+"""`vsync prove` proves what it says, refutes planted bugs, and is about the specification's own actions."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
 from vsync.locate import spec_file
-from vsync.prove.induction import Kind, Verdict, judge, questions, refute, unneeded, vacuity
+from vsync.prove.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
 from vsync.prove.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
 from vsync.prove.proofs import PROOFS
 from vsync.prove.tla import module_name, write
@@ -57,7 +57,7 @@ TOY = Proof(
 
 def test_a_proof_holds_only_if_every_pair_does() -> None:
     """Initiation, each pair of action and invariant, the guarantee, and that each action can be taken."""
-    report = judge(TOY)
+    report = check_proof(TOY)
     assert report.verdict is Verdict.HOLDS
     assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1]
 
@@ -78,7 +78,7 @@ def test_a_mistake_is_shown_by_the_smallest_state() -> None:
 
 def test_a_proof_with_a_mistake_is_refuted() -> None:
     """The verdict on the whole is that of its worst answer."""
-    assert judge(TOY.with_bug("ForgetsToCount")).verdict is Verdict.REFUTED
+    assert check_proof(TOY.with_bug("ForgetsToCount")).verdict is Verdict.REFUTED
 
 
 def test_an_invariant_that_the_proof_does_without_is_reported() -> None:
@@ -90,7 +90,7 @@ def test_total_order_needs_the_invariants_that_carry_it() -> None:
     """Without the one that says what is still to come lies behind what was delivered, there is a counterexample."""
     proof = PROOFS["total_order"].without("ProposedBehind")
     kept = [q for q in questions(proof) if q.name == "consecution Order NoGap"]
-    refuted = judge(
+    refuted = check_proof(
         attrs.evolve(
             proof,
             actions=[a for a in proof.actions if a.operator == "Order"],
@@ -106,24 +106,24 @@ def test_total_order_needs_the_invariants_that_carry_it() -> None:
 def test_an_action_that_can_never_be_taken_is_no_proof() -> None:
     """Whatever is kept by an action that no state allows says nothing."""
     never = action("Toy!Mark", "never", t=THING)(lambda s, t: Step(guards=[z3.BoolVal(False)], changes=[]))
-    report = judge(attrs.evolve(TOY, actions=(never,)))
+    report = check_proof(attrs.evolve(TOY, actions=(never,)))
     assert report.verdict is Verdict.REFUTED
 
 
 def test_a_lemma_has_to_follow_from_the_invariants() -> None:
     """And so has what is said to follow from the guards of an action: else it could be used to prove anything."""
     wrong = Invariant("AllMarked", "all is marked", lambda s: forall(THING)(lambda t: s.marked(t)))
-    assert judge(attrs.evolve(TOY, lemmas=(wrong,))).verdict is Verdict.REFUTED
+    assert check_proof(attrs.evolve(TOY, lemmas=(wrong,))).verdict is Verdict.REFUTED
     hasty = action("Toy!Mark", "t is marked, as all is", t=THING)(
         lambda s, t: Step(guards=[], changes=[put("marked", t)], therefore=[wrong])
     )
-    assert judge(attrs.evolve(TOY, actions=(hasty,))).verdict is Verdict.REFUTED
+    assert check_proof(attrs.evolve(TOY, actions=(hasty,))).verdict is Verdict.REFUTED
 
 
 def test_contradicting_axioms_are_no_proof() -> None:
     """From a contradiction all would follow."""
     contradicting = attrs.evolve(TOY, axioms={"nonsense": z3.BoolVal(False)})
-    assert judge(contradicting).verdict is Verdict.REFUTED
+    assert check_proof(contradicting).verdict is Verdict.REFUTED
 
 
 def test_a_bound_variable_is_never_taken_for_a_parameter() -> None:
@@ -144,13 +144,13 @@ def _constants(formula: z3.ExprRef) -> list[z3.ExprRef]:
 # ----------------------------------------------------------------------------------------------- the four proofs
 
 
-def test_a_quick_proof_goes_through() -> None:
+def test_total_order_is_proved() -> None:
     """It takes some seconds. The test of the command proves `causal_order`, and `vsync prove` has the others."""
-    assert judge(PROOFS["total_order"]).verdict is Verdict.HOLDS
+    assert check_proof(PROOFS["total_order"]).verdict is Verdict.HOLDS
 
 
 @pytest.mark.parametrize("bug", PROOFS["total_order"].planted)
-def test_planted_mistakes_are_refuted(bug: str) -> None:
+def test_planted_bugs_are_refuted(bug: str) -> None:
     """By a state of at least two processes or messages, and the action in which the mistake was planted."""
     proof = PROOFS["total_order"]
     answer = refute(proof, bug)
@@ -177,7 +177,7 @@ def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof
 
 
 @pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
-def test_actions_bear_the_names_of_the_specification(proof: Proof) -> None:
+def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
     """Each action is one of the module that the proof is about, or a case of one (ProposeFirst, ProposeFreely)."""
     text = spec_file(f"{proof.module}.tla").read_text(encoding="utf-8")
     for each in proof.actions:
@@ -223,7 +223,7 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
 
 
 @pytest.mark.usefixtures("toy")
-def test_a_proof_that_fails_is_told_in_words(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None:
     """The verdicts come first, then what is wrong and in which state; counts only with `--all`."""
     assert main(["prove", "toy", "wrong"]) == 1
     told = capsys.readouterr().out
@@ -237,7 +237,7 @@ def test_a_proof_that_fails_is_told_in_words(capsys: pytest.CaptureFixture[str])
     assert "Invariants" in capsys.readouterr().out
 
 
-def test_what_z3_does_not_decide_is_not_judged(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, which questions, as many as fit a screen, and what to type next."""
     toy.setattr("vsync.prove.effort.check", lambda solver: z3.unknown)
     assert main(["prove", "toy"]) == 2
@@ -251,14 +251,14 @@ def test_what_z3_does_not_decide_is_not_judged(toy: pytest.MonkeyPatch, capsys: 
 
 def test_the_clock_bounds_a_question_only_if_asked_to() -> None:
     """The answer tells that it was the clock: with more time it may be another."""
-    report = judge(TOY, timeout_seconds=1e-9)
+    report = check_proof(TOY, timeout_seconds=1e-9)
     assert report.verdict is Verdict.UNKNOWN
     assert all(answer.timed_out for answer in report.answers if answer.verdict is Verdict.UNKNOWN)
 
 
 def test_z3_takes_as_many_steps_each_time() -> None:
-    """So it reaches its bound on every machine, or on none."""
-    counts = [[answer.steps for answer in judge(TOY).answers] for _ in range(2)]
+    """So it reaches its bound on every host, or on none."""
+    counts = [[answer.steps for answer in check_proof(TOY).answers] for _ in range(2)]
     assert counts[0] == counts[1]
     assert all(counts[0])
 

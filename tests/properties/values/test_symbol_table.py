@@ -34,7 +34,7 @@ ORDER = SymbolTable.of({"amount": 3, "buyer": ADA, "items": ["tea", "milk"], "pa
 RECEIVED = stamped(ORDER, {SENDER: EVE, SESSION: 7, PRIMITIVE: "cbcast", TO: (ADA,)})
 
 
-def test_what_is_put_in_is_found() -> None:
+def test_an_added_field_can_be_looked_up() -> None:
     """A field has the name, value and type with which it was added."""
     assert ORDER["amount"] == ORDER.look_up("amount", int) == 3
     assert ORDER.look_up("buyer", Address) == ADA
@@ -57,7 +57,7 @@ def test_a_table_never_changes() -> None:
 
 
 @given(tables, names, st.integers(0, 9))
-def test_put_in_and_taken_out_is_as_before(table: SymbolTable, name: str, value: int) -> None:
+def test_removing_a_field_undoes_adding_it(table: SymbolTable, name: str, value: int) -> None:
     """Adding a field and removing it again gives an equal table."""
     if name in table:
         table = table.without(name)
@@ -65,7 +65,7 @@ def test_put_in_and_taken_out_is_as_before(table: SymbolTable, name: str, value:
 
 
 @given(st.dictionaries(names, st.integers(0, 9), max_size=6), st.randoms(use_true_random=False))
-def test_the_order_of_putting_in_does_not_show(values: dict[str, int], chance: Any) -> None:
+def test_the_order_of_insertion_does_not_matter(values: dict[str, int], chance: Any) -> None:
     """Tables with equal fields are equal, in whatever order they were built."""
     shuffled = list(values.items())
     chance.shuffle(shuffled)
@@ -94,61 +94,61 @@ def test_a_list_without_items_has_a_type() -> None:
     empty = SymbolTable().with_field("names", [], str)
     assert empty.look_up_list("names", str) == ()
     assert empty != SymbolTable().with_field("names", [], bytes)
-    with pytest.raises(LocalProtocolError, match="give items="):
+    with pytest.raises(LocalProtocolError, match="pass items="):
         SymbolTable.of({"names": []})
 
 
 REFUSED: dict[str, tuple[Any, str]] = {
-    "a name that is there": (lambda: ORDER.with_field("paid", True), "there is a field 'paid': use with_replaced"),
-    "a name that is not there": (lambda: ORDER.with_replaced("price", 1), "expected a field 'price', but there are"),
-    "nothing to take out": (lambda: SymbolTable().without("price"), "but there is none at all"),
-    "nothing to look up": (lambda: ORDER["price"], "'amount', 'buyer', 'items', 'paid': ask with `in` first"),
-    "another type": (lambda: ORDER.look_up("paid", int), "expected integer in 'paid', but it holds boolean"),
-    "a list as one": (lambda: ORDER.look_up("items", str), "expected text in 'items', but it holds texts"),
-    "one as a list": (lambda: ORDER.look_up_list("amount", int), "expected integers in 'amount', but it holds integer"),
-    "a list of others": (lambda: ORDER.look_up_list("items", int), "expected integers in 'items', but it holds texts"),
-    "an empty name": (lambda: SymbolTable.of({"": 1}), "text, not empty; '' came"),
-    "a long name": (lambda: SymbolTable.of({"é" * 128: 1}), "at most 255 bytes of UTF-8; 256 came"),
-    "half a character": (lambda: SymbolTable.of({"x": "\ud800"}), "half of a surrogate pair"),
-    "half a character in a name": (lambda: SymbolTable.of({"\ud800": 1}), "half of a surrogate pair"),
-    "65 bits": (lambda: SymbolTable.of({"x": 2**63}), "64 bits with sign; 'x' has more: send it as text or bytes"),
-    "none": (lambda: SymbolTable.of({"x": None}), "'x' is NoneType"),  # type: ignore[dict-item]
-    "a dictionary": (lambda: SymbolTable.of({"x": {}}), "'x' is dict"),  # type: ignore[dict-item]
-    "a list of lists": (lambda: SymbolTable.of({"x": [[1]]}), "'x' is list"),  # type: ignore[list-item]
-    "a mixed list": (lambda: SymbolTable.of({"x": [1, True]}), "expected integer in 'x', but True came"),
-    "a field of another type": (lambda: Field("x", FieldType.TEXT, 1), "expected text in 'x', but 1 came"),
-    "a list that is none": (lambda: Field("x", FieldType.TEXTS, "a"), "which is a tuple here; 'a' came"),
-    "fields in no order": (lambda: SymbolTable((Field.of("b", 1), Field.of("a", 1))), "'a' came after 'b'"),
-    "a field twice": (lambda: SymbolTable((Field.of("a", 1), Field.of("a", 1))), "'a' came after 'a'"),
-    "a system field": (lambda: ORDER.with_field(SENDER, EVE), r"\$sender' came: take another name"),
+    "a name that is there": (lambda: ORDER.with_field("paid", True), "field 'paid' already exists: use with_replaced"),
+    "a name that is not there": (lambda: ORDER.with_replaced("price", 1), "no field 'price'; the table has"),
+    "nothing to take out": (lambda: SymbolTable().without("price"), "the table has no fields"),
+    "nothing to look up": (lambda: ORDER["price"], "'amount', 'buyer', 'items', 'paid'$"),
+    "another type": (lambda: ORDER.look_up("paid", int), "field 'paid' holds boolean, not integer"),
+    "a list as one": (lambda: ORDER.look_up("items", str), "field 'items' holds texts, not text"),
+    "one as a list": (lambda: ORDER.look_up_list("amount", int), "field 'amount' holds integer, not integers"),
+    "a list of others": (lambda: ORDER.look_up_list("items", int), "field 'items' holds texts, not integers"),
+    "an empty name": (lambda: SymbolTable.of({"": 1}), "a non-empty str, not ''"),
+    "a long name": (lambda: SymbolTable.of({"é" * 128: 1}), "256 bytes of UTF-8, but the limit is 255"),
+    "half a character": (lambda: SymbolTable.of({"x": "\ud800"}), "a lone surrogate"),
+    "half a character in a name": (lambda: SymbolTable.of({"\ud800": 1}), "a lone surrogate"),
+    "65 bits": (lambda: SymbolTable.of({"x": 2**63}), "signed 64-bit integer: send it as text or bytes"),
+    "none": (lambda: SymbolTable.of({"x": None}), "'x' cannot hold a NoneType"),  # type: ignore[dict-item]
+    "a dictionary": (lambda: SymbolTable.of({"x": {}}), "'x' cannot hold a dict"),  # type: ignore[dict-item]
+    "a list of lists": (lambda: SymbolTable.of({"x": [[1]]}), "'x' cannot hold a list"),  # type: ignore[list-item]
+    "a mixed list": (lambda: SymbolTable.of({"x": [1, True]}), "field 'x' must hold integer, not True"),
+    "a field of another type": (lambda: Field("x", FieldType.TEXT, 1), "field 'x' must hold text, not 1"),
+    "a list that is none": (lambda: Field("x", FieldType.TEXTS, "a"), "needs a tuple, not 'a'"),
+    "fields in no order": (lambda: SymbolTable((Field.of("b", 1), Field.of("a", 1))), "'a' follows 'b'"),
+    "a field twice": (lambda: SymbolTable((Field.of("a", 1), Field.of("a", 1))), "'a' follows 'a'"),
+    "a system field": (lambda: ORDER.with_field(SENDER, EVE), r"\$sender' begins with .*: choose another name"),
     "a system field at once": (lambda: SymbolTable.of({SENDER: EVE}), "only sites set system fields"),
     "a system field in a multicast": (
         lambda: as_message(RECEIVED),
-        r"with \$primitive, \$sender, .* came: multicast its",
+        r"has \$primitive, \$sender, .*: call without_system_fields",
     ),
-    "an unknown system field": (lambda: stamped(ORDER, {"$x": 1}), r"the system fields are \$sender, .*; \$x came"),
+    "an unknown system field": (lambda: stamped(ORDER, {"$x": 1}), r"unknown system field \$x; there are \$sender"),
     "a system field of another type": (
         lambda: stamped(ORDER, {SENDER: "eve"}),
-        r"address in '\$sender', but 'eve' came",
+        r"'\$sender' must hold address, not 'eve'",
     ),
-    "a stamp that is none": (lambda: stamped(ORDER, {"sender": ADA}), "; sender came"),
+    "a stamp that is none": (lambda: stamped(ORDER, {"sender": ADA}), "unknown system field sender;"),
 }
 
 
 @pytest.mark.parametrize(("build", "words"), REFUSED.values(), ids=REFUSED.keys())
-def test_what_cannot_be_is_refused_in_words(build: Any, words: str) -> None:
-    """Invalid names and values are refused, with what was expected and what came."""
+def test_invalid_names_and_values_are_rejected(build: Any, words: str) -> None:
+    """Invalid names and values are refused, with a message that names the problem."""
     with pytest.raises(LocalProtocolError, match=words):
         build()
 
 
-def test_tables_stand_in_each_other_so_deep_and_no_deeper() -> None:
+def test_the_nesting_of_tables_is_limited() -> None:
     """Tables can be nested sixteen levels deep."""
     table = SymbolTable()
     for _ in range(DEPTH_MAX - 1):
         table = SymbolTable.of({"inside": [table]})
     assert table.depth == DEPTH_MAX
-    with pytest.raises(LocalProtocolError, match="17 deep came"):
+    with pytest.raises(LocalProtocolError, match="nested 17 deep"):
         SymbolTable.of({"inside": table})
 
 
@@ -156,7 +156,7 @@ def test_tables_stand_in_each_other_so_deep_and_no_deeper() -> None:
 
 
 @given(tables)
-def test_whatever_a_message_had_its_stamp_is_the_sites(table: SymbolTable) -> None:
+def test_the_site_replaces_all_system_fields(table: SymbolTable) -> None:
     """The site replaces all system fields of a message, and keeps the application's fields."""
     message = stamped(table, {SENDER: ADA, SESSION: 7})
     assert {each.name: each.value for each in message if each.is_system} == {SENDER: ADA, SESSION: 7}
@@ -165,7 +165,7 @@ def test_whatever_a_message_had_its_stamp_is_the_sites(table: SymbolTable) -> No
 
 
 @pytest.mark.parametrize("name", SYSTEM_FIELDS)
-def test_an_application_neither_sets_nor_takes_out_a_system_field(name: str) -> None:
+def test_an_application_cannot_change_system_fields(name: str) -> None:
     """An application cannot add, replace or remove system fields."""
     value = RECEIVED[name]
     forgeries: list[Callable[[], SymbolTable]] = [
@@ -180,7 +180,7 @@ def test_an_application_neither_sets_nor_takes_out_a_system_field(name: str) -> 
 
 def test_a_received_message_is_forwarded_without_its_system_fields() -> None:
     """Nested tables have no system fields, so a forwarded message cannot carry an unchecked sender."""
-    with pytest.raises(LocalProtocolError, match=r"take its without_system_fields\(\)"):
+    with pytest.raises(LocalProtocolError, match=r"call without_system_fields\(\)"):
         SymbolTable.of({"forwarded": RECEIVED})
     forwarded = SymbolTable.of({"forwarded": RECEIVED.without_system_fields()})
     assert forwarded.look_up("forwarded", SymbolTable) == ORDER
@@ -190,7 +190,7 @@ def test_a_received_message_is_forwarded_without_its_system_fields() -> None:
 # -- As text, and in a trace ------------------------------------------------------------------------------
 
 
-def test_a_text_stands_for_the_table_that_has_it() -> None:
+def test_a_string_is_sent_as_a_table() -> None:
     """A text is sent as a table with the field "text"."""
     assert as_message("hello") == SymbolTable.of({"text": "hello"})
     assert as_message("hello").as_json() == "hello"
@@ -198,7 +198,7 @@ def test_a_text_stands_for_the_table_that_has_it() -> None:
 
 
 @given(tables)
-def test_a_trace_has_what_a_message_says(table: SymbolTable) -> None:
+def test_a_table_round_trips_through_json(table: SymbolTable) -> None:
     """A table that is written into a trace is read with the same values and types."""
     written = json.dumps(table.as_json(), allow_nan=False)
     assert SymbolTable.from_json(json.loads(written)) == table
@@ -218,7 +218,7 @@ def test_a_trace_can_be_read_by_people() -> None:
     "value",
     [3, None, ["a"], {"a": 1}, {"a:number": 1}, {"a:integer": "1"}, {"a:bytes": "x"}, {"$sender:address": "1.1.1"}],
 )
-def test_what_is_no_message_in_a_trace_is_refused(value: Any) -> None:
+def test_invalid_json_is_rejected(value: Any) -> None:
     """A field without a type, with a wrong type, or with the name of a system field is refused."""
     with pytest.raises((VsyncError, TypeError, ValueError)):
         SymbolTable.from_json(value)

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from support.wire_values import CLASSES, packets, samplers, tables
-from vsync.dev.fuzz.mutations import WAYS, Material, repeated
+from vsync.dev.fuzz.mutations import MUTATIONS, Material, repeated
 from vsync.errors import LocalProtocolError, RemoteProtocolError
 from vsync.messages import (
     Change,
@@ -47,15 +47,15 @@ CHAT = Group(address=GROUP, name="chat", credentials="", view=View(id=1, members
 VIEW = SiteView(id=4, sites=(ONE, TWO), group=3, members=(ADA, EVE))
 
 
-def preceded(*to: frozenset[Address]) -> Data:
-    """A packet with a message that names one predecessor as often, with these destinations."""
+def with_predecessors(*to: frozenset[Address]) -> Data:
+    """A packet with a message that names the same predecessor once for each of these destination sets."""
     after = frozenset(Predecessor(id=MessageId(TWO, 1), to=each) for each in to)
     message = multicast("hello").message
     return Data(view=2, message=msgspec.structs.replace(message, stamp=Stamp(after=after)))
 
 
-def together(ids: int, payloads: int) -> Data:
-    """A packet with so many multicasts that travel together, and so many payloads."""
+def batch(ids: int, payloads: int) -> Data:
+    """A packet with a batch that has these numbers of identifiers and payloads."""
     numbered = tuple(MessageId(ADA, number) for number in range(1, ids + 1))
     content = MessageBatch(kind="cbcast", to=(EVE,), ids=numbered, payloads=payloads * (as_message("hello"),))
     return Data(view=2, message=msgspec.structs.replace(multicast("hello").message, payload=content))
@@ -87,13 +87,13 @@ def refused(data: bytes) -> bool:
     return False
 
 
-# -- What is written is read --------------------------------------------------------------------------------
+# -- Round trips --------------------------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("python", CLASSES, ids=lambda python: python.__name__)
 @given(sampler=samplers)
 @settings(max_examples=30)
-def test_each_class_is_read_as_it_was_written(python, sampler):
+def test_each_class_round_trips(python, sampler):
     """Decoding an encoding gives an equal packet of the same class, and equal packets have equal bytes."""
     packet = sampler.packet(python)
     data = encode(packet)
@@ -111,7 +111,7 @@ def test_tables_are_equal_exactly_if_their_bytes_are(a, b):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_everything_that_the_simulator_sends_travels(seed, monkeypatch):
+def test_every_packet_of_a_simulation_round_trips(seed, monkeypatch):
     """In runs with crashes, joins and wrong suspicions each packet arrives as it was sent; no rule is too strict."""
     sent = set()
     send = Network.send
@@ -127,19 +127,19 @@ def test_everything_that_the_simulator_sends_travels(seed, monkeypatch):
     assert sent >= {Data, Flush, Ready, Delivered, Close, NumberGiven, Commitment, Report}
 
 
-def test_who_reads_the_sender_reads_what_the_identifier_says():
-    """System fields do not travel: the site that delivers a message puts them in."""
+def test_the_sender_field_comes_from_the_identifier():
+    """System fields are not sent: the site that delivers a message adds them."""
     packet = multicast("hello")
     assert SENDER.encode() not in encode(packet)
     arrived = decode(encode(packet)).message.payload
     assert arrived.delivered().look_up(SENDER, Address) == arrived.id.sender == ADA
 
 
-# -- Nothing else is read -----------------------------------------------------------------------------------
+# -- Invalid input ------------------------------------------------------------------------------------------
 
 
-@given(packets, packets, st.integers(0, 2**32), st.sampled_from([way for way in WAYS if way is not repeated]))
-def test_what_was_changed_is_refused_or_canonical(packet, other, seed, way):
+@given(packets, packets, st.integers(0, 2**32), st.sampled_from([way for way in MUTATIONS if way is not repeated]))
+def test_mutated_input_is_rejected_or_canonical(packet, other, seed, way):
     """Changed bytes are refused, or are the only encoding of a packet that keeps all rules."""
     changed = way(Random(seed), Material(valid=encode(packet), other=encode(other)))
     if not refused(changed):
@@ -149,7 +149,7 @@ def test_what_was_changed_is_refused_or_canonical(packet, other, seed, way):
 
 @given(packets)
 @settings(max_examples=50)
-def test_a_part_is_refused_and_so_is_more(packet):
+def test_truncated_or_extended_input_is_rejected(packet):
     """No beginning of an encoding is an encoding, nor one with something after it, nor one of another version."""
     data = encode(packet)
     assert all(refused(data[:end]) for end in range(len(data)))
@@ -158,7 +158,7 @@ def test_a_part_is_refused_and_so_is_more(packet):
 
 
 TABLE = ("a", int(FieldType.INTEGER), 1)
-"""A field of a symbol table, as it travels."""
+"""A field of a symbol table, as it is encoded."""
 
 
 def table_of(*fields: Any) -> bytes:
@@ -176,7 +176,7 @@ MALFORMED = {
     "a field too many": bytes_of(0x24, 1, 2),
     "a field too few": bytes_of(0x24),
     "a negative number": bytes_of(0x24, -1),
-    "a number too large to count on": bytes_of(0x24, 2**62),
+    "a number too large to increment": bytes_of(0x24, 2**62),
     "a text for a number": bytes_of(0x24, "1"),
     "a boolean for a number": bytes_of(0x24, True),
     "a float for a number": bytes_of(0x24, 1.0),
@@ -208,7 +208,7 @@ MALFORMED = {
 
 
 @pytest.mark.parametrize("data", MALFORMED.values(), ids=MALFORMED.keys())
-def test_what_is_malformed_is_refused(data):
+def test_malformed_input_is_rejected(data):
     """What does not have the type of its place, or has another encoding, is refused."""
     assert refused(data)
 
@@ -224,46 +224,49 @@ def test_the_order_of_a_set_is_fixed():
 
 
 RULES = {
-    "no views": (Commitment(views=()), "views, at least one"),
+    "no views": (Commitment(views=()), "consecutive, and at least one"),
     "views with a gap": (
         Commitment(views=(VIEW, msgspec.structs.replace(VIEW, id=6))),
-        "numbered one after the other",
+        "must be consecutive",
     ),
-    "a view of no sites": (Commitment(views=(SiteView(id=1, sites=()),)), "sites, at least one"),
-    "a site twice": (Commitment(views=(SiteView(id=1, sites=(ONE, ONE)),)), "each once"),
-    "a process among the sites": (Commitment(views=(SiteView(id=1, sites=(ADA,)),)), "sites, at least one"),
-    "a member elsewhere": (Commitment(views=(SiteView(id=1, sites=(ONE,), members=(EVE,)),)), "at the sites"),
-    "a process that fails": (Report(views=(VIEW,), wanted=(Change(change="fail", who=ADA),)), "a site that fails"),
-    "a group that starts": (Report(views=(VIEW,), wanted=(Change(change="start", who=GROUP),)), "no group that"),
-    "text between sites": (Data(view=1, message=Message(id=MessageId(ONE, 1), view=1, payload="hello")), "no text"),
-    "a process for a group": (shown(msgspec.structs.replace(CHAT, address=ADA)), "a group: its address"),
-    "a group without members": (shown(msgspec.structs.replace(CHAT, view=View(id=1, members=()))), "at least one"),
-    "a predecessor twice": (preceded(frozenset({ONE}), frozenset({TWO})), "predecessors of a message"),
-    "one that travels with nobody": (together(1, 1), "travel together"),
-    "two that travel with one payload": (together(2, 1), "travel together"),
-    "a newcomer who is no member": (shown(CHAT, unwelcomed=((CHAT.address, ONE.process(99)),)), "newcomers that are"),
+    "a view of no sites": (Commitment(views=(SiteView(id=1, sites=()),)), "at least one site"),
+    "a site twice": (Commitment(views=(SiteView(id=1, sites=(ONE, ONE)),)), "only distinct sites"),
+    "a process among the sites": (Commitment(views=(SiteView(id=1, sites=(ADA,)),)), "at least one site"),
+    "a member elsewhere": (Commitment(views=(SiteView(id=1, sites=(ONE,), members=(EVE,)),)), "at its sites"),
+    "a process that fails": (Report(views=(VIEW,), wanted=(Change(change="fail", who=ADA),)), "only a site can fail"),
+    "a group that starts": (Report(views=(VIEW,), wanted=(Change(change="start", who=GROUP),)), "a group cannot start"),
+    "text between sites": (
+        Data(view=1, message=Message(id=MessageId(ONE, 1), view=1, payload="hello")),
+        "cannot be plain text",
+    ),
+    "a process for a group": (shown(msgspec.structs.replace(CHAT, address=ADA)), "a group address"),
+    "a group without members": (shown(msgspec.structs.replace(CHAT, view=View(id=1, members=()))), "one or more"),
+    "a predecessor twice": (with_predecessors(frozenset({ONE}), frozenset({TWO})), "predecessors of a message"),
+    "a batch of one": (batch(1, 1), "a batch must have"),
+    "a batch with too few payloads": (batch(2, 1), "a batch must have"),
+    "a newcomer who is no member": (shown(CHAT, unwelcomed=((CHAT.address, ONE.process(99)),)), "newcomers must be"),
 }
 
 
 @pytest.mark.parametrize(("packet", "words"), RULES.values(), ids=RULES.keys())
 def test_a_packet_that_breaks_a_rule_is_refused(packet, words):
     """What no site sends is refused, whatever its bytes."""
-    with pytest.raises(RemoteProtocolError, match=f"expected .*{words}.* but something else came"):
+    with pytest.raises(RemoteProtocolError, match=f"invalid packet: in .*{words}"):
         decode(encode(packet))
 
 
-def test_an_error_says_what_was_expected_what_came_and_where():
-    """The words of the library, and what to do."""
+def test_an_error_says_where_the_packet_is_invalid():
+    """It includes msgspec's description and path."""
     with pytest.raises(RemoteProtocolError) as error:
         decode(bytes_of(0x24, "one"))
-    assert str(error.value) == "Expected `int`, got `str` - at `$[1]`: drop what was received"
+    assert str(error.value) == "invalid packet: Expected `int`, got `str` - at `$[1]`"
 
 
 # -- Limits -------------------------------------------------------------------------------------------------
 
 
-def test_tables_stand_in_each_other_so_deep_and_no_deeper():
-    """Sixteen tables may stand in each other; one more, or a hundred thousand, are refused."""
+def test_the_nesting_of_tables_is_limited():
+    """Sixteen tables can be nested; one more, or a hundred thousand, are refused."""
 
     def nested(depth: int) -> bytes:
         return table_of(0).replace(b"\x91\x00", b"\x91\x93\xa1a\x07" * (depth - 1) + b"\x90")
@@ -279,14 +282,14 @@ def test_an_encoding_has_a_largest_size():
     fits = multicast(SymbolTable.of({"x": bytes(room)}))
     assert len(encode(fits)) == BYTES_MAX
     assert decode(encode(fits)) == fits
-    with pytest.raises(LocalProtocolError, match="at most 16777216 bytes; 16777217 came: send it in parts"):
+    with pytest.raises(LocalProtocolError, match="16777217 bytes, but the limit is 16777216: send it in parts"):
         encode(multicast(SymbolTable.of({"x": bytes(room + 1)})))
-    with pytest.raises(RemoteProtocolError, match="at most 16777216 bytes, but 16777217 came"):
+    with pytest.raises(RemoteProtocolError, match="16777217 bytes, but the limit is 16777216"):
         decode(encode(fits) + b"\x00")
 
 
 NOT_ENCODED = {
-    "no class that travels": (object(), "but object came"),
+    "a class without an encoding": (object(), "a value of type object"),
     "a message as its receiver has it": (
         Data(
             view=1,
@@ -301,7 +304,7 @@ NOT_ENCODED = {
                 ),
             ),
         ),
-        "system fields do not travel",
+        "system fields cannot be sent",
     ),
     "half a character": (Configure(group=GROUP, process=ADA, key="\ud800", value=""), "surrogates not allowed"),
     "site 0": (LeaveGroup(group=GROUP, process=Address(0, 1, 1, Kind.PROCESS)), "the address of a site"),
@@ -310,7 +313,7 @@ NOT_ENCODED = {
 
 
 @pytest.mark.parametrize(("value", "words"), NOT_ENCODED.values(), ids=NOT_ENCODED.keys())
-def test_what_could_not_be_read_is_not_written(value, words):
+def test_a_value_that_could_not_be_decoded_is_not_encoded(value, words):
     """The encoder refuses as the caller's mistake what has no encoding."""
     with pytest.raises(LocalProtocolError, match=words):
         encode(value)
@@ -335,6 +338,6 @@ def test_the_encoding_does_not_change_within_a_version(packet, expected):
 
 
 @given(tables)
-def test_a_table_has_no_more_bytes_than_it_says(table):
+def test_the_weight_of_a_table_bounds_its_encoding(table):
     """Limits count the weight of a table, which is known before it is encoded."""
     assert len(encode(table)) - 1 <= table.weight

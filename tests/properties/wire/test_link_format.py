@@ -61,7 +61,7 @@ def packets(draw: st.DrawFn) -> LinkPacket:
 
 
 @given(packet=packets())
-def test_what_is_written_is_read(packet: LinkPacket) -> None:
+def test_a_packet_round_trips(packet: LinkPacket) -> None:
     """Decoding an encoded packet gives the packet, and the length is that of the format."""
     data = encode(packet)
     part = packet.fragment.part if packet.fragment else b""
@@ -89,7 +89,7 @@ def test_a_length_that_is_changed_is_noticed(packet: LinkPacket, length: int, mo
 
 
 @given(data=st.binary(max_size=100))
-def test_what_is_read_would_be_written_so(data: bytes) -> None:
+def test_only_canonical_datagrams_are_accepted(data: bytes) -> None:
     """Any bytes are refused, or are the encoding of the decoded packet."""
     for datagram in (data, with_crc(data)):
         read_strictly(datagram)

@@ -1,1 +1,1 @@
-"""The fuzzer of the decoders: samples, mutations of them, and the bugs that it has to find."""
+"""The fuzzer of the decoders: valid samples, their mutations, and planted bugs that it must find."""

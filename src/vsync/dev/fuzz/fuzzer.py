@@ -1,11 +1,10 @@
-"""The fuzzer: random and mutated inputs for the decoders, as many as are wanted.
+"""The fuzzer: feeds random and mutated inputs to the decoders.
 
-For each input a decoder either refuses it with ``RemoteProtocolError``, or accepts it, and then the
-value, encoded again, gives the same bytes.  Anything else is a finding: the decoder crashes (any
-other exception), hangs (no answer within the time-out), allocates more than a small multiple of the
-input's size, or accepts what is malformed (the value gives other bytes, or cannot be encoded).
+A decoder must either reject an input with ``RemoteProtocolError``, or return a value that encodes to the same bytes.
+Anything else is a finding: the decoder crashes (raises another exception), hangs (exceeds the timeout), allocates more
+than a small multiple of the input's size, or accepts malformed input (the value encodes differently, or not at all).
 
-An input follows from seed and number alone, and a finding names both.  ``vsync dev fuzz`` is the command.
+An input depends only on the seed and its number, and a finding names both. The command is ``vsync dev fuzz``.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from typing import Any
 from attrs import define, field, frozen
 
 from vsync.dev.fuzz import samples
-from vsync.dev.fuzz.mutations import Material, way
+from vsync.dev.fuzz.mutations import Material, choose_mutation
 from vsync.dev.fuzz.planted import ACCEPTS, ALLOCATES, CRASHES, HANGS
 from vsync.errors import RemoteProtocolError
 from vsync.jobs.time_limit import TimedOut, time_limit
@@ -29,18 +28,18 @@ from vsync.wire import codec, link_format
 MEMORY_PER_BYTE = 128
 """How many bytes a decoder may allocate for one byte of its input."""
 MEMORY_MORE = 1 << 16
-"""How many bytes it may allocate beside, for an error and its traceback, and for caches of a fixed size."""
+"""How many bytes it may allocate in addition, for an error and its traceback, and for caches of a fixed size."""
 TIMEOUT_MS = 5000
-"""How long a decoder may take over one input, and the encoder over its value."""
+"""How long a decoder and its encoder may take for one input."""
 SAMPLES = 500
 """How many valid encodings of each decoder are mutated."""
 FINDINGS_SHOWN = 20
 FINDINGS_MAX = 100
-"""After so many findings the fuzzer stops."""
+"""The fuzzer stops after this many findings."""
 
 STEP = 1000
-"""How many inputs lie between two calls that tell how far the fuzzer is."""
-_LONG = 1024  # inputs from so many bytes say how memory grows
+"""The number of inputs between two progress reports."""
+_LONG = 1024  # only inputs of at least this size count for the memory per byte
 
 
 @frozen(kw_only=True)
@@ -57,12 +56,12 @@ DECODERS: tuple[Decoder, ...] = (
     Decoder(name="packets", decode=lambda data: codec.decode(data), encode=codec.encode, sample=samples.packet),
     Decoder(name="datagrams", decode=link_format.decode, encode=link_format.encode, sample=samples.datagram),
 )
-"""Every decoder of what comes from outside, in turn."""
+"""The decoders of packets and datagrams from the network."""
 
 
 @frozen(kw_only=True)
 class Finding:
-    """An input that a decoder does not stand: which, how it was made, what happened."""
+    """An input on which a decoder fails: how it was generated, and what happened."""
 
     decoder: str
     number: int
@@ -72,7 +71,7 @@ class Finding:
     data: bytes
 
     def as_json(self) -> dict[str, Any]:
-        """The finding as the result has it."""
+        """The finding as it appears in the JSON output."""
         return {
             "decoder": self.decoder,
             "number": self.number,
@@ -85,7 +84,7 @@ class Finding:
 
 @define(kw_only=True)
 class Report:
-    """What became of the inputs; ``verdicts`` counts them by decoder, way, and whether it was accepted."""
+    """The results of a run. ``verdicts`` counts the inputs by decoder, mutation, and whether they were accepted."""
 
     verdicts: Counter[tuple[str, str, bool]] = field(factory=Counter)
     found: Counter[str] = field(factory=Counter)
@@ -96,7 +95,7 @@ class Report:
     memory_max: int = 0
 
     def count(self, *, accepted: bool, decoder: str | None = None) -> int:
-        """How many inputs were accepted, or refused; of one decoder, if it is named."""
+        """How many inputs were accepted, or rejected, by all decoders or by the named one."""
         return sum(
             number
             for (name, _, verdict), number in self.verdicts.items()
@@ -110,7 +109,7 @@ class Report:
 
     @property
     def one_sided(self) -> list[str]:
-        """The decoders that have accepted nothing, or refused nothing: of these nothing is known."""
+        """The decoders that have accepted nothing, or rejected nothing. The run is inconclusive for them."""
         names = dict.fromkeys(name for name, _, _ in self.verdicts)
         return [
             name for name in names if not all(self.count(accepted=verdict, decoder=name) for verdict in (True, False))
@@ -119,7 +118,7 @@ class Report:
 
 @frozen(kw_only=True)
 class Verdict:
-    """What a decoder made of one input: accepted or not, or a symptom and a sentence; time and memory."""
+    """The result for one input: whether it was accepted, or a symptom with a description; and its cost."""
 
     accepted: bool = False
     symptom: str = ""
@@ -128,16 +127,16 @@ class Verdict:
     memory: int = 0
 
 
-def judge(decoder: Decoder, data: bytes, timeout_ms: int = TIMEOUT_MS) -> Verdict:
-    """Give a decoder one input.
+def check_input(decoder: Decoder, data: bytes, timeout_ms: int = TIMEOUT_MS) -> Verdict:
+    """Feed one input to a decoder.
 
-    Memory is judged while ``tracemalloc`` traces, time in the main thread only.
+    Memory is checked only while ``tracemalloc`` is tracing, and the timeout only in the main thread.
     """
     before, _ = tracemalloc.get_traced_memory()
     if tracemalloc.is_tracing():
         tracemalloc.reset_peak()
     began = time.perf_counter()
-    verdict = _judge(decoder, data, timeout_ms)
+    verdict = _round_trip(decoder, data, timeout_ms)
     ms = (time.perf_counter() - began) * 1000
     memory = max(0, tracemalloc.get_traced_memory()[1] - before)
     if not verdict.symptom and memory > MEMORY_PER_BYTE * len(data) + MEMORY_MORE:
@@ -146,7 +145,7 @@ def judge(decoder: Decoder, data: bytes, timeout_ms: int = TIMEOUT_MS) -> Verdic
     return Verdict(accepted=verdict.accepted, symptom=verdict.symptom, sentence=verdict.sentence, ms=ms, memory=memory)
 
 
-def _judge(decoder: Decoder, data: bytes, timeout_ms: int) -> Verdict:
+def _round_trip(decoder: Decoder, data: bytes, timeout_ms: int) -> Verdict:
     try:
         with time_limit(timeout_ms / 1000):
             try:
@@ -180,11 +179,17 @@ def fuzz(
     decoders: Sequence[Decoder] = DECODERS,
     on_progress: Callable[[int, int], None] = lambda done, findings: None,
 ) -> Report:
-    """Give the decoders, in turn, so many inputs, and report what they made of them.
+    """Feed inputs to the decoders in turn, and report the results. Call this in the main thread.
 
-    Arguments: the number of inputs; the seed; the number of the first input; the time-out of one input; after
-    how many findings to stop; a ``wanted`` symptom, at which it stops, too; the decoders; what is called now and then
-    with the inputs and the findings so far.  For the main thread.
+    Args:
+        inputs: The number of inputs.
+        seed: The seed from which they are generated.
+        first: The number of the first input.
+        timeout_ms: The timeout for one input.
+        findings_max: Stop after this many findings.
+        wanted: Stop at the first finding with this symptom.
+        decoders: The decoders.
+        on_progress: Called periodically with the numbers of inputs and findings so far.
     """
     report = Report()
     pools = {decoder.name: pool_of(decoder, seed) for decoder in decoders}
@@ -194,8 +199,8 @@ def fuzz(
         tracemalloc.start(1)
         for number in range(first, first + inputs):
             decoder = decoders[number % len(decoders)]
-            how, data = input_of(pools[decoder.name], seed, number)
-            _count(report, decoder, number, how, data, judge(decoder, data, timeout_ms))
+            mutation, data = input_of(pools[decoder.name], seed, number)
+            _count(report, decoder, number, mutation, data, check_input(decoder, data, timeout_ms))
             if report.found.total() >= findings_max or wanted in report.found:
                 break
             if (number + 1 - first) % STEP == 0:
@@ -208,33 +213,33 @@ def fuzz(
 
 
 def pool_of(decoder: Decoder, seed: int) -> list[Material]:
-    """Returns valid encodings of a decoder, each with another one."""
+    """Returns pairs of valid encodings for a decoder."""
     chance = Random(f"{decoder.name} {seed}")
     valid = [decoder.sample(chance) for _ in range(SAMPLES)]
     return [Material(valid=data, other=other) for data, other in zip(valid, valid[1:] + valid[:1], strict=True)]
 
 
 def input_of(pool: Sequence[Material], seed: int, number: int) -> tuple[str, bytes]:
-    """Returns an input, and the name of the way in which it was made."""
+    """Returns an input, and the name of the mutation that produced it."""
     chance = Random(seed << 40 | number)
-    how = way(chance)
-    return how.__name__.replace("_", " "), how(chance, chance.choice(pool))
+    mutation = choose_mutation(chance)
+    return mutation.__name__.replace("_", " "), mutation(chance, chance.choice(pool))
 
 
-def _count(report: Report, decoder: Decoder, number: int, how: str, data: bytes, verdict: Verdict) -> None:
+def _count(report: Report, decoder: Decoder, number: int, mutation: str, data: bytes, verdict: Verdict) -> None:
     report.slowest_ms = max(report.slowest_ms, verdict.ms)
     report.memory_max = max(report.memory_max, verdict.memory)
     if len(data) >= _LONG:
         report.memory_per_byte = max(report.memory_per_byte, verdict.memory / len(data))
     if not verdict.symptom:
-        report.verdicts[decoder.name, how, verdict.accepted] += 1
+        report.verdicts[decoder.name, mutation, verdict.accepted] += 1
         return
     report.found[verdict.symptom] += 1
     if len(report.findings) < FINDINGS_SHOWN:
         finding = Finding(
             decoder=decoder.name,
             number=number,
-            way=how,
+            way=mutation,
             symptom=verdict.symptom,
             sentence=verdict.sentence,
             data=data,

@@ -1,7 +1,6 @@
-"""Mutations: bytes that nobody should send, most of them near to bytes that somebody might.
+"""Mutations: generators of invalid input, most of which start from a valid encoding.
 
-Each way makes one input, from a generator that the caller has seeded; most begin with a valid
-encoding.
+Each mutation produces one input from a seeded random generator. Its name appears in the reports of the fuzzer.
 """
 
 from __future__ import annotations
@@ -14,10 +13,12 @@ from attrs import frozen
 from vsync.symbol_table import FieldType
 from vsync.wire.codec import VERSION
 
-#: Bytes at which MessagePack changes its mind: the ends of what one byte can say, and the first bytes of all else;
-#: and the sign of system fields.
-TELLING = bytes((0x00, 0x01, 0x03, 0x24, 0x7F, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, *range(0xC0, 0xE0), 0xE0, 0xFF))
-#: Counts of many items, in front of none.
+#: Bytes with a special meaning: the boundaries of MessagePack's one-byte values, its type markers, and the prefix of
+#: system fields.
+SPECIAL_BYTES = bytes(
+    (0x00, 0x01, 0x03, 0x24, 0x7F, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, *range(0xC0, 0xE0), 0xE0, 0xFF)
+)
+#: Headers that announce a huge number of items or bytes.
 LARGE_COUNTS = tuple(
     map(bytes.fromhex, ("dcffff", "dd0fffffff", "ddffffffff", "dfffffffff", "c6ffffffff", "dbffffffff"))
 )
@@ -34,7 +35,7 @@ class Material:
     other: bytes
 
 
-# -- Ways -------------------------------------------------------------------------------------------
+# -- Mutations --------------------------------------------------------------------------------------
 
 
 def unchanged(chance: Random, given: Material) -> bytes:
@@ -43,24 +44,24 @@ def unchanged(chance: Random, given: Material) -> bytes:
 
 
 def random_bytes(chance: Random, given: Material) -> bytes:
-    """Bytes by chance alone."""
+    """Random bytes."""
     return chance.randbytes(chance.randrange(RANDOM_BYTES_MAX))
 
 
 def random_after_beginning(chance: Random, given: Material) -> bytes:
-    """The beginning of a valid encoding, and bytes by chance after it."""
+    """The beginning of a valid encoding, followed by random bytes."""
     cut = chance.randint(1, min(20, len(given.valid)))
     return given.valid[:cut] + chance.randbytes(chance.randrange(RANDOM_BYTES_MAX))
 
 
 def telling_bytes(chance: Random, given: Material) -> bytes:
-    """The beginning of a valid encoding, and bytes after it at which the format changes its mind."""
+    """The beginning of a valid encoding, followed by bytes with a special meaning."""
     cut = chance.randint(1, min(20, len(given.valid)))
-    return given.valid[:cut] + bytes(chance.choices(TELLING, k=chance.randrange(40)))
+    return given.valid[:cut] + bytes(chance.choices(SPECIAL_BYTES, k=chance.randrange(40)))
 
 
 def bits_flipped(chance: Random, given: Material) -> bytes:
-    """One bit, or a few, is another."""
+    """One bit or a few bits are flipped."""
     data = bytearray(given.valid)
     for _ in range(chance.choice((1, 1, 1, 2, 4, 8))):
         data[chance.randrange(len(data))] ^= 1 << chance.randrange(8)
@@ -68,9 +69,9 @@ def bits_flipped(chance: Random, given: Material) -> bytes:
 
 
 def byte_replaced(chance: Random, given: Material) -> bytes:
-    """One byte is another."""
+    """One byte is replaced."""
     data = bytearray(given.valid)
-    data[chance.randrange(len(data))] = chance.choice(TELLING)
+    data[chance.randrange(len(data))] = chance.choice(SPECIAL_BYTES)
     return bytes(data)
 
 
@@ -98,26 +99,26 @@ def spliced(chance: Random, given: Material) -> bytes:
 
 
 def part_doubled(chance: Random, given: Material) -> bytes:
-    """A part comes twice."""
+    """A range of bytes is repeated."""
     start = chance.randrange(len(given.valid))
     end = chance.randint(start, len(given.valid))
     return given.valid[:end] + given.valid[start:]
 
 
 def count_too_large(chance: Random, given: Material) -> bytes:
-    """In the place of something stands the count of many items, or of many bytes."""
+    """One byte is replaced by a header that announces a huge size."""
     at = chance.randrange(len(given.valid))
     return given.valid[:at] + chance.choice(LARGE_COUNTS) + given.valid[at + 1 :]
 
 
 def deep(chance: Random, given: Material) -> bytes:
-    """A list in a list in a list, in the place of something."""
+    """Deeply nested lists are inserted."""
     at = chance.randrange(len(given.valid))
     return given.valid[:at] + b"\x91" * _up_to(LEVELS_MAX, chance) + given.valid[at:]
 
 
 def tables_in_tables(chance: Random, given: Material) -> bytes:
-    """A multicast of symbol tables in each other, some deeper than is allowed, some far deeper."""
+    """A multicast of nested symbol tables, often deeper than is allowed."""
     one = b"\x91\x93\xa1a" + bytes([FieldType.TABLE])
     return multicast_of(one * _up_to(LEVELS_MAX, chance) + b"\x90")
 
@@ -128,7 +129,7 @@ def sender_forged(chance: Random, given: Material) -> bytes:
 
 
 def repeated(chance: Random, given: Material) -> bytes:
-    """A multicast of a list of as many small items as there is room for."""
+    """A multicast of a long list of small items."""
     kind, item = chance.choice(
         (
             (FieldType.BOOLEANS, b"\xc3"),
@@ -152,10 +153,10 @@ def multicast_of(table: bytes) -> bytes:
     return bytes([VERSION]) + b"\x94\x22\x01" + message + b"\x90"
 
 
-Way = Callable[[Random, Material], bytes]
+Mutation = Callable[[Random, Material], bytes]
 
-#: Each way, and how often it is taken.
-WAYS: dict[Way, int] = {
+#: Each mutation, with its weight.
+MUTATIONS: dict[Mutation, int] = {
     unchanged: 16,
     random_bytes: 24,
     random_after_beginning: 40,
@@ -175,11 +176,11 @@ WAYS: dict[Way, int] = {
 }
 
 
-def way(chance: Random) -> Way:
-    """One of the ways, the more important ones more often."""
-    return chance.choices(tuple(WAYS), tuple(WAYS.values()))[0]
+def choose_mutation(chance: Random) -> Mutation:
+    """Choose a mutation according to the weights."""
+    return chance.choices(tuple(MUTATIONS), tuple(MUTATIONS.values()))[0]
 
 
 def _up_to(most: int, chance: Random) -> int:
-    """A number from 1, each size of number as often as the others."""
+    """A number from 1 to ``most``, with all orders of magnitude equally likely."""
     return chance.randint(1, min(most, 1 << chance.randint(1, most.bit_length())))

@@ -1,7 +1,7 @@
 """Planted bugs: the decoder with one thing broken, which the fuzzer and the tests have to find.
 
 Each bug replaces one function of the codec.  ``symptom`` is what the fuzzer calls it: the decoder ``crashes``,
-``hangs``, ``allocates`` without bound, or ``accepts`` what is malformed.
+``hangs``, ``allocates`` without bound, or ``accepts`` malformed input.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Bug:
 
     @contextmanager
     def applied(self) -> Iterator[None]:
-        """While the block lasts, the decoder is broken."""
+        """Break the decoder for the duration of the block."""
         whole = getattr(self.owner, self.attribute)
         setattr(self.owner, self.attribute, self.replacement)
         try:
@@ -64,19 +64,19 @@ def _planted(symptom: str, function: str) -> Callable[[Any], Any]:
 
 @_planted(ACCEPTS, "_body")
 def any_version(data: bytes, bytes_max: int) -> bytes:
-    """The version is not looked at."""
+    """The version is not checked."""
     return data[1:]
 
 
-@_planted(ACCEPTS, "_encodes")
+@_planted(ACCEPTS, "_is_canonical")
 def other_encodings(body: bytes, packet: Any) -> bool:
-    """Numbers may stand in a longer form, the items of a set in any order, and fields may be missing."""
+    """Non-canonical input is accepted: numbers in a longer form, unsorted sets, and missing fields."""
     return True
 
 
 @_planted(CRASHES, "_packet")
 def errors_not_told(body: bytes) -> Any:
-    """What the library refuses is not told as the mistake of a peer."""
+    """The errors of msgspec are not converted to RemoteProtocolError."""
     return codec._DECODER.decode(body)
 
 
@@ -88,7 +88,7 @@ def system_fields(name: Any) -> bool:
 
 @_planted(HANGS, "_body")
 def waits_for_more(data: bytes, bytes_max: int) -> bytes:
-    """Bytes that are not there are waited for."""
+    """The decoder waits for missing bytes."""
     while len(data) < 3:
         pass
     return data[1:]
@@ -96,7 +96,7 @@ def waits_for_more(data: bytes, bytes_max: int) -> bytes:
 
 @_planted(ALLOCATES, "_fields")
 def room_for_many(fields: list[Any], depth: int) -> tuple[Field, ...]:
-    """Room for a large table is made, before it is known how much has come."""
+    """Space for a large table is allocated regardless of the size of the input."""
     room: list[Any] = [None] * (1 << 16)
     room[: len(fields)] = [codec._field(depth, *each) for each in fields]
     return tuple(each for each in room if each is not None)

@@ -1,7 +1,7 @@
 """Samples: random packets and datagrams, from a generator that the caller has seeded.
 
-Values follow from the types of the fields. They lie near the borders of the format (the ends of each size of a number,
-empty and long lists) more often than chance would have it.
+Values follow from the types of the fields. They are biased towards the edge cases of the format: the boundaries between
+the sizes of numbers, and empty lists.
 """
 
 from __future__ import annotations
@@ -23,20 +23,20 @@ INTEGERS = (0, 1, -1, -32, -33, 2**63 - 1, -(2**63))
 FLOATS = (0.0, -0.0, 1.5, float("inf"), float("-inf"), float("nan"), 5e-324)
 CHARACTERS = "aZ$ \x00\x7fé\u07ffࠀ\uffff😀"
 TRIES = 1000
-"""How often a packet is drawn anew before its rules are given up."""
+"""How many random packets are tried before giving up on finding a valid one."""
 
 _TABLE_DEPTH = 3  # of a random table
-_ONE_ITEM = 0.4  # how many lists have one item
+_ONE_ITEM = 0.4  # the fraction of lists with one item
 
 
 @cache
 def fields_of(python: type) -> dict[str, Any]:
-    """The fields of a class that travels, each with its type."""
+    """The fields of a wire struct, each with its type."""
     return get_type_hints(python, include_extras=True)
 
 
 class Sampler:
-    """Draws values."""
+    """Generates random values of the types that are sent between sites."""
 
     def __init__(self, chance: Random) -> None:
         self.chance = chance
@@ -95,13 +95,13 @@ class Sampler:
         return python(**values)
 
     def packet(self, kind: Any = None) -> Any:
-        """A random packet that keeps its rules; of this class, if it is named."""
+        """A random valid packet, of this class if one is given."""
         kind = kind or self.chance.choice(get_args(codec.Packets))
         for _ in range(TRIES):
             packet = self.record(kind)
             if broken_rule(packet) is None:
                 return packet
-        raise AssertionError(f"chance breaks the rules of {kind.__name__}")
+        raise AssertionError(f"no valid {kind.__name__} in {TRIES} tries")
 
     def address(self, kind: Kind) -> Address:
         """A random address of this kind, often a small one."""
@@ -110,7 +110,7 @@ class Sampler:
         return Address(site, incarnation, 0 if kind is Kind.SITE else number, kind)
 
     def site_view(self) -> SiteView:
-        """A random view of sites and of a group that lives there."""
+        """A random view of sites and of a group at those sites."""
         sites = tuple({self.address(Kind.SITE): None for _ in range(self.chance.randint(1, 5))})
         members = tuple({self.chance.choice(sites).process(self.chance.randint(1, 3)): None for _ in sites})
         return SiteView(
@@ -121,7 +121,7 @@ class Sampler:
         )
 
     def views(self) -> tuple[SiteView, ...]:
-        """Some random views, numbered one after the other."""
+        """Some random views, numbered consecutively."""
         ids = itertools.count(self.chance.randint(1, 80))
         views = [self.site_view() for _ in range(self.chance.randint(1, 3))]
         return tuple(SiteView(id=next(ids), sites=view.sites, group=view.group, members=view.members) for view in views)

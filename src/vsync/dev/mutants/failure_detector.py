@@ -16,25 +16,25 @@ from vsync.types import Address
 
 @mutant("FailureDetector", "failure detector", "MistakesInv")
 def never_adapts(plant: Planting) -> None:
-    """The time-out stays what it was.  (MCFailureDetector_NeverAdapts.)"""
+    """The timeout never adapts.  (MCFailureDetector_NeverAdapts.)"""
     plant.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
 
 
 @mutant("FailureDetector", "failure detector", "OverloadProp")
 def forgets(plant: Planting) -> None:
-    """The time-out follows the last silence, not the longest.  (MCFailureDetector_Forgets.)"""
-    broken = FailureDetectorMachine._broken
+    """The timeout follows the last silence, not the longest.  (MCFailureDetector_Forgets.)"""
+    end_silence = FailureDetectorMachine._end_silence
 
     def last(self: FailureDetectorMachine, site: Address) -> None:
         self.records[site].longest = 0
-        broken(self, site)
+        end_silence(self, site)
 
-    plant.setattr(FailureDetectorMachine, "_broken", last)
+    plant.setattr(FailureDetectorMachine, "_end_silence", last)
 
 
 @mutant("FailureDetector", "failure detector", "OverloadProp")
 def jacobson_alone(plant: Planting) -> None:
-    """The time-out follows only the estimator, which forgets long silences."""
+    """The timeout follows only the estimator, which forgets long silences."""
 
     def timeout_for(self: FailureDetectorMachine, record: Record) -> int:
         return min(max(self.pace.floor_ms, record.estimator.estimate_ms), self.pace.cap_ms)
@@ -44,7 +44,7 @@ def jacobson_alone(plant: Planting) -> None:
 
 @mutant("FailureDetector", "failure detector", "MistakesInv")
 def no_margin(plant: Planting) -> None:
-    """The time-out may be shorter than an earlier silence, so the same mistake can recur."""
+    """The timeout may be shorter than an earlier silence, so the same mistake can recur."""
 
     def least(self: FailureDetectorMachine, broken: int) -> int:
         return min(max(broken // 2, self.pace.floor_ms), self.pace.cap_ms)
@@ -66,7 +66,7 @@ def withdraws_its_own_only(plant: Planting) -> None:
     def own(self: FailureDetectorMachine, t: Address) -> list[FailureDetectorEffect]:
         if self.silence(t) >= self.records[t].timeout:
             return trust(self, t)
-        self._broken(t)
+        self._end_silence(t)
         return []
 
     plant.setattr(FailureDetectorMachine, "_trust", own)
@@ -74,7 +74,7 @@ def withdraws_its_own_only(plant: Planting) -> None:
 
 @mutant("FailureDetector", "failure detector", "OwnHeartbeatProp")
 def takes_an_old_incarnation_for_the_new(plant: Planting) -> None:
-    """A packet of any incarnation counts as a sign of life of its site.  (MCFailureDetector_OtherIncarnation.)"""
+    """A packet of any incarnation counts as a heartbeat of the watched one.  (MCFailureDetector_OtherIncarnation.)"""
 
     def heard_as(self: FailureDetectorMachine, site: Address) -> Address | None:
         return next((other for other in self.watched if other.site == site.site), None)
@@ -93,7 +93,7 @@ def trusts_for_good(plant: Planting) -> None:
 
 @mutant("FailureDetector", "failure detector", "StrongCompletenessProp")
 def no_cap(plant: Planting) -> None:
-    """The time-out has no upper limit."""
+    """The timeout has no upper limit."""
     plant.setattr(
         FailureDetectorMachine, "timeout_for", lambda self, record: max(self.pace.floor_ms, 5 * record.longest)
     )
@@ -131,7 +131,7 @@ def beats_to_the_trusted(plant: Planting) -> None:
 
 @mutant("FailureDetector", "failure detector", "TogetherProp")
 def judges_each_alone(plant: Planting) -> None:
-    """Of sites that fell silent together, each is suspected when its own time-out ends."""
+    """Of sites that fell silent together, each is suspected when its own timeout ends."""
     plant.setattr(FailureDetectorMachine, "silent_with", lambda self, site: ())
 
 

@@ -61,7 +61,7 @@ def replaces_the_group_at_once(plant: Planting) -> None:
 
 @mutant("SiteViews", "site views", "InstalledInv")
 def the_excluded_stay(plant: Planting) -> None:
-    """A site goes on working after it learns that it is excluded."""
+    """A site keeps running after it learns that it is excluded."""
 
     def stays(self: SiteViewsMachine, q: Address) -> list[Any]:
         self.known = [*self.known[:-1], replace(self.known[-1], id=self.known[-1].id + 1)]
@@ -90,7 +90,7 @@ def forgets_what_was_found(plant: Planting) -> None:
 
 @mutant("SiteViews", "site views", "AgreementInv")
 def a_minority_decides(plant: Planting) -> None:
-    """A coordinator goes on after any number of replies, without a majority."""
+    """A coordinator proceeds after any number of replies, without a majority."""
     plant.setattr(SiteViewsMachine, "enough", lambda self: True)
 
 
@@ -122,11 +122,11 @@ def forgets_views_that_others_lack(plant: Planting) -> None:
 
 @mutant("SiteViews", "site views", "Settling")
 def never_reconsiders(plant: Planting) -> None:
-    """A coordinator keeps its proposal although it trusts again whom that leaves out.  (MCSiteViews_CompletesAll.)"""
+    """A coordinator keeps its proposal although it trusts an excluded site again.  (MCSiteViews_CompletesAll.)"""
     plant.setattr(SiteViewsMachine, "may_reconsider", lambda self: False)
 
 
 @mutant("SiteViews", "", "AgreementInv")
 def takes_all_for_void(plant: Planting) -> None:
-    """A new coordinator takes a proposal for void although its coordinator has not replied."""
+    """A new coordinator treats a proposal as void although its coordinator has not replied."""
     plant.setattr(SiteViewsMachine, "void", lambda self, proposal: proposal.free)

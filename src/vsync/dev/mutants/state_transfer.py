@@ -77,7 +77,7 @@ def founds_a_state_though_others_have_it(plant: Planting) -> None:
 
 @mutant("StateTransfer", "system", "Settling")
 def says_nothing_when_done(plant: Planting) -> None:
-    """A joiner does not announce that it has its state, so the others keep their copies for ever."""
+    """A joiner does not announce that it has its state, so the others keep their copies forever."""
     plant.setattr(MemberMachine, "audience", lambda self: ())
 
 
@@ -109,11 +109,11 @@ def the_oldest_joiner_is_not_the_first(plant: Planting) -> None:
 
 @mutant("StateTransfer", "state transfer", "NothingLeftBehindInv")
 def remembers_groups_that_are_over(plant: Planting) -> None:
-    """A packet that arrives after the last view of its group is kept for ever."""
+    """A packet that arrives after the last view of its group is kept forever."""
     plant.setattr(StateTransferMachine, "_has_ended", lambda self, group, groups: False)
 
 
 @mutant("StateTransfer", "state transfer", "LostOnlyWithAllProp")
 def founds_a_state_when_its_donor_is_gone(plant: Planting) -> None:
-    """A joiner that loses its donor founds a new state, although an older member still has the old one."""
+    """A joiner that loses its donor starts a new state, although an older member still has the old one."""
     plant.setattr(MemberMachine, "alone", lambda self: self.donor is not None and self.to_ask())
