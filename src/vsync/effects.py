@@ -12,7 +12,6 @@ from vsync.actions import ActionTaken
 from vsync.compat import keep_old_names
 from vsync.messages import (
     Message,
-    MessageBatch,
     Packet,
     Payload,
     Primitive,
@@ -45,18 +44,6 @@ class Deliver(Effect, frozen=True, kw_only=True):
     """Deliver a message to its process or site."""
 
     message: Message | ProcessMessage
-
-
-class RecordTogether(Effect, frozen=True, kw_only=True):
-    """One ``RecordMulticast`` for each multicast of a batch. Only a site created with ``together`` returns this."""
-
-    gathered: MessageBatch
-
-
-class DeliverTogether(Effect, frozen=True, kw_only=True):
-    """One ``Deliver`` for each multicast of a batch. Only a site created with ``together`` returns this."""
-
-    gathered: MessageBatch
 
 
 class InstallView(Effect, frozen=True, kw_only=True):
@@ -93,6 +80,7 @@ class BeginEpoch(Effect, frozen=True, kw_only=True):
 ProcessEffect = (
     ActionTaken | Send | RecordMulticast | Deliver | BeginEpoch | InstallView | CompleteFlush | SetTimer
 )  # fmt: skip
+"""An effect of a multicast protocol."""
 
 
 class SendToSite(Effect, frozen=True, kw_only=True):
@@ -114,6 +102,7 @@ class Cease(Effect, frozen=True, kw_only=True):
 
 
 SiteViewsEffect = ActionTaken | SendToSite | InstallSiteView | Cease | SetTimer
+"""An effect of the agreement on site views."""
 
 
 class Leave(Effect, frozen=True, kw_only=True):
@@ -158,28 +147,49 @@ class Kill(Effect, frozen=True, kw_only=True):
 
 
 class SiteJoined(Effect, frozen=True, kw_only=True):
-    """A site is in the view for the first time."""
+    """A site is in the view for the first time.
+
+    Attributes:
+        site: The new site.
+        view: The number of the first site view that contains it.
+    """
 
     site: Address
     view: int
 
 
 class SiteRecovered(Effect, frozen=True, kw_only=True):
-    """A site is back, as a new incarnation."""
+    """A site is back, as a new incarnation.
+
+    Attributes:
+        site: The new incarnation.
+        view: The number of the first site view that contains it.
+    """
 
     site: Address
     view: int
 
 
 class SiteFailed(Effect, frozen=True, kw_only=True):
-    """A site is no longer in the view: it has crashed, or was excluded."""
+    """A site is no longer in the view: it has crashed, or was excluded.
+
+    Attributes:
+        site: The incarnation that has failed.
+        view: The number of the first site view that lacks it.
+    """
 
     site: Address
     view: int
 
 
 class ProcessJoined(Effect, frozen=True, kw_only=True):
-    """A process has joined the group."""
+    """A process has joined the group.
+
+    Attributes:
+        group: The address of the group.
+        process: The new member.
+        view: The number of the first view of the group that contains it.
+    """
 
     group: Address
     process: Address
@@ -187,7 +197,13 @@ class ProcessJoined(Effect, frozen=True, kw_only=True):
 
 
 class ProcessLeft(Effect, frozen=True, kw_only=True):
-    """A process has left the group, as it asked to."""
+    """A process has left the group, as it asked to.
+
+    Attributes:
+        group: The address of the group.
+        process: The former member.
+        view: The number of the first view of the group that lacks it.
+    """
 
     group: Address
     process: Address
@@ -195,7 +211,13 @@ class ProcessLeft(Effect, frozen=True, kw_only=True):
 
 
 class ProcessFailed(Effect, frozen=True, kw_only=True):
-    """A process is no longer in the group, although it did not ask to leave: it has crashed, or its site has failed."""
+    """A process is no longer in the group, although it did not ask to leave: it has crashed, or its site has failed.
+
+    Attributes:
+        group: The address of the group.
+        process: The former member.
+        view: The number of the first view of the group that lacks it.
+    """
 
     group: Address
     process: Address
@@ -203,7 +225,9 @@ class ProcessFailed(Effect, frozen=True, kw_only=True):
 
 
 SiteEvent = SiteJoined | SiteRecovered | SiteFailed
+"""What a monitor of the sites reports: a site has joined, recovered or failed."""
 ProcessEvent = ProcessJoined | ProcessLeft | ProcessFailed
+"""What a monitor of a group reports: a process has joined, left or failed."""
 
 
 class Notify(Effect, frozen=True, kw_only=True):
@@ -215,8 +239,9 @@ class Notify(Effect, frozen=True, kw_only=True):
 
 ToProcess = (
     RecordMulticast | Deliver | InstallView | CompleteFlush | Leave | Refuse
-    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify | RecordTogether | DeliverTogether
+    | CorrectCache | LackDestinations | Reconfigure | Kill | Notify
 )  # fmt: skip
+"""An event for one process, as ``ForProcess`` carries it."""
 
 
 class ForProcess(Effect, frozen=True, kw_only=True):
@@ -280,6 +305,7 @@ class NeverJoined(Effect, frozen=True, kw_only=True):
 GroupsEffect = (
     ActionTaken | ForProcess | MulticastToSites | CallFlush | GroupViewInstalled | AwaitWelcome | Welcomed | NeverJoined
 )
+"""An effect of the state machine of the groups."""
 
 
 class RecordSiteView(Effect, frozen=True, kw_only=True):
@@ -322,6 +348,7 @@ class EndLink(Effect, frozen=True, kw_only=True):
 
 
 LinkEffect = ActionTaken | SendDatagram | DeliverPayload | ResumeSending | EndLink | SetTimer
+"""An effect of a link."""
 
 
 class Suspect(Effect, frozen=True, kw_only=True):
@@ -337,6 +364,7 @@ class Trust(Effect, frozen=True, kw_only=True):
 
 
 FailureDetectorEffect = ActionTaken | SendToSite | Suspect | Trust | SetTimer
+"""An effect of the failure detector."""
 
 
 class TakeState(Effect, frozen=True, kw_only=True):
@@ -395,8 +423,10 @@ class OpenBulk(Effect, frozen=True, kw_only=True):
 
 
 TransferEffect = ActionTaken | SendToSite | TakeState | GiveState | StateLost | OpenBulk | ForProcess
+"""An effect of state transfer."""
 
 
 SiteEffect = TransferEffect | SetTimerFor | RecordSiteView | Notify | Cease
+"""An effect of a whole site."""
 
 keep_old_names(__name__)

@@ -406,8 +406,11 @@ class SymbolTable(FormerAttrsClass):
 
 
 Scalar = bool | int | float | str | bytes | Address | SymbolTable
+"""The value of a field that is not a list."""
 Value = Scalar | tuple[Scalar, ...]
+"""The value of a field: a scalar, or a tuple of scalars of one type."""
 ItemType = type[Scalar]
+"""The Python type of the items of a list field."""
 T = TypeVar("T", bool, int, float, str, bytes, Address, SymbolTable)
 
 TEXT = "text"
@@ -463,19 +466,6 @@ def as_message(content: str | SymbolTable) -> SymbolTable:
             f"the message has {', '.join(system)}, but only sites set system fields: call without_system_fields() first"
         )
     return content
-
-
-def as_messages(contents: Iterable[str | SymbolTable]) -> tuple[list[SymbolTable], list[SymbolTable]]:
-    """Apply ``as_message`` to each content. Return all tables, and separately those that are not plain."""
-    tables, not_plain, new = [], [], SymbolTable.__new__
-    for content in contents:
-        if type(content) is str and content.isascii():
-            table = new(SymbolTable)
-            table._only, table._weight = content, _ONLY_FRAME_BYTES + len(content)
-        elif not (table := as_message(content)).is_plain:
-            not_plain.append(table)
-        tables.append(table)
-    return tables, not_plain
 
 
 def weight_of_all(tables: Collection[SymbolTable]) -> int:

@@ -1,6 +1,6 @@
 """State transfer: a joiner gets the state of its first view, then all later events, whatever fails.
 
-The state machines alone.  The service below them is a list: the views of the sites, and the views and the updates of all
+Only the state machines run. The service below them is a list: the views of the sites, and the views and updates of all
 groups, in one order, which each site hears at its own pace.  So packets come early and late.  The state of a group is
 the list of its updates.  Each process splits it in its own way, and hands it over when it likes.
 

@@ -128,7 +128,11 @@ NAMES: dict[str, dict[str, object]] = {
         "MessageId.__attrs_attrs__": ATTRS_FIELDS,
     },
     "messages": {"Gathered": "MessageBatch", "Propounded": "ViewProposal"},
-    "effects": {"Effect.__attrs_attrs__": ATTRS_FIELDS},
+    "effects": {
+        "Effect.__attrs_attrs__": ATTRS_FIELDS,
+        "DeliverTogether": "compat.batch_effects:DeliverTogether",
+        "RecordTogether": "compat.batch_effects:RecordTogether",
+    },
     "wire.link_format": {"Fragment.__attrs_attrs__": ATTRS_FIELDS, "LinkPacket.__attrs_attrs__": ATTRS_FIELDS},
     "prove.induction": {"judge": "check_proof"},
     "protocols.failure_detector": {

@@ -32,6 +32,7 @@ class ProcessMessage(WireStruct, frozen=True, kw_only=True, tag=0x5B):
         return stamped(self.payload, known)
 
     def as_json(self) -> str:
+        """The value as it appears in a trace."""
         return str(self.id)
 
 
@@ -53,6 +54,7 @@ class MessageBatch(WireStruct, frozen=True, kw_only=True, tag=0x60, dict=True, g
         return tuple([ProcessMessage(id=id, kind=kind, to=to, payload=payload) for id, payload in pairs])
 
     def as_json(self) -> list[str]:
+        """The value as it appears in a trace."""
         return [str(id) for id in self.ids]
 
 
@@ -65,6 +67,7 @@ class CreateGroup(WireStruct, frozen=True, kw_only=True, tag=0x52):
     process: Address
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {
             "change": "create",
             "process": str(self.process),
@@ -82,6 +85,7 @@ class AddMember(WireStruct, frozen=True, kw_only=True, tag=0x53):
     with_state: bool = False
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {"change": "add", "process": str(self.process), "group": str(self.group), "with_state": self.with_state}
 
 
@@ -92,6 +96,7 @@ class LeaveGroup(WireStruct, frozen=True, kw_only=True, tag=0x54):
     process: Address
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {"change": "leave", "process": str(self.process), "group": str(self.group)}
 
 
@@ -101,6 +106,7 @@ class FailProcess(WireStruct, frozen=True, kw_only=True, tag=0x55):
     process: Address
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {"change": "fail", "process": str(self.process)}
 
 
@@ -113,6 +119,7 @@ class Configure(WireStruct, frozen=True, kw_only=True, tag=0x5D):
     value: str
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {
             "change": "configure",
             "process": str(self.process),
@@ -131,6 +138,7 @@ class JoinRefused(WireStruct, frozen=True, kw_only=True, tag=0x58):
     reason: str
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {
             "change": "refuse",
             "process": str(self.process),
@@ -147,10 +155,12 @@ class EnrolProcess(WireStruct, frozen=True, kw_only=True, tag=0x5C):
     by: Address
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {"change": "enrol", "process": str(self.process), "group": str(self.group), "by": str(self.by)}
 
 
 GroupChange = CreateGroup | AddMember | EnrolProcess | JoinRefused | LeaveGroup | FailProcess | Configure
+"""One change of the groups, or the refusal of a join."""
 
 
 class GroupChanges(WireStruct, frozen=True, kw_only=True, tag=0x51):
@@ -168,6 +178,7 @@ class JoinAsked(WireStruct, frozen=True, kw_only=True, tag=0x57):
     with_state: bool = False
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {
             "process": str(self.process),
             "group": str(self.group),
@@ -196,6 +207,7 @@ class DirectoryShown(WireStruct, frozen=True, kw_only=True, tag=0x5A):
     beginning: Natural = 0
 
     def as_json(self) -> list[dict[str, object]]:
+        """The value as it appears in a trace."""
         return [group.as_json() for group in self.groups]
 
 
@@ -218,6 +230,7 @@ class Omitted(WireStruct, frozen=True, kw_only=True, tag=0x5F):
 SiteContent = (
     ProcessMessage | MessageBatch | GroupChanges | JoinAsked | KillGroup | DirectoryShown | Welcome | WelcomeLeft
 )
+"""The content of a multicast between sites."""
 Content = str | SiteContent | Omitted
 """What sites multicast. It is plain text when a machine runs by itself, in examples and tests."""
 

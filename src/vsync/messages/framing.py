@@ -13,6 +13,6 @@ class Part(WireStruct, frozen=True, kw_only=True, tag=0x2D):
 
 
 class Bundle(WireStruct, frozen=True, kw_only=True, tag=0x2E):
-    """The encodings of several packets that are sent in one datagram, in order."""
+    """The encodings of several packets in one datagram, in order. Sites accept bundles, but do not send them."""
 
     packets: tuple[bytes, ...]

@@ -57,6 +57,7 @@ class Message(WireStruct, frozen=True, kw_only=True):
     stamp: Stamp = Stamp()
 
     def as_json(self) -> str:
+        """The value as it appears in a trace."""
         return str(self.id)
 
 
@@ -197,6 +198,7 @@ FlushPacket = DeliveryAsked | DeliveryConfirmed
 EpochPacket = Close | Settled | Handover | Taken | AllSettled
 OrderPacket = Delivered | Stability | NumberProposed | NumberGiven | NumberNoted | Released | EpochPacket
 Packet = Data | Flush | Ready | Acknowledgement | OrderPacket
+"""A packet of the multicast protocols or the flush."""
 PACKETS = frozenset(get_args(Packet))
 WITH_MESSAGES = frozenset({Data, Flush, Close, Handover})
 

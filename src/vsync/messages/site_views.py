@@ -20,6 +20,7 @@ class Change(WireStruct, frozen=True, kw_only=True):
     who: Address
 
     def as_json(self) -> list[str]:
+        """The value as it appears in a trace."""
         return [self.change, str(self.who)]
 
 
@@ -34,6 +35,7 @@ class Proposal(WireStruct, frozen=True, kw_only=True):
     free: bool = False
 
     def as_json(self) -> dict[str, object]:
+        """The value as it appears in a trace."""
         return {"ballot": self.ballot, "view": self.view.as_json(), "free": self.free}
 
 
@@ -100,4 +102,6 @@ class Dismissal(Commitment, frozen=True, kw_only=True, tag=0x4C):
 
 
 ViewsMessage = Report | Interrogation | Response | ViewProposal | Accepted | Refusal | Commitment | Dismissal
+"""A message of the agreement that includes views: any but ``JoinRequest``."""
 SiteMessage = ViewsMessage | JoinRequest
+"""A message of the agreement on site views."""

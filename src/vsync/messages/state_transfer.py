@@ -43,6 +43,7 @@ class StateBlock(WireStruct, frozen=True, kw_only=True, tag=0x34):
     transfer: Natural = 0
 
     def as_json(self) -> list[int]:
+        """The value as it appears in a trace."""
         return [self.view, self.number, self.total, self.origin]
 
 
@@ -78,3 +79,4 @@ class StateDeclined(WireStruct, frozen=True, kw_only=True, tag=0x36):
 
 
 TransferPacket = StateAsked | StateBlock | BlockReceived | TransferDone | StateDeclined
+"""A packet of a state transfer."""

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 import z3
 
-from vsync.jobs.interrupts import let_through
+from vsync.jobs.interrupts import deliver_deferred
 from vsync.jobs.solver import check
 from vsync.prove.language import Formula
 
@@ -54,7 +54,7 @@ class Effort:
         return solver.model().translate(z3.main_ctx()) if found == z3.sat else found
 
     def _check(self, formulas: Sequence[Formula], seed: int, limit: int) -> tuple[z3.CheckSatResult, z3.Solver]:
-        let_through()
+        deliver_deferred()
         context = z3.Context()  # a fresh one, so that the answer does not depend on what was asked before
         solver = z3.Solver(ctx=context)
         solver.set("rlimit", min(limit * self._times, MOST))

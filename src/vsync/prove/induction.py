@@ -17,7 +17,7 @@ import z3
 from z3 import Not
 
 from vsync.compat import keep_old_names
-from vsync.jobs.interrupts import held_back, let_through
+from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 from vsync.prove.effort import EASY, HARD, Effort
 from vsync.prove.language import Action, Formula, Proof, State
 from vsync.prove.picture import Picture, draw
@@ -84,7 +84,7 @@ class Report:
 # ---------------------------------------------------------------------------------------------- entry points
 
 
-@held_back()
+@deferred_signals()
 def check_proof(
     proof: Proof,
     *,
@@ -101,11 +101,11 @@ def check_proof(
     for question in (*questions(proof), *questions_of_vacuity(proof)):
         answers.append(_answer(proof, question, Effort(times=effort, timeout_seconds=timeout_seconds)))
         on_answer(answers[-1])
-        let_through()
+        deliver_deferred()
     return Report(proof=proof, answers=answers)
 
 
-@held_back()
+@deferred_signals()
 def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | None = None) -> Answer | None:
     """Returns a smallest counterexample to induction that the planted bug causes, or None if none was found.
 
@@ -132,7 +132,7 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
     return None
 
 
-@held_back()
+@deferred_signals()
 def unneeded(proof: Proof, *, effort: int = 1, timeout_seconds: float | None = None) -> list[str]:
     """Returns the invariants that can be left out, one at a time, without breaking the proof."""
 
@@ -143,7 +143,7 @@ def unneeded(proof: Proof, *, effort: int = 1, timeout_seconds: float | None = N
     return [i.name for i in proof.invariants if all(map(holds, questions(proof.without(i.name))))]
 
 
-@held_back()
+@deferred_signals()
 def vacuity(
     proof: Proof,
     action: Action,

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import attrs
 import z3
 
-from vsync.jobs.interrupts import let_through
+from vsync.jobs.interrupts import deliver_deferred
 from vsync.prove.language import Action, Formula, Invariant, Proof, State, reset_numbering
 
 __all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of_vacuity", "whether_taken"]
@@ -135,7 +135,7 @@ def _question(
 
     Invariants that come earlier in the proof may also be used in the state `after`.
     """
-    let_through()
+    deliver_deferred()
     itself = [before.of(holding[name]) for name in (invariant.name,) if name in holding]
     because = [before.of(holding[name]) for name in invariant.because if name in holding]
     also = [before.of(holding[name]) for name in invariant.also if name in holding]

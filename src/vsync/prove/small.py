@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 
 import z3
 
-from vsync.jobs.interrupts import let_through
+from vsync.jobs.interrupts import deliver_deferred
 from vsync.prove.language import Formula, Proof, Sort, Term
 
 __all__ = ["Small", "constants_of", "small_sorts"]
@@ -41,7 +41,7 @@ class Small:
 
     def _instances(self, formula: Formula) -> Formula:
         """Returns the conjunction or disjunction of all instances of a quantified formula."""
-        let_through()  # there may be many
+        deliver_deferred()  # there may be many
         sorts = [formula.var_sort(i).name() for i in range(formula.num_vars())]
         body = formula.body()
         instances = [

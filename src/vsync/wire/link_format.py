@@ -64,6 +64,7 @@ class Fragment(Struct, frozen=True, kw_only=True, gc=False):
     last: bool
 
     def as_json(self) -> dict[str, Any]:
+        """The value as it appears in a trace."""
         return {"part": shown(self.part), "last": self.last}
 
 
@@ -80,6 +81,7 @@ class LinkPacket(Struct, frozen=True, kw_only=True, gc=False):
     acknowledgement: int
 
     def as_json(self) -> dict[str, Any]:
+        """The value as it appears in a trace."""
         return {
             "source": str(self.source),
             "to": str(self.to),

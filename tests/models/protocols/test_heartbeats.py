@@ -40,11 +40,13 @@ def multicast(sites: DrivenSites, source: Address, to: Address) -> None:
     sites.ask(source, lambda site: site.multicast(source.process(1), [to.process(1)], "m"))
 
 
+@pytest.mark.slow
 def test_the_heartbeats_of_a_site_do_not_grow_with_the_view() -> None:
     """In each period, there are a heartbeat, a vouch and its acknowledgement for each site."""
     assert 20 <= idle_datagrams(3) < idle_datagrams(9) < idle_datagrams(40) < 33
 
 
+@pytest.mark.slow
 def test_heartbeats_are_relayed_at_high_latency_too() -> None:
     """An answer takes three periods."""
     sites = running()
@@ -55,6 +57,7 @@ def test_heartbeats_are_relayed_at_high_latency_too() -> None:
     assert sites.datagrams - before < 40 * len(SITES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("number", "waits"), [(3, False), (10, False), (3, True), (24, True)])
 def test_an_oldest_site_that_receives_nothing_is_excluded(number: int, waits: bool) -> None:
     """The second site has to take over, though it has nothing for the oldest; at once, if the third one waits."""
@@ -156,6 +159,7 @@ class Silences(RuleBasedStateMachine):
                     assert record.heard_ms <= self.crashed_ms[other] + 300, "CompleteInv"
 
 
+@pytest.mark.slow
 def test_silences_are_bounded_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
     """A running site is heard of, whatever happens to the oldest; a crashed one is not."""
     monkeypatch.setattr(heartbeats, "FEW", 2)

@@ -15,6 +15,7 @@ from vsync.types import Address
 from vsync.wire.link_format import Fragment, LinkPacket, decode, encode
 
 
+@pytest.mark.slow
 def test_links_are_fifo_channels() -> None:
     """Each incarnation gets exactly the messages that were sent to it, once, in order, and at the end all of them."""
     run_state_machine_as_test(LinkSearch, settings=settings(stateful_step_count=60))

@@ -8,14 +8,13 @@ from __future__ import annotations
 from collections import deque
 
 import pytest
-from vsync.failure_detector import Estimator, FailureDetectorMachine, Record
-from vsync.site_views import SiteViewsMachine
-from vsync.state_transfer import Limits, MemberMachine, Snapshot
 
-import vsync  # noqa: F401  (installs the old module names)
 from vsync.effects import ForProcess, GiveState, Leave, SendToSite, StateLost, TakeState
 from vsync.errors import LocalProtocolError
+from vsync.failure_detector import Estimator, FailureDetectorMachine, Record
 from vsync.messages import BlockReceived, Proposal, Propounded, StateAsked, StateBlock
+from vsync.site_views import SiteViewsMachine
+from vsync.state_transfer import Limits, MemberMachine, Snapshot
 from vsync.types import Address, Kind, SiteView, View
 
 ONE, TWO, THREE = SITES = tuple(map(Address.of_site, (1, 2, 3)))

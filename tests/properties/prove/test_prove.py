@@ -86,6 +86,7 @@ def test_an_invariant_that_the_proof_does_without_is_reported() -> None:
     assert unneeded(TOY) == ["Trivial"]
 
 
+@pytest.mark.slow
 def test_total_order_needs_the_invariants_that_carry_it() -> None:
     """Without the one that says what is still to come lies behind what was delivered, there is a counterexample."""
     proof = PROOFS["total_order"].without("ProposedBehind")
@@ -144,11 +145,13 @@ def _constants(formula: z3.ExprRef) -> list[z3.ExprRef]:
 # ----------------------------------------------------------------------------------------------- the four proofs
 
 
+@pytest.mark.slow
 def test_total_order_is_proved() -> None:
     """It takes some seconds. The test of the command proves `causal_order`, and `vsync prove` has the others."""
     assert check_proof(PROOFS["total_order"]).verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", PROOFS["total_order"].planted)
 def test_planted_bugs_are_refuted(bug: str) -> None:
     """By a state of at least two processes or messages, and the action in which the mistake was planted."""
@@ -197,6 +200,7 @@ def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.Cap
     assert said.count("leaves out:") == len(PROOFS)
 
 
+@pytest.mark.slow
 def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 0, and a verdict for each question."""
     assert main(["prove", "causal_order", "--json"]) == 0
@@ -222,6 +226,7 @@ def toy(monkeypatch: pytest.MonkeyPatch) -> pytest.MonkeyPatch:
     return monkeypatch
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("toy")
 def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None:
     """The verdicts come first, then what is wrong and in which state; counts only with `--all`."""
@@ -237,6 +242,7 @@ def test_a_failed_proof_is_explained(capsys: pytest.CaptureFixture[str]) -> None
     assert "Invariants" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_an_undecided_question_is_reported(toy: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, which questions, as many as fit a screen, and what to type next."""
     toy.setattr("vsync.prove.effort.check", lambda solver: z3.unknown)

@@ -22,7 +22,7 @@ ADA = Address(1, 1, 3, Kind.PROCESS)
 
 
 @pytest.mark.parametrize(("module", "name"), STRUCTS)
-def test_a_struct_has_its_released_fields_and_can_be_evolved(module, name):
+def test_a_class_has_its_released_fields_and_can_be_evolved(module, name):
     """`has`, `fields`, `asdict` and `evolve` work on each class, and `evolve` agrees with msgspec's `replace`."""
     cls, released = getattr(importlib.import_module(module), name), RELEASED[module][name]
     assert attrs.has(cls)
@@ -34,7 +34,8 @@ def test_a_struct_has_its_released_fields_and_can_be_evolved(module, name):
     for field in released:
         evolved = attrs.evolve(value, **{field: "new"})
         assert getattr(evolved, field) == "new"
-        assert evolved == msgspec.structs.replace(value, **{field: "new"})
+        if isinstance(value, msgspec.Struct):
+            assert evolved == msgspec.structs.replace(value, **{field: "new"})
     with pytest.raises(TypeError):
         attrs.evolve(value, no_such_field=1)
 

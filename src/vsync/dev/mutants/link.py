@@ -62,17 +62,17 @@ def acknowledges_the_highest(plant: Planting) -> None:
 
 @mutant("Link", "link", "Settling")
 def acknowledges_news_only(plant: Planting) -> None:
-    """A repeated fragment is not acknowledged again (nim-eth, pull request 462)."""
+    """A duplicate fragment is not acknowledged again (nim-eth, pull request 462)."""
     receive = LinkMachine.receive
 
-    def deaf(self: LinkMachine, q: Address, packet: LinkPacket) -> list[LinkEffect]:
+    def news_only(self: LinkMachine, q: Address, packet: LinkPacket) -> list[LinkEffect]:
         owing, taken = self.owing, self.taken
         effects = receive(self, q, packet)
         if packet.number <= taken:
             self.owing = owing
         return effects
 
-    plant.setattr(LinkMachine, "receive", deaf)
+    plant.setattr(LinkMachine, "receive", news_only)
 
 
 @mutant("Link", "link", "DeliveryProp")
@@ -97,7 +97,7 @@ def never_sends_again(plant: Planting) -> None:
 
 @mutant("Link", "link", "DeliveryIntegrity")
 def mixes_fragments(plant: Planting) -> None:
-    """Fragments are put together in the order of arrival (RFC 4963; lcm, pull request 342)."""
+    """Fragments are reassembled in the order of arrival (RFC 4963; lcm, pull request 342)."""
     receive = LinkMachine.receive
 
     def hasty(self: LinkMachine, q: Address, packet: LinkPacket) -> list[LinkEffect]:
@@ -126,7 +126,7 @@ def numbers_go_round(plant: Planting) -> None:
 
 @mutant("Link", "link", "BoundedInv")
 def is_never_full(plant: Planting) -> None:
-    """There is no back-pressure."""
+    """There is no backpressure."""
     plant.setattr(LinkMachine, "may_send", lambda self: True)
 
 

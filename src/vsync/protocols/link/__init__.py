@@ -7,6 +7,8 @@ message exactly once and in order, as long as both of its ends are running.
 - ``links``: all links of a site (``Links``), and which incarnations of its peers it ignores;
 - ``round_trip``: the retransmission timeout.
 
+Only the names that ``vsync.public`` lists are public.
+
 Spec: Link (over Network with the guarantee "lossy"; it refines Channels with "fifo").
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """

@@ -13,6 +13,8 @@ The modules, each of which builds on those above it:
 - ``machine``: the inputs of a site, their validation, and the choice of the next action;
 - ``witness``: how the persistent state of a crashed site votes in its place.
 
+Only the names that ``vsync.public`` lists are public.
+
 Spec: SiteViews.
 Paper: Birman and Joseph 1987, sections 2.1, 2.4, 3.2; Ricciardi and Birman 1991.
 """

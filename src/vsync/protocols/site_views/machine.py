@@ -108,12 +108,6 @@ class SiteViewsMachine(Agreement):
             effects += self._suspect(new)
         return effects + self._coordinate() if withdrawn or new else []
 
-    judge = update_suspicions  # TEMPORARY
-
-    @property  # TEMPORARY
-    def written_off(self) -> frozenset[Address]:  # TEMPORARY
-        return self.evicted  # TEMPORARY
-
     def ask(self, c: Change) -> list[SiteViewsEffect]:
         """Ask for a change of the view. A change that can no longer be made is ignored.
 
@@ -226,10 +220,13 @@ class SiteViewsMachine(Agreement):
     def check(self, q: Address, message: ViewsMessage) -> None:
         """Raise ``RemoteProtocolError`` if no correct site q would send this message."""
         if not self.genuine(q, message):
-            raise RemoteProtocolError(f"{q} is not in the view or does not own the ballot of its message {message}")
+            raise RemoteProtocolError(
+                f"{q} is not in the view or does not own the ballot of its message {message}. Drop the packet"
+            )
         if self.known and message.views[0].id > self.current.id + 1 and not self.excluded_by(message):
             raise RemoteProtocolError(
-                f"{q} skipped a view: it sent view {message.views[0].id}, but {self.who} is in view {self.current.id}"
+                f"{q} skipped a view: it sent view {message.views[0].id}, but {self.who} is in view {self.current.id}. "
+                "Drop the packet"
             )
 
     def genuine(self, q: Address, message: ViewsMessage) -> bool:

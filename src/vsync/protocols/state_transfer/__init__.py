@@ -23,6 +23,8 @@ The joiners of a group are served one at a time, oldest first. If a joiner has n
 - ``inbox``: the events that are buffered for a process, from all its groups;
 - ``blocks``: snapshots, and how they are split into packets.
 
+Only the names that ``vsync.public`` lists are public.
+
 Spec: StateTransfer.
 Paper: Birman and Joseph 1987, section 3.2 (join_and_xfer).
 """

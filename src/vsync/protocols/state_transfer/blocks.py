@@ -30,6 +30,7 @@ STATE_BYTES_MAX = 1 << 32
 """The size in bytes of the largest state."""
 
 Blocks = tuple[bytes, ...]
+"""A state, as the application has split it."""
 
 
 @frozen(kw_only=True)

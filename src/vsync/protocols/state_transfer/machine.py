@@ -187,8 +187,6 @@ class StateTransferMachine:
             case _:
                 return []
 
-    _heard = record_update  # TEMPORARY
-
     def packet_received(
         self, site: Address, packet: TransferPacket, groups: Collection[Address]
     ) -> list[TransferEffect]:
@@ -229,7 +227,7 @@ class StateTransferMachine:
         if not genuine or packet.view < 1:
             raise RemoteProtocolError(
                 f"invalid state transfer packet from {site}: its sender, receiver, view or block number does not "
-                f"match the transfers at {self.who}: {packet}"
+                f"match the transfers at {self.who}: {packet}. Drop the packet"
             )
 
     def state_taken(self, process: Address, group: Address, view: int, blocks: Blocks) -> list[TransferEffect]:
