@@ -148,7 +148,7 @@ def test_the_command_ends_with_2_if_nothing_is_known(capsys: pytest.CaptureFixtu
     """Exit code 2 if a decoder has given one verdict only."""
     code, result = told(capsys, "--inputs", "1", "--seed", "1")
     assert (code, result["verdict"]) == (2, "not judged")
-    assert result["error"].endswith("take more inputs")
+    assert result["error"].endswith("use more --inputs")
 
 
 @pytest.mark.parametrize("words", [["--inputs", "0"], ["--seed", "-1"], ["--inputs", "many"], ["--planted", "none"]])
