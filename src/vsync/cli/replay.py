@@ -122,11 +122,7 @@ def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
 
 
 def _other_version(replay: Replay, header: Header) -> Iterator[Text]:
-    version = (
-        f"vsync {getattr(header, 'release', None)}"
-        if getattr(header, "release", None)
-        else "an earlier version of vsync"
-    )
+    version = f"vsync {getattr(header, 'release', None)}" if header.release else "an earlier version of vsync"
     difference = replay.first_different and replay.first_different.difference
     differs = f"; the lines first differ at line {difference.line}" if difference else ""
     yield Text(f"The trace was recorded by {version}{differs}.")
@@ -162,7 +158,7 @@ def _as_json(replay: Replay, reader: TraceReader) -> dict[str, Any]:
     return {
         "file": reader.name,
         "result": str(replay.result()),
-        "release": getattr(reader.header, "release", None),
+        "release": reader.header.release,
         "moves": replay.moves,
         "skipped": replay.skipped,
         "lines": replay.lines,

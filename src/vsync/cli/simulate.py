@@ -223,7 +223,7 @@ def _verdict(result: Run) -> Iterator[Text]:
         return
     held = [*result.check_result.with_status(Status.HELD), *(each.guarantee for each in result.progress if each.cases)]
     unchecked = [
-        *result.check_result.with_status(Status.NOT_JUDGED),
+        *result.check_result.with_status(Status.NOT_CHECKED),
         *(each.guarantee for each in result.progress if not each.cases),
     ]
     silent = [name for name in unchecked if name not in held]

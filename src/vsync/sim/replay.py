@@ -98,7 +98,7 @@ class Step:
 
 def is_from_this_version(header: Header) -> bool:
     """Return whether this version of vsync recorded a trace, so that its replay has to be exact."""
-    return getattr(header, "release", __version__) == __version__ and header.protocols == PROTOCOLS
+    return header.release == __version__ and header.protocols == PROTOCOLS
 
 
 class Replay:

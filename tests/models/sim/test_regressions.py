@@ -1,7 +1,7 @@
 """Runs that once failed, stored as moves: they must hold.
 
-A file of ``found`` is a trace with nothing in it but the header and the moves.  The state machines write such
-traces when they fail; what is kept is the shortest run.
+Each file in ``regressions`` is a trace with only a header and moves. A stateful test writes such a trace when it fails;
+the shortest one is kept.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from support.recording import WatchedWorld
 from vsync.sim.moves import move_from_json
 from vsync.traces.format import Moved, open_trace
 
-FOUND = sorted(Path(__file__).with_name("found").glob("*.jsonl"))
+REGRESSIONS = sorted(Path(__file__).with_name("regressions").glob("*.jsonl"))
 
 
-@pytest.mark.parametrize("path", FOUND, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", REGRESSIONS, ids=lambda path: path.stem)
 def test_a_run_that_once_failed_holds(path: Path) -> None:
-    """Every guarantee and every rule of the witness holds, move by move."""
+    """Every guarantee and every rule of the oracle holds, move by move."""
     world = WatchedWorld()
     with open_trace(path) as trace:
         moves = [{**event.fields, "move": event.move} for event in trace if isinstance(event, Moved)]
@@ -29,4 +29,4 @@ def test_a_run_that_once_failed_holds(path: Path) -> None:
 
 def test_there_are_runs_that_once_failed() -> None:
     """The directory with the runs exists and is not empty."""
-    assert FOUND
+    assert REGRESSIONS

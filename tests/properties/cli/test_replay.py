@@ -73,7 +73,7 @@ def test_a_difference_from_a_trace_of_this_version_is_a_fault(vsync: Spoken, tra
 
 def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: Spoken, trace: Path) -> None:
     """It has its own exit code and result, and is not an error."""
-    number, delivery = change_first_delivery(trace, release="0.0.9", protocols=1)
+    number, delivery = change_first_delivery(trace, release="0.0.9")
     assert vsync("replay", trace) == 2
     assert (
         f"departs from the trace at line {number}: in the trace {delivery['process']} delivers 1.1.1:99"

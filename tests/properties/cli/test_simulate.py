@@ -150,7 +150,7 @@ def test_a_place_that_cannot_be_written_to_is_reported(vsync: Spoken, tmp_path: 
     """A missing directory, or a directory in the place of a file, is reported."""
     for path in (tmp_path / "missing" / "a.jsonl", tmp_path):
         assert vsync("simulate", "--seed", "1", "-o", path) == 2
-        assert "expected a place to write a trace to" in vsync.err
+        assert "cannot write the trace" in vsync.err
     assert list(tmp_path.iterdir()) == []
 
 

@@ -13,10 +13,10 @@ from msgspec.structs import replace
 
 import vsync.protocols.groups.directory
 from vsync.dev.coverage import gaps_of_traces, load_explained, write_traces_for_tlc
-from vsync.dev.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
-from vsync.dev.mutants.cbcast_lists import takes_one_for_all
 from vsync.engines.agreement import check_by_spec
 from vsync.engines.exercised import Exercised
+from vsync.learn.mutants.abcast import begins_ahead, delivers_what_has_a_number, orders_by_the_first_proposal
+from vsync.learn.mutants.cbcast_lists import takes_one_for_all
 from vsync.locate import traces_directory
 from vsync.messages import Close, Flush
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -489,7 +489,7 @@ def _believes_anyone(patch: pytest.MonkeyPatch) -> None:
 
 MUTANTS: dict[str, tuple[str, Patch]] = {
     "a flush carries no messages": ("flush/sender_crashes_after_reaching_one", _forwards_nothing),
-    "packets of the excluded are taken": (
+    "packets of excluded sites are accepted": (
         "site_views/wrongly_suspected_site_returns",
         _always(FlushMachine, "from_excluded", False),
     ),
@@ -501,11 +501,11 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
         "flush/client_multicasts_during_a_view_change",
         lambda patch: patch.setattr(FlushMachine, "blocked", property(lambda self: self.current == 0)),
     ),
-    "who takes over forgets what was accepted": (
+    "a new coordinator forgets what was accepted": (
         "site_views/coordinator_crashes_after_one_accepted",
         _forgets_what_was_found,
     ),
-    "only who commits a view tells those whom it excludes": (
+    "only the coordinator notifies excluded sites": (
         "site_views/coordinator_crashes_before_it_tells_the_excluded",
         _always(SiteViewsMachine, "_pass_on", []),
     ),
@@ -525,12 +525,12 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
     "the first proposal is the number": ("abcast/crossing_in_overlapping_groups", orders_by_the_first_proposal),
     "an ABCAST without a number may be a cause": ("abcast/waits_for_its_number", begins_ahead),
     "a cause may have no number when its sender crashes": ("abcast/sender_crashes_with_causes", begins_ahead),
-    "what has no number holds up nothing": ("abcast/sender_crashes_between_the_phases", delivers_what_has_a_number),
+    "an unnumbered message blocks nothing": ("abcast/sender_crashes_between_the_phases", delivers_what_has_a_number),
     "a uniform message is delivered with its number": (
         "abcast/uniform_sender_crashes_before_the_release",
         delivers_what_has_a_number,
     ),
-    "who closes an epoch tells nothing but its GBCAST": ("gbcast/crosses_cbcasts", _closes_with_gbcasts_only),
+    "a Close packet carries only GBCASTs": ("gbcast/crosses_cbcasts", _closes_with_gbcasts_only),
     "a joiner asks one donor only": (
         "state_transfer/donor_crashes_in_mid_transfer",
         lambda patch: patch.setattr(MemberMachine, "to_ask", lambda self: self.donor is None),
@@ -548,6 +548,7 @@ MUTANTS: dict[str, tuple[str, Patch]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_scenario_fails_when_its_protocol_is_wrong(mutant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """A planted bug makes the scenario about it fail: an expectation is not met, or what it waits for never comes."""

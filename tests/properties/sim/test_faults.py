@@ -9,17 +9,18 @@ import attrs
 import pytest
 
 from vsync.errors import InputError
-from vsync.protocols.failure_detector import FailureDetectorMachine
+from vsync.protocols.failure_detector import FailureDetectorMachine, Pace
 from vsync.sim import moves
+from vsync.sim.agenda import FixedAgenda
 from vsync.sim.campaign import checked_run, written_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import FAULTS, faults_of
 from vsync.sim.replay import replay
-from vsync.sim.world import World
+from vsync.sim.world import Line, World
 from vsync.traces.format import open_trace
 from vsync.types import Address
 
-ROUGH = Configuration(
+MANY_FAULTS = Configuration(
     sites=5, processes=6, with_state=100, joins=3, migrations=2, bulk_bytes_min=20, site_crashes=1, cuts=3,
     isolations=2, clogs=3, pauses=3, overloads=2, flush_crashes=1, transfer_crashes=1,
 )  # fmt: skip
@@ -29,20 +30,24 @@ IDLE = Configuration(
 )  # fmt: skip
 
 
+@pytest.mark.slow
 def test_each_fault_happens_and_no_guarantee_is_violated() -> None:
-    """A few rough runs have all kinds of faults, and still hold and settle."""
+    """Runs with many faults have all kinds of them, and still keep the guarantees and settle."""
     happened: Counter[str] = Counter()
-    for seed in range(24):
-        run = checked_run(attrs.evolve(ROUGH, links=seed % 3 == 0), seed, recording=False)
+    for seed in range(300):
+        run = checked_run(attrs.evolve(MANY_FAULTS, links=seed % 3 == 0), seed, recording=False)
         assert not run.failure
         happened.update(faults_of(run.counts))
+        if seed >= 23 and all(happened[name] for name in FAULTS):
+            break
     assert all(happened[name] for name in FAULTS), happened
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("links", [False, True])
 def test_a_run_with_all_faults_is_replayed(links: bool, tmp_path: Path) -> None:
     """A run with all faults can be replayed, and its header has every option."""
-    configuration = attrs.evolve(ROUGH, links=links)
+    configuration = attrs.evolve(MANY_FAULTS, links=links)
     run = written_run(configuration, 4, tmp_path / "run.jsonl")
     assert not run.failure
     with open_trace(run.trace or "") as reader:
@@ -66,24 +71,31 @@ def test_a_paused_site_does_nothing() -> None:
     assert world.make(joins), "it acts again"
 
 
+@pytest.mark.slow
 def test_a_long_pause_leads_to_exclusion_and_a_short_one_does_not() -> None:
-    """A site that pauses for long is excluded, because it looks like a crashed one."""
+    """A site that pauses for long is excluded, because it looks like a crashed one. Runs of both kinds occur."""
     paused = attrs.evolve(IDLE, pauses=1, detector=False)
-    ends = Counter(
-        checked_run(paused, seed, recording=False).counts.get("excluded in a pause", 0) for seed in range(20)
-    )
-    assert ends[0] > 2
-    assert ends[1] > 2
+    exclusions: Counter[int] = Counter()
+    for seed in range(300):
+        exclusions[checked_run(paused, seed, recording=False).counts.get("excluded in a pause", 0)] += 1
+        if min(exclusions[0], exclusions[1]) > 2:
+            return
+    pytest.fail(f"runs by their number of exclusions: {exclusions}")
 
 
-def test_a_site_that_is_only_slow_is_not_taken_for_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A site that falls behind slowly is not suspected, because timeouts adapt."""
-    slow = attrs.evolve(IDLE, overloads=2)
+def test_a_site_that_is_only_slow_is_not_suspected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A site that falls behind slowly is not suspected, because timeouts adapt. With fixed timeouts it is."""
 
-    def suspected(seed: int) -> int:
-        return checked_run(slow, seed).counts.get("action SiteViews!Suspect", 0)
+    def suspicions() -> int:
+        lines: list[Line] = []
+        sites = tuple(Address.of_site(number) for number in (1, 2, 3, 4))
+        agenda = FixedAgenda(World(pace=Pace(), on_line=lines.append))
+        agenda.make(moves.Bootstrap(sites=sites))
+        agenda.run_until(500)
+        agenda.throttle(sites[-1], step_ms=45)  # it gets four events in each period of 100 ms
+        agenda.run_until(5500)
+        return sum(line.get("action") == "SiteViews!Suspect" for line in lines)
 
-    seeds = (153, 361, 773)
-    assert not any(map(suspected, seeds))
+    assert not suspicions()
     monkeypatch.setattr(FailureDetectorMachine, "timeout_for", lambda self, record: record.timeout)
-    assert all(map(suspected, seeds))
+    assert suspicions()

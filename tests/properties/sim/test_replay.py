@@ -36,7 +36,7 @@ def recorded() -> Lines:
 @pytest.fixture
 def older(recorded: Lines) -> Lines:
     """The same trace, as if another version had recorded it."""
-    return [recorded[0] | {"release": "0.0.9", "protocols": 1}, *recorded[1:]]
+    return [recorded[0] | {"release": "0.0.9"}, *recorded[1:]]
 
 
 def replayed(lines: Lines, rest: bytes = b"") -> tuple[Replay, list[Step]]:

@@ -1,8 +1,8 @@
 ABCASTs cross in overlapping groups
 
-1.1.1 multicasts m1 to the group g, and 4.1.1 multicasts m2 to the group h. 2.1.1 and 3.1.1 are in both. m1
-comes to 2.1 first, m2 comes to 3.1 first; and yet both deliver the two in the same order, which is the order
-of the numbers.
+1.1.1 multicasts m1 to group g, and 4.1.1 multicasts m2 to group h. 2.1.1 and 3.1.1 are in both groups. m1
+reaches 2.1 first and m2 reaches 3.1 first, yet both deliver them in the same order: that of their sequence
+numbers.
 
 Source: Birman and Joseph 1987, section 3.1: one order at all destinations, also across overlapping groups.
 

@@ -1,8 +1,9 @@
-A flush keeps the number that one member knows
+A flush keeps the sequence number that one member knows
 
-3.1.1 multicasts m2 while its clock is low, and it is long under way. Meanwhile 1.1.1 gives m1 its number, which
-reaches 2.1, where m1 is delivered; then 1.1 crashes. By the clocks of their senders m2 comes before m1. But m1 has a
-number, of which 2.1 tells 3.1 in the flush: so 3.1 delivers m1 before m2, as 2.1 does.
+3.1.1 multicasts m2 while its clock is low, and m2 stays in flight for a long time. Meanwhile 1.1.1 gives m1
+its sequence number, which reaches 2.1, where m1 is delivered; then 1.1 crashes. By the senders' clocks, m2
+precedes m1. But m1 has a sequence number, which 2.1 passes to 3.1 in the flush, so 3.1 delivers m1 before m2,
+as 2.1 does.
 
 Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of
 Failures, 1987.

@@ -1,8 +1,9 @@
 The sender of an ABCAST crashes between the phases
 
-1.1.1 multicasts m1, and 2.1.1 multicasts m2, each to all three. Everyone proposes a number for m1, but 1.1
-crashes before it gives m1 its number. m2 has its number, and has to wait behind m1, of which 3.1 does not
-know yet whether it comes first. The survivors complete m1 in the flush, and deliver both in one order.
+1.1.1 multicasts m1 and 2.1.1 multicasts m2, each to all three members. Every site proposes a sequence number
+for m1, but 1.1 crashes before it picks the final one. m2 has its number, but has to wait, because 3.1 does
+not know yet whether m1 precedes it. The survivors complete m1 in the flush, and deliver both messages in the
+same order.
 
 Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of
 Failures, 1987.

@@ -1,8 +1,8 @@
-The sender of an ABCAST crashes when one member knows the number
+The sender of an ABCAST crashes when one member knows its sequence number
 
-1.1.1 gives m1 its number, which reaches 2.1, where m1 is delivered; then 1.1 crashes. 3.1 holds m1 without a
-number, and a message m2 of its own, of which nobody knows the number. In the flush 2.1 tells 3.1 the number
-of m1, and what has a number comes first: 3.1 delivers m1 before m2, as 2.1 does.
+1.1.1 gives m1 its sequence number, which reaches 2.1, where m1 is delivered; then 1.1 crashes. 3.1 holds m1
+without a number, and its own message m2, whose number nobody knows. In the flush, 2.1 passes the number of m1
+to 3.1. Numbered messages go first, so 3.1 delivers m1 before m2, as 2.1 does.
 
 Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of
 Failures, 1987.

@@ -1,9 +1,10 @@
-The sender of an ABCAST and of its cause crashes, and one member alone knows the number
+The sender of two causally related ABCASTs crashes when one member knows the number
 
-1.1.1 and 2.1.1 are the group g. 3.1.1 multicasts m2 to 2.1.1, and then m3 to g. It crashes before 2.1 has heard of a
-number. m1 is on its way to g, too, and nobody gives it a number, for 4.1 has crashed. If m3 had its number by then,
-and m2 had none, 1.1.1 would deliver m3 before m1; but 2.1.1 after m2, its cause, which would come after m1. So 3.1 does
-not begin m3 before m2 has its number, and what has a number waits for nothing that has none.
+Group g consists of 1.1.1 and 2.1.1. 3.1.1 multicasts m2 to 2.1.1, and then m3 to g. It crashes before 2.1 has
+learned any sequence number. m1 is also in flight to g, and never gets a number, because 4.1 has crashed. If
+m3 had a number by then and m2 had none, 1.1.1 would deliver m3 before m1, but 2.1.1 would deliver m3 after
+its causal predecessor m2, which follows m1. So 3.1 does not start m3 until m2 has its number: a numbered
+message never waits for an unnumbered one.
 
 Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable Communication in the Presence of
 Failures, 1987.
@@ -30,6 +31,6 @@ run
 expect 1.1.1 and 2.1.1 deliver m1 and m3 in one order
 expect 2.1.1 delivers m2 before m3
 
-# The two go on together to the next view of the group, so that the judges compare them.
+# Both install the next view of the group, so that the checker compares their deliveries.
 5.1.1 joins g
 run

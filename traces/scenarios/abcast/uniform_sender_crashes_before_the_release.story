@@ -1,9 +1,9 @@
 The sender of a uniform ABCAST crashes before the release
 
-All know the number of m1, and 1.1 knows that they do; but it crashes when its Released has come to nobody.
-Nobody else has delivered m1, and nobody may, until the flush shows that all survivors have it: then they
-deliver it, in the old view. 1.1.1, which delivered m1 before it crashed, has thus delivered nothing that the
-others do not.
+All sites know the sequence number of m1, and 1.1 knows that they do, but it crashes before its Released
+packet reaches anyone. No other site may deliver m1 until the flush shows that all survivors have it; then
+they deliver it in the old view. So 1.1.1, which delivered m1 before it crashed, has delivered nothing that
+the others do not.
 
 Source: Birman and Joseph 1987, section 3.1; the uniform variant: Chockler, Keidar, Vitenberg 2001.
 

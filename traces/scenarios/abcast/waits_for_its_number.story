@@ -1,8 +1,9 @@
-A process multicasts to others when its ABCAST has a number
+A multicast to other destinations waits until the previous ABCAST has its number
 
-1.1.1 multicasts m1 to 2.1.1, and then m2 to 3.1.1. m1 is slow, and m3, from 3.1.1 to 2.1.1, comes before it, and gets
-the smaller number. If 3.1.1 had delivered m2 by then, m1 could have caused m3: 2.1.1 would have to deliver m1 first by
-causality, and m3 by the numbers, and the two would wait for each other for ever. So m2 waits until m1 has its number.
+1.1.1 multicasts m1 to 2.1.1, and then m2 to 3.1.1. m1 is slow, so m3, from 3.1.1 to 2.1.1, overtakes it and
+gets the smaller sequence number. If 3.1.1 had delivered m2 by then, m1 would causally precede m3. Causal
+order would require 2.1.1 to deliver m1 first, and the numbers would require m3 first: a deadlock. So m2 waits
+until m1 has its number.
 
 Source: Birman and Joseph 1987, section 3.1: ABCASTs are ordered among CBCASTs by causality, too.
 

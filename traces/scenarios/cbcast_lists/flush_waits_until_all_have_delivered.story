@@ -1,7 +1,7 @@
 A call of flush waits until all have delivered
 
 1.1.1 multicasts m1 and calls flush, as it must before it writes to stable storage. It has delivered m1
-itself, and so has 2.1.1; but flush returns only when 3.1, too, has delivered m1 and has said so.
+itself, and so has 2.1.1, but flush returns only when 3.1 has also delivered and acknowledged m1.
 
 Source: Birman and Joseph 1987, section 3.4: flush blocks until all asynchronous multicasts are delivered.
 

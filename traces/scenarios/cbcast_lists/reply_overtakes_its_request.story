@@ -1,7 +1,7 @@
 A reply in another group overtakes its request
 
-1.1.1 multicasts a request to the group g. 2.1.1 gets it and multicasts the reply to another group, h. The
-reply comes to 3.1, which is in both groups, long before the request does; but there it waits until the
+1.1.1 multicasts a request to group g. 2.1.1 delivers it, and multicasts the reply to another group, h. The
+reply reaches 3.1, which is in both groups, long before the request does, and is held back there until the
 request has been delivered.
 
 Source: Birman and Joseph 1987, section 3.1: order of invocation, also when a chain runs through several

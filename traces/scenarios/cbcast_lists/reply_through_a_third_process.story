@@ -1,9 +1,9 @@
-A reply comes through a third process and a second group, and brings its request along
+A reply passes through a third process and a second group, and piggybacks its request
 
-1.1.1 multicasts a request to the group g. 2.1.1 gets it and tells 4.1.1, in the group h, to which the request
-did not go; 4.1.1 tells 3.1.1. If 1.1 crashed now, 3.1 could not wait for the request, because nobody would
-send it: so the chain carries the request along. 1.1 does crash, and 3.1.1 delivers the request, and then the
-reply.
+1.1.1 multicasts a request to group g. 2.1.1 delivers it and sends a message to 4.1.1 in group h, which the
+request did not go to; 4.1.1 then sends the reply to 3.1.1. If 1.1 crashed now, 3.1 could not wait for the
+request, because nobody would send it. So the request is piggybacked along the chain. 1.1 does crash, and
+3.1.1 delivers the request and then the reply.
 
 Source: Birman and Joseph 1987, section 3.1: a chain through several processes and several groups.
 

@@ -1,8 +1,8 @@
 A client multicasts during a view change
 
-3.1.1 is in no group, and multicasts m1 to the group of 1.1.1 and 2.1.1, and m2 while the sites change their
-view because 4.1 has crashed. m1 has reached 1.1 alone, and comes to 2.1 in the flush; m2 waits for the new
-view. Both members deliver each of them in the same view of the group, and of the sites.
+3.1.1 is in no group. It multicasts m1 to the group of 1.1.1 and 2.1.1, and m2 while the sites change their
+view because 4.1 has crashed. m1 has reached only 1.1, and reaches 2.1 in the flush; m2 waits for the new
+view. Both members deliver each message in the same group view and the same site view.
 
 Source: Birman and Joseph 1987, sections 3.1 and 3.2: all recipients see the same membership at delivery.
 

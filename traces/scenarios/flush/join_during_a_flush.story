@@ -1,8 +1,8 @@
 A process joins during a flush
 
-3.1 has crashed, and the two others flush for the view without it, when 2.1.1 asks to join the group. The
-request waits until the flush is over. The joiner delivers nothing of what was multicast before its view: m1,
-multicast in the old view, is for 1.1.1 alone; m2, multicast after the join, is for both.
+3.1 has crashed, and the other two sites are flushing for the view without it when 2.1.1 asks to join the
+group. The request waits until the flush is over. The joiner delivers nothing from before its first view: m1,
+multicast in the old view, is only for 1.1.1; m2, multicast after the join, is for both.
 
 Source: Birman and Joseph 1987, section 3.1: a multicast completes before its group takes on a new member.
 

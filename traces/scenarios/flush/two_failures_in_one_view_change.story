@@ -1,8 +1,9 @@
 Two failures in one view change
 
-5.1 crashes after its multicast m1 has reached 1.1 alone. While the others flush for the view without it, 1.1
-crashes too, when its Flush, and with it m1, has come to 2.1 but to nobody else. That view is never complete;
-the next one is, and carries all of it: the three that are left deliver m1, and go on together.
+5.1 crashes when its multicast m1 has reached only 1.1. While the others flush for the view without it, 1.1
+crashes too, when its Flush packet, which carries m1, has reached only 2.1. That flush never completes. The
+next one does, and includes everything of the first: the three survivors deliver m1, and install the next view
+together.
 
 Source: Birman and Joseph 1987, section 2.4: all see one, the same, sequence of failures.
 

@@ -1,8 +1,8 @@
 A configuration is updated while multicasts are pending
 
-m1, a CBCAST, has not come to 3.1, and m2, an ABCAST, has no number yet, when 2.1.1 changes the configuration
-of the group. Every member delivers both before it sees the change; what is multicast later comes after it
-everywhere.
+The CBCAST m1 has not reached 3.1, and the ABCAST m2 has no sequence number yet, when 2.1.1 changes the
+group's configuration. Every member delivers both messages before it sees the change, and later multicasts
+follow the change everywhere.
 
 Source: Birman and Joseph 1987, section 3.3: updates appear to happen when no multicast to the group is
 pending.

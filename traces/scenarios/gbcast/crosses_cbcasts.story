@@ -1,8 +1,8 @@
 A GBCAST crosses CBCASTs
 
-1.1.1 multicasts m1, of which 3.1 has nothing yet when 2.1.1 makes the GBCAST x. Everyone tells everyone what
-it holds, and so 3.1 gets m1 from 2.1. m2, which 3.1.1 would multicast while the epoch is being closed, waits
-for the next. At every member m1 comes before x, and m2 after it.
+1.1.1 multicasts m1, which has not reached 3.1 when 2.1.1 starts the GBCAST x. The sites exchange the messages
+that they hold, so 3.1 gets m1 from 2.1. 3.1.1 multicasts m2 while the epoch is closing, so m2 waits for the
+next epoch. Every member delivers m1 before x, and m2 after it.
 
 Source: Birman and Joseph 1987, section 3.1: GBCAST is ordered against every other multicast of its group.
 

@@ -1,9 +1,9 @@
 The sender of a GBCAST crashes before all have heard of it
 
-1.1.1 multicasts the GBCAST x, and its site crashes when 2.1 alone has heard that the epoch is being closed.
-2.1 tells what it holds, and so 3.1 hears of x, but nobody can know all that 1.1 held; m2, which 2.1.1
-multicasts now, waits. The flush of the next view does the rest: both survivors deliver x as the last message
-of the old view, and m2 in the new one.
+1.1.1 multicasts the GBCAST x, and its site crashes when only 2.1 has heard that the epoch is closing. 2.1
+sends the messages that it holds, so 3.1 learns of x, but nobody can know everything that 1.1 held. m2, which
+2.1.1 multicasts now, has to wait. The flush for the next view resolves this: both survivors deliver x as the
+last message of the old view, and m2 in the new one.
 
 Source: Birman and Joseph 1987, sections 2.4 and 3.1: all operational destinations receive a multicast, or
 none.

@@ -1,8 +1,9 @@
 A member adds others
 
-2.1.1 is not in g, and may not take 3.1.1 into it. 1.1.1 is, and adds 2.1.1, which need not ask and becomes a member
-with the next view. Now 2.1.1 adds 3.1.1, which asks to join with the state just then. It is a member, but has no
-state: so it is told that it was added before its request came, as if it had asked a moment later.
+2.1.1 is not in g, so it may not add 3.1.1. 1.1.1 is a member and adds 2.1.1, which becomes a member in the
+next view without asking. Then 2.1.1 adds 3.1.1, just as 3.1.1 asks to join with the state. It becomes a
+member without the state, and learns that it was added before its request arrived, as if it had asked a moment
+later.
 
 Source: Birman and Joseph 1987, Table I: pg_addmember is done by a member, and is one GBCAST.
 

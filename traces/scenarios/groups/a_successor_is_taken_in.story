@@ -1,7 +1,7 @@
-A successor is taken in
+A member adds its successor and leaves
 
-1.1.1, the only member of g, adds 2.1.1 and leaves, while its site is busy with a change of another group. It leaves only
-when 2.1.1 is in: its calls are made in their order. So g goes on with 2.1.1.
+1.1.1, the only member of g, adds 2.1.1 and leaves, while its site is busy with a change of another group. The
+calls of a process take effect in order, so it leaves only when 2.1.1 is a member, and g continues with 2.1.1.
 
 Source: Birman and Joseph 1987, section 3.8: process migration.
 

@@ -1,9 +1,9 @@
 A group is killed
 
-3.1.1 is in no group, and kills g by an ABCAST, while the ABCAST m1 of 1.1.1 is on its way. m1 is first in the
-order, but 2.1 does not know its number: so 2.1.1 goes on until it has delivered m1. All members stop at the
-same place of the order. Their sites go on, and so does 2.1.2, which lives where a member lived; the name is
-free again.
+3.1.1 is in no group. It kills g, by an ABCAST, while the ABCAST m1 of 1.1.1 is in flight. m1 is ordered
+first, but 2.1 does not know its sequence number yet, so 2.1.1 keeps running until it has delivered m1. All
+members stop at the same point of the order. Their sites keep running, and so does 2.1.2, which shares a site
+with a member. The group's name is free again.
 
 Source: Birman and Joseph 1987, section 3.2 and Table I: pg_kill is one ABCAST.
 
@@ -20,7 +20,7 @@ hold NumberGiven from 1.1 to 2.1
 1.1.1 multicasts m1 to g by ABCAST
 Data from 1.1 arrives at 2.1
 3.1.1 kills g
-run until 2.1 takes Abcast!ReceiveOrder      # the number of the kill
+run until 2.1 takes Abcast!ReceiveOrder      # the sequence number of the kill
 expect 1.1.1 is no more
 expect not 2.1.1 is no more
 release

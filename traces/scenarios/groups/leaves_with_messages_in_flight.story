@@ -1,8 +1,8 @@
 A process leaves while messages are in flight
 
-3.1.1 leaves the group while m1, which 1.1.1 has multicast to it, is still on its way to 3.1. The leave takes
-effect at the end of an epoch, and so after m1: 3.1.1 delivers m1, and then is out. What is multicast in the
-next view, m2, it never gets.
+3.1.1 leaves the group while m1, which 1.1.1 has multicast to the group, is still in flight to 3.1. The leave
+takes effect at the end of an epoch, which is after m1: 3.1.1 delivers m1, and then is out. It never gets m2,
+which is multicast in the next view.
 
 Source: Birman and Joseph 1987, sections 2.4 and 3.1: membership changes are ordered against all multicasts.
 

@@ -1,8 +1,8 @@
-A newcomer outlives all others
+A joiner survives all older members
 
-2.1.1 joins a group, and the only older member crashes before anybody has heard that it welcomes 2.1.1. Perhaps it has
-not even installed the view with it: then nobody would go from the first view to the second. So the group is gone, and
-2.1.1 has never been in it.
+2.1.1 joins a group, and the only older member crashes before anyone has heard that it welcomes 2.1.1. It may
+not even have installed the view with the joiner, and then no member would move from the first view to the
+second. So the group ends, and 2.1.1 has never been in it.
 
 Source: Birman and Joseph 1987, section 3.2: all members see the same views in the same order.
 

@@ -1,11 +1,12 @@
 A process crashes, and a site crashes
 
-The site of 3.1.1 knows for certain that its process has crashed, and says so: the group goes on without it,
-and the sites stay in their view. That 2.1 has crashed nobody can know; it is suspected, and the sites change
-their view. 2.1.1 and 2.1.2 go with it, in both their groups at once.
+The site of 3.1.1 knows for certain that this process has crashed, and announces it: the group continues
+without it, and the site view does not change. Nobody can know for certain that site 2.1 has crashed; it is
+suspected, and the sites change their view. Its processes 2.1.1 and 2.1.2 are removed from both their groups
+at once.
 
 Source: Birman and Joseph 1987, section 2.1: a process crash is detected by its own site, a site crash by
-time-out.
+timeout.
 
 ---
 the system begins with 1.1, 2.1 and 3.1

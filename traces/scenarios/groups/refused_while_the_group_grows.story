@@ -1,11 +1,11 @@
 A process is refused while the group grows
 
-2.1.1 and 3.1.1 ask 1.1, the only site of g, to be taken in. 2.1.1 knows the word, and is added first. Then 1.1 has
-3.1.1 refused; but 3.1 sees that 2.1 has come into the group, and asks it, too. The request and the refusal cross. All
-sites hear of the refusal when all that was multicast before has come: so 2.1 does not keep the request, and has
-nothing to decide when it has the oldest member.
+2.1.1 and 3.1.1 send join requests to 1.1, the only site of g. 2.1.1 has the credentials, and is added first.
+Then 1.1 refuses 3.1.1; but 3.1 sees that 2.1 is now in the group, and asks it, too. The request and the
+refusal cross. Every site learns of the refusal only after all earlier multicasts have arrived. So 2.1 does
+not keep the request, and has nothing to decide when it later hosts the oldest member.
 
-Source: found by a campaign; a refusal was a multicast like others then, and came to 2.1 before the request.
+Source: found by a campaign; when a refusal was an ordinary multicast, it could reach 2.1 before the request.
 
 ---
 the system begins with 1.1, 2.1 and 3.1

@@ -1,8 +1,8 @@
 A client addresses a group with a stale cache
 
-3.1.1 is in no group; it has looked up g, and believes that its members are 1.1.1 and 2.1.1. Then 2.1.1 leaves
-and 4.1.1 joins. What 3.1.1 multicasts to the group goes to those who are members now, and to nobody else; and
-3.1.1 is told what the view is.
+3.1.1 is in no group. It has looked up g, and has cached the members 1.1.1 and 2.1.1. Then 2.1.1 leaves and
+4.1.1 joins. A multicast of 3.1.1 to the group goes to the current members and to nobody else, and 3.1.1
+learns the current view.
 
 Source: Birman and Joseph 1987, sections 3.1 and 3.2: a group address stands for the members at delivery.
 

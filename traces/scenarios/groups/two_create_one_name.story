@@ -1,8 +1,8 @@
-Two processes create groups of one name
+Two processes create groups with the same name
 
-1.1.1 and 2.1.1 found a group of the name g at the same time, at sites that know nothing of each other's
-request. Both requests are made at the end of one epoch, in the same order at all sites: one group comes into
-being, and the other founder is refused.
+1.1.1 and 2.1.1 create a group named g at the same time, at sites that do not know of each other's request.
+Both requests are applied at the end of one epoch, in the same order at all sites: the first creates the
+group, and the second is refused.
 
 Source: Birman and Joseph 1987, section 3.2: groups have symbolic names; section 2.4: all see the same events
 in one order.

@@ -1,7 +1,7 @@
-Who is no member may not do everything
+A non-member may neither configure nor kill a group
 
-3.1.1 is not in g, and does not know the word that its members have shown. It can neither configure g nor kill it, and
-is told why. g goes on, and 1.1.1, which is a member, configures it.
+3.1.1 is not in g, and does not have its credentials. It can neither configure nor kill g, and gets the
+reason. The group continues, and its member 1.1.1 configures it.
 
 Source: Birman and Joseph 1987, sections 3.3 and 3.10: a group maintains its configuration, and is protected.
 

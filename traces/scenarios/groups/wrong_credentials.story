@@ -1,7 +1,8 @@
-A process would join with wrong credentials
+A process tries to join with wrong credentials
 
-Who joins g has to know the word. 2.1.1 does not, and is refused by the site of the oldest member; nobody sees
-a new view, and nothing that is multicast in the group comes to it. 3.1.1 knows the word, and is taken in.
+Joining g requires its credentials. 2.1.1 does not have them, and is refused by the site of the oldest member.
+Nobody sees a new view, and none of the group's multicasts reach 2.1.1. 3.1.1 has the credentials, and is
+admitted.
 
 Source: Birman and Joseph 1987, sections 3.2 and 3.10: joins are validated.
 

@@ -1,10 +1,10 @@
 The coordinator crashes when a majority has accepted its proposal
 
-5.1 has crashed, and 1.1 proposes the view without it. 2.1 and 3.1 accept: with 1.1 they are three of five.
-But 1.1 learns of 2.1 only, and crashes before it commits. 2.1 takes over and completes the proposal: it must,
-since with one more packet 1.1 would have installed that view.
+5.1 has crashed, and 1.1 proposes the view without it. 2.1 and 3.1 accept, which with 1.1 makes three of five.
+But 1.1 hears only from 2.1, and crashes before it commits. 2.1 takes over and completes the proposal. It has
+to, because one more packet would have made 1.1 install that view.
 
-Source: Ricciardi and Birman 1991: who takes over completes the proposal that it finds.
+Source: Ricciardi and Birman 1991: a new coordinator completes the proposal that it finds.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1

@@ -1,8 +1,8 @@
 The coordinator crashes when its decision has reached one site
 
-5.1 has crashed; 1.1 proposes the view without it, a majority accepts, 1.1 commits, and crashes when the
-Commitment has reached 3.1 alone. 3.1 is in view 2. 2.1, still in view 1, takes over there and asks; 3.1
-answers with the view that it has, and so 2.1 and 4.1 come to it too. Then they exclude 1.1.
+5.1 has crashed. 1.1 proposes the view without it, a majority accepts, and 1.1 commits; it crashes when the
+Commitment has reached only 3.1, which is now in view 2. 2.1, still in view 1, takes over and queries the
+others. 3.1 answers with its view, so 2.1 and 4.1 reach view 2 as well. Then they exclude 1.1.
 
 Source: Ricciardi and Birman 1991; Birman and Joseph 1987, section 2.4: one sequence of views, seen by all.
 

@@ -1,10 +1,10 @@
 The coordinator crashes when one site has accepted its proposal
 
-5.1 has crashed, and 1.1 proposes the view without it; the proposal reaches 3.1, which accepts it, and 1.1
-crashes. For all that 2.1 knows when it takes over, a majority may have accepted, and a site may be in that
-view already. So it completes what it finds, although 1.1 is in it, and excludes 1.1 by the view after that.
+5.1 has crashed, and 1.1 proposes the view without it. 3.1 accepts the proposal, and 1.1 crashes. For all that
+2.1 knows when it takes over, a majority may have accepted, and some site may be in that view already. So it
+completes the proposal, although 1.1 is in it, and excludes 1.1 in the following view.
 
-Source: Ricciardi and Birman 1991: who takes over completes the proposal that it finds.
+Source: Ricciardi and Birman 1991: a new coordinator completes the proposal that it finds.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1

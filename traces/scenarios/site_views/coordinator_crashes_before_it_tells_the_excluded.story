@@ -1,12 +1,13 @@
 The coordinator crashes before it has told a site that it is excluded
 
-1.1 suspects 4.1, which works, and the view without it is decided. 1.1 crashes when its Commitment is on its way
-to 2.1 and 3.1, but not to 4.1. 4.1 suspects 1.1, and says so to 2.1, which is still in view 1 and takes over. Now
-2.1 comes to view 2, and has nothing more to ask of 4.1, which waits for it. No later view will have 4.1, and so
-nobody will ever ask it anything: 2.1 and 3.1 have to show it the view that excludes it. It learns so that it has to
-come back as another incarnation.
+1.1 wrongly suspects 4.1, and the view without it is decided. 1.1 crashes when its Commitment is in flight to
+2.1 and 3.1, but not to 4.1. 4.1 suspects 1.1 and reports that to 2.1, which is still in view 1 and takes
+over. Then 2.1 reaches view 2, and has nothing more to ask of 4.1, which is waiting for it. No later view
+contains 4.1, so nobody would ever contact it again. 2.1 and 3.1 therefore have to send it the view that
+excludes it, from which it learns that it must restart as a new incarnation.
 
-Source: Birman and Joseph 1987, section 2.4: who is wrongly suspected must go through recovery. Found by a campaign.
+Source: Birman and Joseph 1987, section 2.4: a wrongly suspected site must go through recovery. Found by a
+campaign.
 
 ---
 the system begins with 1.1, 2.1, 3.1 and 4.1

@@ -1,8 +1,8 @@
 The coordinator crashes before its proposal reaches anyone
 
-5.1 has crashed, and the oldest site, 1.1, proposes the view without it; but it crashes before a single
-Propounded arrives. 2.1 takes over, asks the others, and finds nothing that was accepted: so it is free to
-propose a view of its own, in which both that have crashed are missing.
+5.1 has crashed, and the oldest site, 1.1, proposes the view without it, but crashes before the proposal (the
+packet Propounded) reaches anyone. 2.1 takes over, queries the others, and finds no accepted proposal. So it
+is free to propose its own view, without both crashed sites.
 
 Source: Ricciardi and Birman 1991; Birman and Joseph 1987, section 2.4.
 

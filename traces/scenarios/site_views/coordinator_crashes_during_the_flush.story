@@ -1,8 +1,9 @@
 The coordinator crashes during the flush that follows its decision
 
-5.1 has crashed, after its multicast m1 has reached 2.1 alone. 1.1 brings about the view without it, and in
-the flush 2.1 passes m1 on; but 1.1 crashes too, when its Flush has come to everyone and its Ready to nobody.
-View 2 is never complete. The flush for view 3 carries all of it, and both members that are left deliver m1.
+5.1 has crashed when its multicast m1 had reached only 2.1. 1.1 commits the view without it, and 2.1 forwards
+m1 in the flush. But 1.1 crashes too, when its Flush packet has reached everyone and its Ready packet nobody.
+The flush for view 2 never completes. That for view 3 includes everything of it, and both remaining members
+deliver m1.
 
 Source: Birman, Schiper, Stephenson 1991; Birman and Joseph 1987, section 2.4.
 

@@ -1,11 +1,11 @@
 A coordinator crashes while it takes over
 
-6.1 asks to be taken in. 1.1 proposes the view with it, and crashes when 4.1 alone has accepted. 2.1 takes
-over and asks; 3.1 answers, and promises to follow; the answer of 4.1, which tells of the proposal, is still
-under way when 2.1 crashes too. 3.1 takes over with a ballot of its own, learns of the proposal from 4.1, and
-completes it: three of five are left, and a majority.
+6.1 asks to join. 1.1 proposes the view with it, and crashes when only 4.1 has accepted. 2.1 takes over and
+queries the others, and 3.1 answers with a promise. The answer of 4.1, which reports the proposal, is still in
+flight when 2.1 crashes too. 3.1 takes over with its own ballot, learns of the proposal from 4.1, and
+completes it: the three remaining sites of five are a majority.
 
-Source: Ricciardi and Birman 1991: take-over, when coordinators fail one after the other.
+Source: Ricciardi and Birman 1991: takeover, when coordinators fail one after the other.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1

@@ -1,10 +1,10 @@
-A site that is excluded has missed several views
+An excluded site has missed several views
 
-3.1 has heard of no view since the first, and is excluded from the fifth. 6.1, which came in with the fourth, is the one
-that tells it. 6.1 does not know the second view, and nobody may: no site that stays lacks it. So 3.1 cannot install the
-views one after the other; it has to cease all the same, or it would wait for ever.
+3.1 has heard of no view since the first, and is excluded from the fifth. It learns that from 6.1, which
+joined in the fourth. 6.1 does not know the second view, and no site has to keep it, because no remaining site
+lacks it. So 3.1 cannot install the views in order. It has to shut down anyway, or it would wait forever.
 
-Source: Birman and Joseph 1987, section 2.2: who is excluded goes through recovery.
+Source: Birman and Joseph 1987, section 2.2: an excluded site goes through recovery.
 
 ---
 the system begins with 1.1, 2.1 and 3.1

@@ -1,8 +1,9 @@
 The majority is lost and restored
 
-3.1 has crashed, and the line between the two others is cut, so that each of them suspects both. Neither is a
-majority, and both block: no view is decided, and m1, an ABCAST that begins meanwhile, is delivered by nobody.
-When the line is up again and they trust each other, they decide the view without 3.1, and m1 is delivered.
+3.1 has crashed, and the other two sites are partitioned from each other, so each suspects both others.
+Neither is a majority, and both block: no view is decided, and nobody delivers the ABCAST m1, which starts
+meanwhile. When the partition heals and they trust each other again, they decide the view without 3.1, and m1
+is delivered.
 
 Source: Birman and Joseph 1987, section 2.1: a partitioned system blocks until communication is restored.
 
@@ -15,7 +16,7 @@ run
 run
 
 the story begins
-hold everything from 1.1 and 2.1      # the line is cut
+hold everything from 1.1 and 2.1      # the partition starts
 3.1 crashes
 1.1 and 2.1 suspect 3.1
 1.1 suspects 2.1
@@ -31,7 +32,7 @@ expect not 2.1.1 delivers m1
 
 1.1 trusts 2.1
 2.1 trusts 1.1
-release                               # it is up again
+release                               # it heals
 run
 expect not 1.1 blocks
 expect 1.1 and 2.1 are in view 2 of sites with 1.1 and 2.1

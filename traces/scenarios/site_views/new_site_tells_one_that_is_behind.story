@@ -1,8 +1,8 @@
-A site that has just come in tells one that is behind
+A site that has just joined updates one that is behind
 
-2.1 has heard of no view since the first. 6.1 comes in with the fourth; then the coordinator crashes, and 2.1 has to take
-over. 6.1 says so to it, and is the only one to show it the views that it lacks. So a site that comes in has to learn all
-views that some site may lack, also those from before its time.
+2.1 has heard of no view since the first. 6.1 joins in the fourth; then the coordinator crashes, and 2.1 has
+to take over. 6.1 reports that to 2.1, and is the only site that sends it the missing views. So a joining site
+has to learn every view that some site may lack, even those from before it joined.
 
 Source: Birman and Joseph 1987, section 3.2: all members see the same views in the same order.
 

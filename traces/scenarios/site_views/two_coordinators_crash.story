@@ -1,11 +1,11 @@
 Two coordinators crash, one after the other, in one view change
 
-6.1 asks to be taken in. 1.1 proposes the view with it, and crashes when 3.1 alone has accepted. 2.1 takes
-over, learns of the proposal from 3.1, proposes it again under its own ballot, and crashes when 4.1 alone has
-accepted. 3.1 takes over in turn, and finds the same view under two ballots. Three of five are left, and
-complete it: 6.1 is in view 2, and the two that have crashed are excluded by a later one.
+6.1 asks to join. 1.1 proposes the view with it, and crashes when only 3.1 has accepted. 2.1 takes over,
+learns of the proposal from 3.1, proposes it again under its own ballot, and crashes when only 4.1 has
+accepted. 3.1 takes over next, and finds the same view under two ballots. The three remaining sites of five
+complete it: 6.1 is in view 2, and a later view excludes the two crashed sites.
 
-Source: Ricciardi and Birman 1991: take-over, when coordinators fail one after the other.
+Source: Ricciardi and Birman 1991: takeover, when coordinators fail one after the other.
 
 ---
 the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1

@@ -1,11 +1,11 @@
 A wrongly suspected site returns
 
-3.1 works, but its packets are slow, and the others exclude it. What was under way from it arrives too late:
-m1 is dropped by those that were told of its exclusion. 3.1 learns of it, and stops with its processes. It
-comes back as another incarnation, 3.2, with a new process, which joins the group anew and is its youngest
+3.1 is running, but its packets are slow, and the others exclude it. Its packets in flight arrive too late:
+the sites that know of its exclusion drop m1. 3.1 learns that it is excluded, and shuts down with its
+processes. It restarts as a new incarnation, 3.2, with a new process, which joins the group as its youngest
 member.
 
-Source: Birman and Joseph 1987, section 2.4: who is wrongly suspected must go through recovery.
+Source: Birman and Joseph 1987, section 2.4: a wrongly suspected site must go through recovery.
 
 ---
 the system begins with 1.1, 2.1 and 3.1

@@ -1,8 +1,8 @@
-All who have the state fail
+All members that have the state fail
 
-2.1.1 joins the group with its state. The only member that has it, 1.1.1, has sent one block of three when its site
-crashes. Nobody is left to ask, so 2.1.1 founds the state anew and does not wait for ever; 3.1.1, which joins after
-that, gets the new state.
+2.1.1 joins the group and asks for its state. The only member that has it, 1.1.1, has sent one of three blocks
+when its site crashes. No donor is left, so 2.1.1 starts from the initial state instead of waiting forever.
+3.1.1, which joins after that, gets the new state.
 
 Source: percona/galera 191: a joiner waits for a donor that has failed.
 

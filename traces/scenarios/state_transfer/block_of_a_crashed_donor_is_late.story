@@ -1,8 +1,9 @@
 A block of a crashed donor is late
 
-3.1.1 joins the group with its state, of three blocks. The oldest member, 1.1.1, sends two of them at once, and its
-site crashes; the blocks remain under way. 2.1.1 sends all from the beginning. When the first block comes from both,
-3.1.1 takes that of 2.1.1: it has the state as 2.1.1 has it. Then 2.1.1 leaves the group, and 3.1.1 goes on alone.
+3.1.1 joins the group and asks for its state, which has three blocks. The oldest member, 1.1.1, sends two of
+them at once, and its site crashes while they are in flight. 2.1.1 sends the state from the beginning. When
+the first block arrives from both donors, 3.1.1 takes that of 2.1.1, so it gets exactly the state of 2.1.1.
+Then 2.1.1 leaves the group, and 3.1.1 continues alone.
 
 Source: etcd-io/etcd 1763 and camunda/camunda 14367: an old part of a snapshot was taken, or one came twice.
 

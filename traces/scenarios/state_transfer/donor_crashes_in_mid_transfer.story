@@ -1,9 +1,9 @@
 The donor crashes in mid-transfer
 
-3.1.1 joins the group with its state, of three blocks. The oldest member, 1.1.1, sends them; its site crashes
-when one has come. Meanwhile m7 is delivered in the new view; for 3.1.1 it waits. 2.1.1, the next oldest,
-sends its own, from the beginning, for it may have cut the same state otherwise: 3.1.1 gets the state as it was at its
-join, and then m7.
+3.1.1 joins the group and asks for its state, which has three blocks. The oldest member, 1.1.1, sends them,
+and its site crashes when one has arrived. Meanwhile m7 is delivered in the new view, and is held back for
+3.1.1. The next oldest member, 2.1.1, sends its own snapshot from the beginning, because it may have split the
+same state differently. 3.1.1 gets the state as it was at its join, and then m7.
 
 Source: Birman and Joseph 1987, section 3.2: join_and_xfer is restarted if interrupted; section 3.8.
 

@@ -1,7 +1,8 @@
-The donor has not taken its state
+The donor has not taken a snapshot
 
-3.1.1 joins the group with its state. While its join is under way, the oldest member, 1.1.1, crashes; its site works, but
-1.1.1 can take no snapshot any more. 3.1.1 asks it first, is told that there is nothing, and gets the state of 2.1.1.
+3.1.1 joins the group and asks for its state. While the join is in progress, the oldest member, 1.1.1,
+crashes. Its site keeps running, but has no snapshot. 3.1.1 asks 1.1.1 first, learns that it has nothing, and
+gets the state from 2.1.1.
 
 Source: Birman and Joseph 1987, section 3.2: join_and_xfer is restarted if interrupted.
 

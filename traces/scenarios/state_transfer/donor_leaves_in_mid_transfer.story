@@ -1,9 +1,11 @@
 The donor leaves in mid-transfer
 
-2.1.1 joins the group with its state, of six blocks. The only member that has it, 1.1.1, leaves the group when it has
-sent four. Its site sends the others all the same: 2.1.1 gets the state as it was at its join.
+2.1.1 joins the group and asks for its state, which has six blocks. The only member that has it, 1.1.1, leaves
+the group when it has sent four. Its site still sends the others, and 2.1.1 gets the state as it was at its
+join.
 
-Source: Birman and Joseph 1987, section 3.2: a process migrates when another joins with the state, and it leaves.
+Source: Birman and Joseph 1987, section 3.2: a process migrates when another joins with the state, and it
+leaves.
 
 ---
 the system begins with 1.1, 2.1 and 3.1

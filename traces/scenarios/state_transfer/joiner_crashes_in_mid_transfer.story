@@ -1,7 +1,7 @@
 The joiner crashes in mid-transfer
 
-2.1.1 joins the group with its state, of three blocks, and crashes when one of them has come. The group goes
-on without it. 3.1.1 joins then, from the beginning, and gets the whole state.
+2.1.1 joins the group and asks for its state, which has three blocks, and crashes when one has arrived. The
+group continues without it. Then 3.1.1 joins, and gets the whole state from the beginning.
 
 Source: Birman and Joseph 1987, section 3.2: the old members keep serving while a joiner gets the state.
 
