@@ -1,5 +1,53 @@
-"""Old names of the toolkit."""
+"""Old names of the toolkit. Most are internals that were once members of its public classes."""
+
+from typing import Any
+
+
+def _add_entry(self: Any, name: str, entry: Any, requires: Any) -> Any:
+    return self._member.add_entry(name, entry, requires)
+
+
+def _among_members(self: Any, name: str, routine: Any, kind: str = "abcast") -> Any:
+    return self._member.add_member_entry(name, routine, kind)
+
+
+def _chunks(self: Any) -> Any:
+    from vsync.node.bodies import decoder_of
+
+    return decoder_of(list[bytes])(self._replica.save())
+
+
+def _restore(self: Any, chunks: list[bytes], changes: Any = ()) -> None:
+    from vsync.node.client.state import paced, run_synchronously
+
+    run_synchronously(self._replica.load_chunks(paced(chunks), changes))
+
 
 MODULES: dict[str, str] = {}
 
-NAMES: dict[str, dict[str, object]] = {}
+NAMES: dict[str, dict[str, object]] = {
+    "tools.client": {"Client.way_to": "_resolve"},
+    "tools.replicated": {
+        "Replicated.chunks": _chunks,
+        "Replicated.restore": _restore,
+        "Replicated.save": lambda self: self._replica.save(),
+        "Replicated.load": lambda self, data: self._replica.load(data),
+    },
+    "tools.replies": {"Replies.passed": "skipped"},
+    "tools.request": {"Request.pass_over": "skip", "Request.finish": "_finish", "Request.speak_for": "_speak_for"},
+    "tools.service": {
+        "Service.add_entry": _add_entry,
+        "Service.among_members": _among_members,
+        "Service.join": lambda self, create: self._member.join(create),
+        "Service.member": lambda self, *, create=True: self._member.serving(create=create),
+        "Service.must_be_open": lambda self: self._member.check_open(),
+        "Service.rank_anew": lambda self: self._member.update_ranks(),
+    },
+    "tools.transactions": {
+        "Store.decode": "_decode",
+        "Store.lock": "_lock",
+        "Store.table": "_table",
+        "Transaction.must_run": "_check_usable",
+        "Transaction.runs": "is_active",
+    },
+}

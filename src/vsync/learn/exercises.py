@@ -24,11 +24,11 @@ from vsync.learn.mistakes import remember_each_delivery
 from vsync.learn.runs import broken_in
 from vsync.learn.stage import Setting, Stage
 from vsync.messages import Flush, Message
-from vsync.protocols import site_views
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
-from vsync.protocols.gbcast import GbcastMachine
+from vsync.protocols.site_views import agreement
+from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, MessageId
 
 Function = Callable[..., Any]
@@ -99,11 +99,11 @@ def _total(next_to_deliver: Function, plant: Planting) -> None:
         return held[name] if name and self.deliverable(held[name]) else None
 
     plant.setattr(AbcastMachine, "next_by_number", chosen)
-    plant.setattr(GbcastMachine, "settle", AbcastMachine.settle)
+    plant.setattr(IndexedMulticast, "next_action", AbcastMachine.next_action)
 
 
 def _majority(enough: Function, plant: Planting) -> None:
-    plant.setattr(site_views, "majority", lambda part, whole: enough(len({*part} & {*whole}), len(whole)))
+    plant.setattr(agreement, "majority", lambda part, whole: enough(len({*part} & {*whole}), len(whole)))
 
 
 def _forward(passes_on: Function, plant: Planting) -> None:

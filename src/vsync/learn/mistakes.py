@@ -14,9 +14,9 @@ from vsync.dev.mutants.planting import MUTANTS, Patch, Planting
 from vsync.errors import InputError
 from vsync.learn.group import LessonWorld
 from vsync.messages import Message
-from vsync.protocols import site_views as views
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
+from vsync.protocols.site_views import agreement
 from vsync.sim import moves
 from vsync.types import Address, MessageId
 
@@ -72,7 +72,7 @@ def trusts_one_counter(plant: Planting) -> None:
 
 def believes_every_time_out(plant: Planting) -> None:
     """A site excludes whom it suspects, without a majority."""
-    plant.setattr(views, "majority", lambda part, whole: True)
+    plant.setattr(agreement, "majority", lambda part, whole: True)
 
 
 def installs_at_once(plant: Planting) -> None:

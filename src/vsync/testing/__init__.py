@@ -5,7 +5,8 @@
 - ``replay`` runs the application again on the journal of a real node.
 - ``History`` records what clients asked and were told; ``check_linearizable`` and the other checkers check it.
 
-Every simulated run is also checked against the guarantees of virtual synchrony.
+Every simulated run is also checked against the guarantees of virtual synchrony. The submodules are internal, except
+``callbacks``.
 """
 
 from typing import TYPE_CHECKING
@@ -20,6 +21,7 @@ from vsync.testing.histories import (
     HistoryViolation,
     Model,
     Operation,
+    Outcome,
     Undecided,
     Verdict,
     check_durable,
@@ -45,6 +47,7 @@ __all__ = [
     "HistoryViolation",
     "Model",
     "Operation",
+    "Outcome",
     "Part",
     "ReplicasDiffer",
     "Simulated",

@@ -18,8 +18,8 @@ from msgspec.structs import replace
 from vsync.errors import InputError, VsyncError
 from vsync.node import calls
 from vsync.node.bodies import count_of
-from vsync.node.client.journal import Entry, as_noted, entries_of
-from vsync.node.client.outbox import PARCEL
+from vsync.node.client.journal import Entry, entries_of, redacted
+from vsync.node.client.outbox import BATCH_ID
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.settings import Settings
@@ -134,14 +134,12 @@ class _Player:
         if isinstance(call, calls.Multicast) and self._listener:
             self._owed -= count_of(call.bodies)
             ahead_seconds = 0 if self._owed >= 0 else 0.1  # so time passes while an application floods
-            self._loop.call_later(ahead_seconds, self._listener.told, calls.Done(PARCEL))
+            self._loop.call_later(ahead_seconds, self._listener.notify, calls.Done(BATCH_ID))
         elif not isinstance(call, UNANSWERED):
-            self._made.append(as_noted(call))
+            self._made.append(redacted(call))
             if isinstance(call, calls.Lookup | calls.Flush):
                 self._loop.call_later(OPTIONAL_CALL_SECONDS, self._answer_extra, call)
         self._waiters.wake()
-
-    take = submit  # TRANSITIONAL
 
     async def play(self) -> None:
         """Go through the journal, and give the application time to finish."""
@@ -187,7 +185,7 @@ class _Player:
         """Answer a call that the journal does not have; a lookup as the last one was."""
         if call in self._made and self._listener:
             self._made.remove(call)
-            self._listener.told(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
+            self._listener.notify(replace(self._found.get(getattr(call, "group", None), calls.Done(0)), id=call.id))
 
     async def _notify(self, notice: Any) -> None:
         if isinstance(notice, calls.About):
@@ -200,7 +198,7 @@ class _Player:
                 return
             notice = replace(notice, **{field: self._ids[getattr(notice, field)]})
         if self._listener:
-            self._listener.told(notice)
+            self._listener.notify(notice)
         await asyncio.sleep(0)
 
     async def _wait_until(self, condition: Callable[[], object], seconds: float = REQUIRED_CALL_SECONDS) -> bool:

@@ -18,8 +18,9 @@ from random import Random
 from typing import Any, Final, NamedTuple
 
 from vsync.errors import InputError
+from vsync.jobs.runner import first_failure
 from vsync.node.client.group import Group
-from vsync.node.client.state import at_once, transferable
+from vsync.node.client.state import run_synchronously, transferable
 from vsync.node.events import Event, Message, State, View
 from vsync.node.node import Node
 from vsync.node.running import Main
@@ -83,15 +84,20 @@ def search(
     for name in settings.keys() & {"run", "node", "fault", "second"}:
         raise InputError(f"unknown argument {name!r}. Did you mean '{name}s'?")
     has_compared = False
-    for number in range(seed, seed + runs):
+
+    def make_run(number: int) -> tuple[_Run, list[Fault], BaseException] | None:
+        nonlocal has_compared
         chance = Random(f"faults {number}")
-        schedule = [
-            _random_fault(chance, nodes) for _ in range(chance.randint(min(1, faults), faults) if nodes > 2 else 0)
-        ]
+        count = chance.randint(min(1, faults), faults) if nodes > 2 else 0
+        schedule = [_random_fault(chance, nodes) for _ in range(count)]
         run = _Run(main, seconds, at_end, {"nodes": nodes, "seed": number, **settings})
-        if error := run.error_with(schedule):
-            raise run.reduced(schedule, error)
+        error = run.error_with(schedule)
         has_compared |= run.has_compared
+        return None if error is None else (run, schedule, error)
+
+    match first_failure(make_run, range(seed, seed + runs)):
+        case _, (run, schedule, error):
+            raise run.reduced(schedule, error)
     if not has_compared and at_end is None:
         remedy = "give join a state= and read the group's events, or give search an at_end="
         warnings.warn(f"search compared no states: {remedy}", stacklevel=2)
@@ -230,7 +236,7 @@ class _WatchedGroup(Group):
         self.current_event = "joins"
         self.has_read = False
         self.read_in_view = 0  # a sum of hashes, which stands for the events
-        self._has_own_state = self._membership.is_anew
+        self._has_own_state = self._membership.brought_state
 
     def __aiter__(self) -> _WatchedGroup:
         return self
@@ -238,7 +244,7 @@ class _WatchedGroup(Group):
     def note(self) -> None:
         """Record the state after the last event."""
         if self.current_event:
-            self.trail.add(self.current_event, at_once(self._state.save_whole()))
+            self.trail.add(self.current_event, run_synchronously(self._state.save_whole()))
             self.current_event = ""
 
     async def __anext__(self) -> Event:

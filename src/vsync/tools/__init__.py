@@ -1,5 +1,18 @@
-"""The tools of the ISIS toolkit, for applications on nodes. ``README.md`` in this folder is the manual."""
+"""The ISIS toolkit: building blocks for replicated services on nodes.
 
+A ``Service`` is a member of a group that serves requests, and a ``Client`` calls it. Add the same tools to the service
+at every member before it joins:
+
+- ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes the first three
+  durable.
+- ``coordinated`` and ``external`` let one member act, with failover.
+- ``Semaphores`` are distributed locks with fencing tokens.
+- ``Clock``, ``Sensors``, ``Migration``, ``check_joins`` and ``check_senders`` add time, migration and access control.
+
+``News``, ``watching``, ``Launcher`` and ``launch`` need no service of yours. The submodules are internal.
+"""
+
+from vsync.messages import Primitive
 from vsync.node.database import StorageError
 from vsync.tools.boards import Board
 from vsync.tools.client import Client
@@ -7,6 +20,7 @@ from vsync.tools.clocks import Clock, Reading, Sensors
 from vsync.tools.cohorts import coordinated, external
 from vsync.tools.configuration import Configuration
 from vsync.tools.departure import LockLost
+from vsync.tools.entries import Handler
 from vsync.tools.envelopes import Answer
 from vsync.tools.launcher import Launcher, launch
 from vsync.tools.migration import Migration
@@ -14,8 +28,8 @@ from vsync.tools.monitors import watching
 from vsync.tools.news import News
 from vsync.tools.protection import check_joins, check_senders
 from vsync.tools.recovery import Recovery, force_recovery
-from vsync.tools.replicated import Item, Replicated
-from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered
+from vsync.tools.replicated import Data, Item, ReadableData, Replicated
+from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
 from vsync.tools.request import Request
 from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
 from vsync.tools.service import Service
@@ -31,13 +45,17 @@ __all__ = [
     "Client",
     "Clock",
     "Configuration",
+    "Data",
     "Deadlock",
     "EntryFailed",
+    "Handler",
     "Item",
     "Launcher",
     "LockLost",
     "Migration",
     "News",
+    "Primitive",
+    "ReadableData",
     "Reading",
     "Recovery",
     "Replicated",
@@ -51,6 +69,7 @@ __all__ = [
     "Store",
     "Transaction",
     "Unanswered",
+    "Wants",
     "check_joins",
     "check_senders",
     "coordinated",

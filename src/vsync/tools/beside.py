@@ -1,40 +1,5 @@
-"""Work beside a block: it ends with the block, and its error ends the block."""
+"""The former name of ``background``."""
 
-from __future__ import annotations
+from vsync.tools.background import in_background
 
-import asyncio
-import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable
-
-Work = Callable[[], Awaitable[object]]
-
-
-@contextlib.asynccontextmanager
-async def beside(*works: Work) -> AsyncIterator[None]:
-    """Like a ``TaskGroup`` whose tasks are cancelled at its end; but the first error comes as it is, in no group."""
-    owner, errors, is_inside = asyncio.current_task(), list[Exception](), True
-    assert owner is not None
-
-    async def run(work: Work) -> None:
-        try:
-            await work()
-        except Exception as error:
-            if is_inside and not errors:
-                errors.append(error)
-                owner.cancel()
-
-    tasks, cancelled_before = [asyncio.create_task(run(work)) for work in works], owner.cancelling()
-    try:
-        yield
-    except asyncio.CancelledError:
-        if not errors or owner.cancelling() > cancelled_before + 1:
-            raise
-    finally:
-        is_inside = False
-        if errors:
-            owner.uncancel()
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-    if errors:
-        raise errors[0]
+beside = in_background  # TEMPORARY

@@ -1,9 +1,9 @@
-"""The caller: what a process has for all its calls of group RPC.
+"""The caller: the state that a process keeps for all its group RPC calls.
 
-It monitors each group that it calls, and sends a request to itself, too. Its own copy comes in one order with the
-changes of the group. So it knows exactly who has got the request, and needs no time-out.
+It monitors each group that it calls, and also sends each request to itself. That copy is ordered with the changes of
+the group's membership, so the caller knows exactly who received the request, and needs no timeout.
 
-Each ABCAST of the tools is uniform. Otherwise a member could act and reply in an order that the survivors of its
+Every ABCAST of the tools is uniform. Otherwise a member could act and reply in an order that the survivors of its
 failure do not share.
 
 Spec: CoordinatorCohort (the caller).
@@ -32,7 +32,7 @@ from vsync.types import Address
 
 @define
 class Watch:
-    """A group as the caller has been told of it. When that is gone, the next of its name gets another watch."""
+    """The caller's knowledge of a group. When the group is gone, the next one of its name gets a new watch."""
 
     name: str
     address: Address | None = None
@@ -43,14 +43,14 @@ class Watch:
 
 
 class Caller:
-    """The tap of a process (``Process.tap``)."""
+    """Sends the requests of one process, and intercepts their replies as its ``Process.tap``."""
 
     def __init__(self, process: Process) -> None:
         self.process = process
         self._watches: dict[str, Watch] = {}
         self._monitors: dict[int, Watch] = {}
         self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
-        # Addresses repeat when the cluster restarts. The ids of requests do not, for their numbers begin elsewhere.
+        # Addresses repeat when the cluster restarts. The ids of requests do not, because their numbers start elsewhere.
         run = hashlib.blake2b(process.system.encode(), digest_size=7).digest() if process.system else b""
         self._number = int.from_bytes(run)
 
@@ -62,7 +62,7 @@ class Caller:
         return process.tap
 
     async def watch(self, name: str) -> Watch:
-        """The group of this name.  Errors: ``Unanswered`` if there is none."""
+        """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
         if (watch := self._watches.get(name)) is None:
             id = self.process.send(calls.Monitor(name))
             watch = self._watches[name] = self._monitors[id] = Watch(name)
@@ -73,9 +73,9 @@ class Caller:
         return watch
 
     def post(self, watch: Watch, entry: str, body: object, kind: Primitive, *, wants_replies: bool = False) -> int:
-        """Send a request, and return its number.  Errors: ``Refused``, ``Excluded``, ``Unanswered``."""
+        """Send a request without waiting, and return its number. Raises ``Refused``, ``Excluded`` or ``Unanswered``."""
         if watch.is_gone or not watch.address:
-            raise Unanswered(f"expected the group {watch.name!r}, but all its members have failed or left")
+            raise Unanswered(f"all members of {watch.name!r} have failed or left")
         to = (watch.address, self.process.address) if wants_replies else (watch.address,)
         route: Route = to, "uniform" if kind == "abcast" else kind
         self.process.post(route, Ask(self._number + 1, entry, kind, wants_replies, raw(body)))
@@ -92,16 +92,16 @@ class Caller:
         returns: Any = Any,
         *,
         among: Collection[Address] | None = None,
-    ) -> Replies[Any]:
-        """Send a request when there is room, and wait for its replies; only of members ``among`` these, if given."""
-        call, over = CallMachine(wants, returns, among), asyncio.Event()
-        await self.process.room((watch.address,))
+    ) -> Replies:
+        """Send a request, subject to backpressure, and wait for the replies; if given, only from ``among``."""
+        call, done = CallMachine(wants, returns, among), asyncio.Event()
+        await self.process.wait_for_capacity((watch.address,))
         number = self.post(watch, entry, body, kind, wants_replies=bool(wants))
         if not wants:
             return call.replies
-        self._calls[number] = watch, call, over
+        self._calls[number] = watch, call, done
         try:
-            await over.wait()
+            await done.wait()
         finally:
             del self._calls[number]
         if not call.is_over:
@@ -109,34 +109,34 @@ class Caller:
         return call.result(f"{entry!r} of {watch.name!r}")
 
     def narrow(self) -> None:
-        """Let the calls wait no more for members that have been taken out of their ``among``."""
-        for _, call, over in self._calls.values():
+        """Let the calls stop waiting for members that were removed from their ``among``."""
+        for _, call, done in self._calls.values():
             call.narrow()
             if call.is_over:
-                over.set()
+                done.set()
 
     # -- For the process ------------------------------------------------------------------------
 
     def intercept(self, sender: Address, body: bytes) -> bool:
-        """Take a message for this process, if it is its own request, or the answer to one."""
+        """Consume a message for this process if it is its own request or an answer to one; return whether it was."""
         try:
-            said = decoder_of(Envelope)(body) if is_envelope(body) else None
+            envelope = decoder_of(Envelope)(body) if is_envelope(body) else None
         except UNREADABLE:
             return False
-        if said is None or (sender if type(said) is Ask else said.caller) != self.process.address:
+        if envelope is None or (sender if type(envelope) is Ask else envelope.caller) != self.process.address:
             return False
-        if said.number in self._calls:
-            watch, call, over = self._calls[said.number]
-            if type(said) is Ask:
+        if envelope.number in self._calls:
+            watch, call, done = self._calls[envelope.number]
+            if type(envelope) is Ask:
                 call.delivered(watch.members)
             else:
-                call.answered(sender, said)
+                call.answered(sender, envelope)
             if call.is_over:
-                over.set()
+                done.set()
         return True
 
     def notify(self, notice: calls.Notice) -> None:
-        """Look at any other notice."""
+        """Follow the membership of the watched groups in the process's other notices."""
         match notice:
             case calls.Done(id, address, members) if id in self._monitors:
                 self._monitors[id].address, self._monitors[id].members = address, list(members)
@@ -147,20 +147,19 @@ class Caller:
             case calls.Happened(id, _, who) if id in self._monitors:
                 self._gone(id, who)
             case calls.Excluded():
-                for _, _, over in self._calls.values():
-                    over.set()
+                for _, _, done in self._calls.values():
+                    done.set()
 
     takes = intercept  # TRANSITIONAL
-    told = notify  # TRANSITIONAL
 
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]
         watch.members.remove(member)
-        for its_watch, call, over in self._calls.values():
-            if its_watch is watch:
+        for called, call, done in self._calls.values():
+            if called is watch:
                 call.gone(member)
                 if call.is_over:
-                    over.set()
+                    done.set()
         if not watch.members:
             self._forget(monitor)
             self.process.send(calls.Unmonitor(monitor))

@@ -1,4 +1,4 @@
-"""Group RPC, for who asks. It need not be a member.
+"""The calling side of group RPC. A client need not be a member.
 
 Spec: CoordinatorCohort (the caller).
 Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 5 (the check of the multicast).
@@ -6,30 +6,35 @@ Paper: Birman and Joseph 1987, sections 3.2, 3.3 and 5 (the check of the multica
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
+from typing import TYPE_CHECKING, Any, Final
 
+from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import Node, Refused
+from vsync.node.events import T
 from vsync.tools.caller import Caller, Watch
-from vsync.tools.envelopes import ENTRIES, OWN
+from vsync.tools.entries import mismatch
+from vsync.tools.envelopes import ENTRIES
 from vsync.tools.replies import ALL, QUORUM, Replies, Wants
 
-SIGNAL: Final = "signal "
-ANY: Final = cast(type[Any], Any)
-
 if TYPE_CHECKING:
-    import typing_extensions
+    from typing_extensions import TypeForm
 
-    T = typing_extensions.TypeVar("T", default=Any)
-else:
-    T = TypeVar("T")
+SIGNAL: Final = "signal "
+ANY: Final[Any] = Any
+"""The default of a parameter that takes a type."""
 
 
 class Client:
-    """Calls the entries of the service with this name. The first call also asks which there are.
+    """Calls the entries (request handlers) of a service, from any process.
 
-    ``by`` is the multicast; without it, the one that the entry requires, or else CBCAST.
-    Errors: ``Refused`` for an unknown entry, or a multicast that it does not take; ``Unanswered``; ``EntryFailed``.
+    A request reaches each member at most once. A call needs no timeout, because the client learns of each member that
+    fails. Requests sent by ABCAST or GBCAST are served in one total order, which no failure of a member undoes;
+    those sent by CBCAST only in causal order. The first call also asks the service which entries it has.
+
+    Args:
+        node: An open node.
+        name: The name of the service.
     """
 
     def __init__(self, node: Node, name: str) -> None:
@@ -43,47 +48,99 @@ class Client:
         *,
         wants: Wants = ALL,
         by: Primitive | None = None,
-        returns: type[T] = ANY,
+        returns: TypeForm[T] = ANY,
     ) -> Replies[T]:
-        """Send a request to all members, and wait for so many replies. If this is cancelled, it may have been sent."""
+        """Send a request to all members, and collect their replies.
+
+        After ``CallFailed``, ``Excluded`` or a cancellation, the outcome is unknown: the request may still take effect.
+
+        Args:
+            entry: The name of the entry.
+            body: The argument, which the entry gets as ``request.body``.
+            wants: How many replies to wait for: a number, ``ALL`` or ``QUORUM``.
+            by: The multicast to use. By default, the one that the entry requires, or else ``"cbcast"``.
+            returns: The type as which each reply is decoded.
+
+        Returns:
+            The replies, oldest sender first.
+
+        Raises:
+            Refused: Nothing was sent: the entry is unknown, requires another multicast, or the body cannot be encoded.
+            Unanswered: The service has no members, or too many of them failed or sent null replies.
+            EntryFailed: An entry raised an error or refused the request, or a reply has another type.
+            Excluded: This process has failed.
+        """
         if wants not in (ALL, QUORUM) and not (isinstance(wants, int) and wants >= 0):
-            raise Refused(f"expected to want a number of replies, ALL or QUORUM; {wants!r} came")
-        caller, watch, kind = await self.way_to(entry, by)
+            raise Refused(f"wants={wants!r} is invalid: pass a number of replies, ALL or QUORUM")
+        caller, watch, kind = await self._resolve(entry, by)
         return await caller.ask(watch, entry, body, kind, wants, returns)
 
-    async def call(self, entry: str, body: object = None, *, by: Primitive | None = None, returns: type[T] = ANY) -> T:
-        """The first reply."""
-        return (await self.ask(entry, body, wants=1, by=by, returns=returns))[0].body
+    async def call(
+        self, entry: str, body: object = None, *, by: Primitive | None = None, returns: TypeForm[T] = ANY
+    ) -> T:
+        """Send a request to all members, and return the first reply that arrives. The other members serve it, too.
+
+        Args:
+            entry: The name of the entry.
+            body: The argument, which the entry gets as ``request.body``.
+            by: The multicast to use. By default, the one that the entry requires, or else ``"cbcast"``.
+            returns: The type as which the reply is decoded.
+
+        Returns:
+            The body of the reply.
+
+        Raises:
+            Refused: Nothing was sent, as for ``ask``.
+            Unanswered: The service has no members, or all of them failed or sent null replies.
+            EntryFailed: No member replied, and an entry raised an error or its reply has another type.
+            Excluded: This process has failed.
+        """
+        replies: Replies[T] = await self.ask(entry, body, wants=1, by=by, returns=returns)
+        return replies[0].body
 
     async def send(self, entry: str, body: object = None, *, by: Primitive | None = None) -> None:
-        """Want no reply, and go on at once."""
+        """Send a request to all members without waiting for replies. If this process fails, it may be lost.
+
+        Args:
+            entry: The name of the entry.
+            body: The argument, which the entry gets as ``request.body``.
+            by: The multicast to use. By default, the one that the entry requires, or else ``"cbcast"``.
+
+        Raises:
+            Refused: Nothing was sent, as for ``ask``.
+            Unanswered: The service has no members.
+            Excluded: This process has failed.
+        """
         await self.ask(entry, body, wants=0, by=by)
 
     async def signal(self, name: str) -> None:
-        """Let all members run their routine for this signal, at the same point of their events."""
+        """Let all members run their handler for a signal, in total order with other ABCASTs, and wait for them.
+
+        Args:
+            name: The name that the members passed to ``Service.on_signal``.
+
+        Raises:
+            Refused: The service has no such signal.
+            CallFailed: The service has no members, or a handler raised an error.
+            Excluded: This process has failed.
+        """
         await self.ask(SIGNAL + name)
 
-    async def way_to(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
-        """For tools: the caller, the present group, and the multicast for this entry."""
+    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
+        """Return the caller, the current group, and the multicast for this entry."""
         caller = await self._caller()
         watch = await caller.watch(self.name)
         if entry not in watch.entries:
-            (told,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
-            watch.entries |= told.body
+            (reply,) = await caller.ask(watch, ENTRIES, None, "cbcast", 1, dict[str, Primitive | None])
+            watch.entries |= reply.body
         kind = by or watch.entries.get(entry) or "cbcast"
-        if reason := misfit(watch.entries, entry, kind):
+        if reason := mismatch(watch.entries, entry, kind):
             raise Refused(f"{self.name!r}: {reason}")
         return caller, watch, kind
 
     async def _caller(self) -> Caller:
-        """That of the node's present process."""
-        return Caller.of(await self.node.process())
+        """Return the caller of the node's current process."""
+        return Caller.of(await self.node._sending_process())
 
 
-def misfit(entries: dict[str, Primitive | None], entry: str, kind: str) -> str:
-    """Why these entries take no such request; empty if they do."""
-    if entry not in entries:
-        known = ", ".join(repr(name) for name in entries if not name.startswith(OWN))
-        return f"expected one of its entries ({known or 'there is none'}); {entry!r} came"
-    allowed = (entries[entry],) if entries[entry] else get_args(Primitive)
-    return "" if kind in allowed else f"expected {entry!r} by {' or '.join(map(str, allowed))}; {kind} came"
+keep_old_names(__name__)

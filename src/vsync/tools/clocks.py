@@ -1,8 +1,8 @@
-"""The real-time facility: one time for the members of a service, actions at that time, and sensors by interval.
+"""The real-time facility: one clock for the members of a service, and sensor readings grouped by interval.
 
-Each member asks the oldest for the time, and believes the quickest of its last answers (Cristian 1989). The oldest
-tells its own corrected time, so the time goes on smoothly when it fails. The oldest also closes each interval, by an
-ABCAST: all members have the same readings in it.
+Each member asks the oldest for the time, and uses the recent answer with the shortest round trip (Cristian 1989). The
+oldest reports its own corrected time, so the time continues smoothly when it fails. The oldest also closes each
+interval, by an ABCAST: all members have the same readings in it.
 
 Paper: Birman and Joseph 1987, section 3.11.
 """
@@ -18,43 +18,69 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
+from vsync.tools.entries import synchronous
 from vsync.tools.envelopes import OWN
 from vsync.tools.replies import Unanswered
 from vsync.tools.request import Request
-from vsync.tools.service import Kept, Service, plain
+from vsync.tools.service import Service
+from vsync.tools.states import AttributeState
 
 TIME: Final = OWN + "time"
 SAMPLES: Final = 8
 DRIFT: Final = 1e-4
-"""By how much two clocks are assumed to part at most, in seconds a second."""
+"""The assumed bound on the drift between two clocks, in seconds per second."""
 
 
 class Clock:
-    """The time of a service, in seconds since 1970; under the simulator, since the start.
+    """A clock that is synchronised with that of the oldest member of a service.
 
-    Arguments: it is corrected ``every`` so many seconds; ``local`` is the clock of this machine.
+    It counts seconds since 1970; in a simulation, since the start.
+
+    Args:
+        service: The service, which must not have joined yet.
+        every: The seconds between corrections.
+        local: The clock of this host, if not that of the event loop.
+
+    Attributes:
+        error: The bound on its difference from the oldest member's clock at the last correction: half a round trip.
+
+    Raises:
+        Refused: The service has joined, or already has a clock.
     """
 
     def __init__(self, service: Service, *, every: float = 1, local: Callable[[], float] | None = None) -> None:
         loop = asyncio.get_running_loop()
         self.service = service
-        self.error = math.inf  # by how much it may have differed from the oldest member's, when it was last corrected
+        self.error = math.inf
         self._every = every
         self._local = local or loop.time
         self._offset = 0 if local or type(loop).time is not asyncio.BaseEventLoop.time else time.time() - loop.time()
         self._latest = -math.inf
         service.entry(lambda request: None if request.rank else self._local() + self._offset, name=TIME)
-        service.chores.append(self._keep_correcting)
-        service.warm_ups.append(self.now)
+        service._member.background.append(self._keep_correcting)
+        service._member.warm_ups.append(self.now)
 
     async def now(self) -> float:
-        """The time, once it is known. It never goes back."""
+        """Return the time, waiting for the first correction if necessary. It never goes back.
+
+        Raises:
+            Refused: The service is not a member.
+            Excluded: This member has failed.
+        """
         await self.service.until(lambda: self.error < math.inf)
         self._latest = max(self._latest, self._local() + self._offset)
         return self._latest
 
     async def sleep_until(self, when: float) -> None:
-        """Return at this time."""
+        """Wait until this clock reaches a time.
+
+        Args:
+            when: The time, as from ``now``.
+
+        Raises:
+            Refused: The service is not a member.
+            Excluded: This member has failed.
+        """
         while (left := when - await self.now()) > 0:
             await asyncio.sleep(min(left, self._every))
 
@@ -63,18 +89,24 @@ class Clock:
         while True:
             with contextlib.suppress(Unanswered):
                 if self.service.rank:
-                    asked = self._local()
-                    told, came = await self.service.call(TIME, returns=float), self._local()
-                    samples.append((came, (came - asked) / 2, told - (asked + came) / 2))
-                    self.error, self._offset = min((error + DRIFT * (came - at), by) for at, error, by in samples)
+                    sent = self._local()
+                    remote, received = await self.service.call(TIME, returns=float), self._local()
+                    samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
+                    self.error, self._offset = min((error + DRIFT * (received - at), by) for at, error, by in samples)
                 else:
                     self.error = 0
-                self.service.waiters.wake()
+                self.service._member.waiters.wake()
                 await asyncio.sleep(self._every)
 
 
 class Reading(NamedTuple):
-    """The value of a sensor at a time."""
+    """The value of a sensor at a time.
+
+    Attributes:
+        time: The time of the service's ``Clock`` when it was recorded.
+        sensor: The name of the sensor.
+        value: The value.
+    """
 
     time: float
     sensor: str
@@ -82,28 +114,45 @@ class Reading(NamedTuple):
 
 
 class Sensors:
-    """Calls ``report`` at each member with the end of each interval of so many ``seconds``, and its readings by time.
+    """Collects the readings of all members by time interval. All members get the same readings for each interval.
 
-    A reading that takes longer than ``grace`` to arrive is in a later interval. Intervals that pass while the service
-    has no oldest member that works are reported as one.
+    Intervals that pass while the service has no working oldest member are reported as one.
+
+    Args:
+        clock: The clock of the service, which must not have joined yet.
+        seconds: The length of an interval.
+        report: A plain function, called at each member with the end of each interval and its readings by time.
+        grace: How many seconds a reading may take to arrive. A later one is reported with a later interval.
+
+    Raises:
+        Refused: ``seconds`` is not positive, ``report`` is ``async``, or the service has joined.
     """
 
     def __init__(
         self, clock: Clock, seconds: float, report: Callable[[float, list[Reading]], object], *, grace: float = 0.1
     ) -> None:
         if not seconds > 0:
-            raise Refused(f"expected intervals of more than 0 seconds; {seconds} came")
-        self.open: tuple[float, list[Reading]] = -math.inf, []  # the end of the last interval, and what came since
-        self._clock, self._seconds, self._report, self._grace = clock, seconds, plain(report), grace
-        self._send_reading = clock.service.among_members("reading", self._read)
-        self._send_close = clock.service.among_members("close", self._close)
-        clock.service.states["sensors"] = Kept(self, "open", tuple[float, list[Reading]])
-        clock.service.chores.append(self._keep_closing)
+            raise Refused(f"an interval of {seconds} seconds is not positive")
+        self._open: tuple[float, list[Reading]] = -math.inf, []  # the end of the last interval, and what came since
+        self._clock, self._seconds, self._report, self._grace = clock, seconds, synchronous(report), grace
+        self._send_reading = clock.service._member.add_member_entry("reading", self._read)
+        self._send_close = clock.service._member.add_member_entry("close", self._close)
+        clock.service.states["sensors"] = AttributeState(self, "_open", tuple[float, list[Reading]])
+        clock.service._member.background.append(self._keep_closing)
 
     async def record(self, sensor: str, value: object) -> None:
-        """Stamp a value with the time, and send it to all."""
+        """Timestamp a value and send it to all members, at most once and without waiting for them.
+
+        Args:
+            sensor: The name of the sensor.
+            value: The value.
+
+        Raises:
+            Refused: The value cannot be encoded, or the service is not a member.
+            Excluded: This member has failed.
+        """
         reading = Reading(await self._clock.now(), str(sensor), value)
-        await self._clock.service.caller.process.room((self._clock.service.group.address,))
+        await self._clock.service._member.process.wait_for_capacity((self._clock.service.group.address,))
         self._send_reading(reading)
 
     async def _keep_closing(self) -> None:
@@ -114,10 +163,10 @@ class Sensors:
             await self._clock.sleep_until(end + self._seconds + self._grace + 1e-6)
 
     def _read(self, request: Request[Reading]) -> None:
-        self.open[1].append(request.body)
+        self._open[1].append(request.body)
 
     def _close(self, request: Request[float]) -> None:
-        end, (before, readings) = request.body, self.open
+        end, (before, readings) = request.body, self._open
         if end > before:
-            self.open = end, [each for each in readings if each.time >= end]
+            self._open = end, [each for each in readings if each.time >= end]
             self._report(end, sorted((each for each in readings if each.time < end), key=lambda each: each.time))

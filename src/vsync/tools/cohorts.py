@@ -14,29 +14,30 @@ from typing import Any
 from vsync.messages import Primitive
 from vsync.node import Refused, View
 from vsync.node.bodies import decoder_of
-from vsync.tools.entries import SECONDS, Entry, Routine, body_of
+from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
 from vsync.tools.envelopes import Answer
 from vsync.tools.request import Request
-from vsync.tools.service import R, Service, plain
+from vsync.tools.service import H, Service
 from vsync.types import Address
 
 Key = tuple[Address, int]
-Participants = Callable[[Request[Any]], Iterable[Address]]
 
 
-def line_of(participants: Sequence[Address], caller: Address, machine_of: Callable[[Address], str]) -> list[Address]:
-    """Who acts, and who takes over: those at the caller's site, then on its machine, then the rest.
+def coordinator_order(
+    participants: Sequence[Address], caller: Address, host_of: Callable[[Address], str]
+) -> list[Address]:
+    """Return who acts, then who takes over: those at the caller's site, then on its host, then the rest.
 
-    Beyond the site, the order is a circular scan from the place that the number of the caller's site gives.
+    Beyond the site, the order is a circular scan from the index that the number of the caller's site gives.
     """
     start = caller.site % max(len(participants), 1)
     scan = [each for each in (*participants[start:], *participants[:start]) if each.at != caller.at]
-    scan.sort(key=lambda each: machine_of(each) != machine_of(caller))
+    scan.sort(key=lambda each: host_of(each) != host_of(caller))
     return [each for each in participants if each.at == caller.at] + scan
 
 
 class CohortMachine:
-    """The requests for which one member stands by, each with those who are before it in the line."""
+    """The requests for which one member stands by, each with the participants that precede it."""
 
     def __init__(self) -> None:
         self.before: dict[Key, Sequence[Address]] = {}
@@ -46,7 +47,7 @@ class CohortMachine:
         self.before[key] = before
 
     def copied(self, key: Key) -> bool:
-        """Stop watching, for the caller has its answer; return whether this member was watching."""
+        """Stop watching, because the caller has its answer; return whether this member was watching."""
         return self.before.pop(key, None) is not None
 
     def take_over(self, members: Collection[Address]) -> list[Key]:
@@ -60,107 +61,152 @@ def coordinated(
     *,
     name: str = "",
     requires: Primitive | None = None,
-    participants: Participants = lambda request: request.members,
-    got_reply: Callable[[Request[Any], Any], object] | None = None,
-    take_over: Routine | None = None,
+    participants: Callable[[Request], Iterable[Address]] = lambda request: request.members,
+    got_reply: Callable[[Request, Any], object] | None = None,
+    take_over: Handler | None = None,
     seconds: float | None = SECONDS,
-) -> Callable[[R], R]:
-    """Make an action an entry that one member runs. The caller gets one reply; the action may run more than once.
+) -> Callable[[H], H]:
+    """Register an entry that only one member runs (coordinator-cohort): ``@coordinated(service)``.
 
-    Arguments: ``participants`` must give the same list at all members; each cohort calls ``got_reply`` with the request
-    and the result; one that takes over runs ``take_over``, if there is one, in place of the action.
+    The coordinator is a member at the caller's site if there is one, else one on its host. If it fails before it has
+    replied, the next one takes over. So the action runs at least once while a participant survives, and the caller gets
+    one reply. For an action that must not be repeated, use ``external``.
+
+    Args:
+        service: The service, which must not have joined yet.
+        name: The name of the entry; by default that of the function.
+        requires: The only multicast that the entry accepts.
+        participants: Chooses from ``request.members`` who may act. It must give the same list at all members.
+        got_reply: A plain function that each cohort calls with the request and the result.
+        take_over: The handler that a cohort runs instead of the action when it takes over.
+        seconds: The timeout of the action; None for none.
+
+    Returns:
+        A decorator, which returns the action unchanged. It raises ``Refused`` as ``Service.entry`` does.
     """
 
-    def add(action: R) -> R:
-        cohort = _Cohort(service, action, take_over or action, participants, got_reply and plain(got_reply), seconds)
-        service.add_entry(
-            name or action.__name__, Entry(routine=cohort.asked, body=body_of(action), seconds=seconds), requires
+    def add(action: H) -> H:
+        cohort = _Cohort(
+            service, action, take_over or action, participants, got_reply and synchronous(got_reply), seconds
+        )
+        service._member.add_entry(
+            name or action.__name__, Entry(handler=cohort.asked, body=body_of(action), seconds=seconds), requires
         )
         service.on_view(cohort.view_changed)
-        service.on_copies.append(cohort.copied)
+        service._member.on_copies.append(cohort.copied)
         return action
 
     return add
 
 
-def external(service: Service, *, outcome: Routine | None = None, **options: Any) -> Callable[[R], R]:
-    """Like ``coordinated``, for an action in the outside world that must not be repeated blindly.
+def external(
+    service: Service,
+    *,
+    outcome: Handler | None = None,
+    name: str = "",
+    participants: Callable[[Request], Iterable[Address]] = lambda request: request.members,
+    got_reply: Callable[[Request, Any], object] | None = None,
+    seconds: float | None = SECONDS,
+) -> Callable[[H], H]:
+    """Register a ``coordinated`` entry for an action in the outside world that must not be repeated blindly.
 
-    All cohorts have the request, and all earlier multicasts of the coordinator, before it acts. One that takes over
-    asks ``outcome`` first: that returns the result if the action has happened, and None if not. Without that routine,
-    the caller is told that nobody knows.
+    All cohorts have the request, and all earlier multicasts of the coordinator, before it acts. A cohort that takes
+    over first asks ``outcome``. An action that has begun continues when its node is partitioned, so for exactly-once
+    behaviour the outside system must reject a ``request.id`` that it has seen.
+
+    Args:
+        service: The service, which must not have joined yet.
+        outcome: Returns the result if the action has happened, and None if it has not. Without it, the action runs at
+            most once, and after a failure the caller gets ``EntryFailed`` with an unknown outcome.
+        name: The name of the entry; by default that of the function.
+        participants: As for ``coordinated``.
+        got_reply: As for ``coordinated``.
+        seconds: The timeout of the action; None for none.
+
+    Returns:
+        A decorator, which returns the action unchanged. It raises ``Refused`` as ``Service.entry`` does.
     """
 
-    def add(action: R) -> R:
+    def add(action: H) -> H:
         @functools.wraps(action)
-        async def act(request: Request[Any]) -> Any:
+        async def act(request: Request) -> Any:
             await service.group.flush()
             return await result_of(action, request)
 
-        async def take_over(request: Request[Any]) -> Any:
+        async def take_over(request: Request) -> Any:
             if outcome is None:
-                raise Refused(f"the outcome of {request.id} is unknown, for its coordinator has failed: look outside")
+                raise Refused(f"the outcome of {request.id} is unknown, because its coordinator failed: pass outcome=")
             result = await result_of(outcome, request)
             return await act(request) if result is None else result
 
-        coordinated(service, requires="uniform", take_over=take_over, **options)(act)
+        coordinated(
+            service,
+            name=name,
+            requires="uniform",
+            participants=participants,
+            got_reply=got_reply,
+            take_over=take_over,
+            seconds=seconds,
+        )(act)
         return action
 
     return add
 
 
 async def result_of(routine: Callable[..., Any], *arguments: Any) -> Any:
-    """Call a routine that may be ``async``."""
+    """Call a function that may be ``async``, and return its result."""
     result = routine(*arguments)
     return await result if inspect.isawaitable(result) else result
 
 
 class _Cohort:
+    """One member's part in one coordinated entry."""
+
     def __init__(
         self,
         service: Service,
-        action: Routine,
-        again: Routine,
-        participants: Participants,
-        got_reply: Callable[[Request[Any], Any], object] | None,
+        action: Handler,
+        on_take_over: Handler,
+        participants: Callable[[Request], Iterable[Address]],
+        got_reply: Callable[[Request, Any], object] | None,
         seconds: float | None,
     ) -> None:
-        self.service, self.action, self.again = service, action, again
+        self.service, self.action, self.on_take_over = service, action, on_take_over
         self.participants, self.got_reply, self.seconds = participants, got_reply, seconds
         self.machine = CohortMachine()
-        self.requests: dict[Key, Request[Any]] = {}
+        self.requests: dict[Key, Request] = {}
 
-    def asked(self, request: Request[Any]) -> Any:
+    def asked(self, request: Request) -> Any:
         listed = [each for each in dict.fromkeys(self.participants(request)) if each in request.members]
-        line = line_of(listed, request.sender, self.service.node.machine_of)
-        if self.service.me not in line:
+        order = coordinator_order(listed, request.sender, self.service.node.machine_of)
+        if self.service.me not in order:
             return None
-        if before := line[: line.index(self.service.me)]:
-            key = request.sender, request.ask.number
+        if before := order[: order.index(self.service.me)]:
+            key = request.sender, request._ask.number
             self.requests[key] = request
             self.machine.stand_by(key, before)
             return request.defer()
-        request.speak_for(self.service.group.address)
+        request._speak_for(self.service.group.address)
         return self._act(self.action, request)
 
     def view_changed(self, view: View) -> None:
         for key in self.machine.take_over(self.service.group.view.members):
-            self.requests[key].speak_for(self.service.group.address)
-            self.service.entries.run(
-                lambda request: self._act(self.again, request), self.requests.pop(key), self.seconds
+            self.requests[key]._speak_for(self.service.group.address)
+            self.service._member.entries.run(
+                lambda request: self._act(self.on_take_over, request), self.requests.pop(key), self.seconds
             )
 
     def copied(self, answer: Answer) -> None:
-        def tell(request: Request[Any]) -> None:
+        def notify(request: Request) -> None:
             if answer.what == "reply" and self.got_reply:
                 self.got_reply(request, decoder_of(Any)(answer.body))
 
         if self.machine.copied(key := (answer.caller, answer.number)):
             request = self.requests.pop(key)
             request.is_answered = True
-            self.service.entries.run(tell, request, None)
+            self.service._member.entries.run(notify, request, None)
 
-    async def _act(self, action: Routine, request: Request[Any]) -> None:
+    async def _act(self, action: Handler, request: Request) -> None:
         result = await result_of(action, request)
-        if self.service.is_open and not request.is_deferred:
+        if self.service.is_open and not request._is_deferred:
             request.reply(result)

@@ -1,6 +1,6 @@
 """The departure of a member whose block ends with ``LockLost``: it must not take the last copy of the state with it.
 
-A short outage can interrupt a holder at every member at once, and nobody is excluded. So such a member goes on serving
+A short outage can interrupt a holder at every member at once, and nobody is excluded. So such a member keeps serving
 until another one will keep the state: one that stays, or an older one that is waiting in the same way. The oldest thus
 leaves last, when the others are back. A member that a younger one relies on asks again before it leaves.
 """
@@ -8,7 +8,7 @@ leaves last, when the others are back. A member that a younger one relies on ask
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from vsync.node import Excluded
 from vsync.tools.envelopes import OWN
@@ -17,17 +17,17 @@ from vsync.tools.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.service import Service
+    from vsync.tools.member import Member
 
 STAYS: Final = OWN + "stays"
 """The entry that replies True for a member that stays, and False for one that waits to leave."""
-AGAIN_SECONDS: Final = 0.2
+RETRY_SECONDS: Final = 0.2
 
 
 class LockLost(Excluded):
-    """The holder of a semaphore can no longer be sure of it: its node has lost its lease, or its service has ended.
+    """The holder of a semaphore can no longer be sure that it holds it: its node lost its lease, or its service ended.
 
-    Catch it inside the block of the service. Otherwise the member leaves, as soon as another one has its state, and
+    Catch it inside the block of the service. Otherwise the member leaves as soon as another one has its state, and
     ``vsync.run`` starts the application again.
     """
 
@@ -40,23 +40,23 @@ def is_lock_loss(error: BaseException) -> bool:
 class Departure:
     """Whether one member of a service stays."""
 
-    def __init__(self, service: Service) -> None:
-        self._service = service
+    def __init__(self, member: Member) -> None:
+        self._member = member
         self._stays: bool | None = True  # None once it has decided to leave
         self._is_relied_on = False
 
-    def asked(self, request: Request[Any]) -> bool | None:
+    def asked(self, request: Request) -> bool | None:
         """The entry ``STAYS``."""
-        self._is_relied_on |= request.sender != self._service.me and not self._is_older(request.sender)
+        self._is_relied_on |= request.sender != self._member.group.me and not self._is_older(request.sender)
         return self._stays
 
     async def wait_for_another_holder(self) -> None:
-        """Return when this member may leave.  Errors: ``Excluded``."""
-        service, self._stays, is_reported = self._service, False, False
+        """Return when this member may leave. Raises ``Excluded`` if it fails first."""
+        member, self._stays, is_reported = self._member, False, False
         while True:
             self._is_relied_on = False
             try:
-                replies = await service.ask(STAYS, wants=ALL)
+                replies = await member.service.ask(STAYS, wants=ALL)
             except CallFailed as error:
                 replies = error.replies  # an older release has no such entry, and loses no locks
             keeps = [sender for stays, sender in replies if stays or self._is_older(sender)]
@@ -66,9 +66,9 @@ class Departure:
             if len(replies.members) == 1 and not is_reported:
                 is_reported = True
                 event = "the last holder of a state stays until another member joins; catch LockLost inside the service"
-                service.log.warning(event, group=service.name)
-            await asyncio.sleep(AGAIN_SECONDS)
+                member.log.warning(event, group=member.name)
+            await asyncio.sleep(RETRY_SECONDS)
 
-    def _is_older(self, member: Address) -> bool:
-        members = self._service.group.view.members
-        return member in members[: members.index(self._service.me)]
+    def _is_older(self, other: Address) -> bool:
+        members = self._member.group.view.members
+        return other in members[: members.index(self._member.group.me)]

@@ -1,12 +1,12 @@
 """Divergence: a member at which an update raises, while it succeeds at another, leaves the group.
 
-An update may raise at all members, as when an account has no funds; then the copies still agree. So a member at which
-one raises is in *doubt*, and asks the others that got it. Until it knows, nothing that follows from its copy leaves it:
-no reply, no read, no log record, and no state for a joiner. It goes on applying updates, so nobody waits in a circle.
+An update may raise at all members, as when an account has no funds; then the replicas still agree. So a member at which
+one raises is *in doubt*, and asks the others that received it. Until it knows, nothing that follows from its replica
+leaves it: no reply, read, log record, or state for a joiner. It keeps applying updates, so there is no deadlock.
 
-A copy that is in doubt is no witness for later updates. Each doubt has a priority, its place in a logical clock and the
-member's address, and a member answers only when it has no doubt that comes before the asker's. So of two members that
-each fail where the other succeeds, one stays.
+A replica that is in doubt cannot vouch for later updates. Each doubt has a priority, its position in a logical clock
+and the member's address, and a member answers only when it has no doubt that comes before the asker's. So of two
+members that each fail where the other succeeds, one stays.
 
 Spec: Replicas.
 """
@@ -20,7 +20,7 @@ from collections import OrderedDict, deque
 from collections.abc import Awaitable, Callable
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from vsync.node import Excluded
 from vsync.node.client.outbox import Route
@@ -30,18 +30,18 @@ from vsync.tools.request import Request
 from vsync.types import Address
 
 if TYPE_CHECKING:
-    from vsync.tools.service import Service
+    from vsync.tools.member import Member
 
 OUTCOME: Final = OWN + "outcome"
 """The entry that replies if an update has succeeded at this member."""
 RAISED_MAX: Final = 1 << 16
 """How many failed updates are remembered for members that never ask, as those of an older release do."""
 
-Place = tuple[int, int]
+Position = tuple[int, int]
 """A view of the group, and a count of updates in it."""
-Priority = tuple[Place, Address]
-Question = tuple[str, int, Place]
-"""The id of an update, the view in which it came, and the place of the asker's doubt."""
+Priority = tuple[Position, Address]
+Question = tuple[str, int, Position]
+"""The id of an update, the view in which it came, and the position of the asker's doubt."""
 
 
 class _Doubt(NamedTuple):
@@ -53,13 +53,13 @@ class _Doubt(NamedTuple):
 class Doubts:
     """The doubts of one member of a service. They are numbered in the order in which they arise."""
 
-    def __init__(self, service: Service) -> None:
-        self._service = service
+    def __init__(self, member: Member) -> None:
+        self._member = member
         self.reset()
 
     def reset(self) -> None:
-        """Begin a membership, with a copy that nothing is known against."""
-        self._place: Place = (0, 0)
+        """Begin a membership, with a replica that is not in doubt."""
+        self._position: Position = (0, 0)
         self._first_view = 0
         self._numbers = count(1)
         self._latest = 0
@@ -74,64 +74,64 @@ class Doubts:
         A member that has left is no witness, even if it is back under the same address by the time of the question: it
         may be waiting for the asker's state.  Spec: Replicas!Gets.
         """
-        view = self._service.group.view
+        view = self._member.group.view
         self._first_view = self._first_view or view.number
-        self._place = max(self._place, (view.number, 0))
+        self._position = max(self._position, (view.number, 0))
         asking = {id: members.intersection(view.members) for id, members in self._raised.items()}
         self._raised = {id: members for id, members in asking.items() if members}
         if self._open:
             for doubt in self._open.values():
                 doubt.witnesses.intersection_update(view.members)
-            self._service.caller.narrow()
+            self._member.caller.narrow()
 
-    def updated(self, request: Request[Any], has_raised: bool) -> None:
+    def updated(self, request: Request, has_raised: bool) -> None:
         """Note an update; if it has raised, ask the others.  Spec: Replicas!Apply."""
-        self._place = self._place[0], self._place[1] + 1
-        service = self._service
-        if has_raised and (others := set(service.group.view.members) - {service.me}):
+        self._position = self._position[0], self._position[1] + 1
+        member = self._member
+        if has_raised and (others := set(member.group.view.members) - {member.group.me}):
             self._raised[request.id] = set(others)
             if len(self._raised) > RAISED_MAX:
                 del self._raised[next(iter(self._raised))]
             self._latest = number = next(self._numbers)
-            question = request.id, service.group.view.number, self._place
+            question = request.id, member.group.view.number, self._position
             asking = asyncio.create_task(self._ask(number, request.entry, question, others))
-            self._open[number] = _Doubt((self._place, service.me), others, asking)
+            self._open[number] = _Doubt((self._position, member.group.me), others, asking)
 
     def asked(self, request: Request[Question]) -> None:
         """The entry ``OUTCOME``.  Spec: Replicas!Answer."""
-        request.post = self._service.caller.process.post  # this answer waits for earlier doubts only
-        id, view, place = request.body
-        if id in self._raised or view < self._first_view or request.sender == self._service.me:
+        request._post = self._member.process.post  # this answer waits for earlier doubts only
+        id, view, position = request.body
+        if id in self._raised or view < self._first_view or request.sender == self._member.group.me:
             self._has_asked(id, request.sender)
             return
         request.defer()
-        heapq.heappush(self._deferred, ((place, request.sender), request.ask.number, request))
+        heapq.heappush(self._deferred, ((position, request.sender), request._ask.number, request))
         self._answer_questions()
 
     def post(self, route: Route, answer: object) -> None:
         """Send an answer, when the doubts so far are settled."""
         if self._open:
-            self._service.must_not_be_excluded()
+            self._member.check_not_excluded()
             raw(answer)  # what cannot be sent is refused now
             self._held.append((self._latest, route, answer))
         else:
-            self._service.caller.process.post(route, answer)
+            self._member.process.post(route, answer)
 
     def are_none(self) -> bool:
         """Whether no doubt is open now."""
         return not self._open
 
     async def settled(self) -> None:
-        """Wait until the doubts so far are settled.  Errors: ``Excluded`` if the copy has diverged."""
+        """Wait until the doubts so far are settled. Raises ``Excluded`` if the replica has diverged."""
         if self._open:
             await self.settlement()()
 
     def settlement(self) -> Callable[[], Awaitable[None]]:
-        """The same, for a later time: what waits for the doubts that there are now."""
+        """Return a function that waits for the doubts that are open now."""
         return partial(self._wait_for, self._latest)
 
     def close(self) -> None:
-        """Ask no more: the member leaves. Its open doubts are never settled."""
+        """Stop asking, because the member leaves. Its open doubts are never settled."""
         for doubt in self._open.values():
             doubt.asking.cancel()
 
@@ -140,40 +140,40 @@ class Doubts:
 
     async def _wait_for(self, number: int) -> None:
         if not self._is_settled(number):
-            await self._service.until(lambda: self._is_settled(number))
+            await self._member.until(lambda: self._is_settled(number))
 
     async def _ask(self, number: int, entry: str, question: Question, others: set[Address]) -> None:
         """Spec: Replicas!Leave, Settle."""
-        service = self._service
+        member = self._member
         with contextlib.suppress(Excluded):
             try:
-                replies = await service.caller.ask(service.watch, OUTCOME, question, "cbcast", 1, among=others)
+                replies = await member.caller.ask(member.watch, OUTCOME, question, "cbcast", 1, among=others)
             except CallFailed:
                 self._settle(number)
             else:
-                reason = f"{entry!r} has raised at this member of {service.name!r}, and not at {replies[0].sender}"
-                service.log.warning("the copy has diverged; the member leaves", group=service.name, reason=reason)
-                service.exclude(reason)
+                reason = f"{entry!r} raised at this member of {member.name!r}, and not at {replies[0].sender}"
+                member.log.warning("the replica has diverged; the member leaves", group=member.name, reason=reason)
+                member.exclude(reason)
 
     def _settle(self, number: int) -> None:
         del self._open[number]
         while self._held and self._is_settled(self._held[0][0]):
             _, route, answer = self._held.popleft()
-            self._service.caller.process.post(route, answer)
+            self._member.process.post(route, answer)
         self._answer_questions()
-        self._service.waiters.wake()
+        self._member.waiters.wake()
 
     def _answer_questions(self) -> None:
         """Say that their updates have succeeded here to the askers whose doubts come before all of this member's."""
         first = next(iter(self._open.values())).priority if self._open else None
         while self._deferred and (first is None or self._deferred[0][0] < first):
-            (place, _), _, request = heapq.heappop(self._deferred)
-            self._place = max(self._place, place)
-            request.rank = 0  # a successor that has no place yet has a copy, too
-            request.finish(True)
+            (position, _), _, request = heapq.heappop(self._deferred)
+            self._position = max(self._position, position)
+            request.rank = 0  # a successor that has no rank yet has a replica, too
+            request._finish(True)
 
-    def _has_asked(self, id: str, member: Address) -> None:
+    def _has_asked(self, id: str, asker: Address) -> None:
         if id in self._raised:
-            self._raised[id].discard(member)
+            self._raised[id].discard(asker)
             if not self._raised[id]:
                 del self._raised[id]

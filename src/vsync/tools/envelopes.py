@@ -20,7 +20,7 @@ NOTHING: Final = Raw(encoded(None))
 
 
 class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
-    """The request with this number of its sender."""
+    """A request. ``number`` counts the requests of its sender."""
 
     number: int
     entry: str
@@ -30,14 +30,23 @@ class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
 
 
 class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer"):
-    """What a member says to a request. The body of an error is its text."""
+    """A member's answer to a request. A process that is named in ``cc`` gets it from ``node.receive(Answer)``.
+
+    Attributes:
+        caller: The process that sent the request.
+        number: The caller's number for the request.
+        what: ``"reply"``, ``"null"`` for a null reply, or ``"error"``.
+        body: The reply or the error message, encoded as MessagePack.
+        quorum: The quorum of the entry, or 0.
+        is_last: Whether it comes from a coordinator, so that no other member will reply.
+    """
 
     caller: Address
     number: int
     what: Literal["reply", "null", "error"]
     body: Raw = NOTHING
     quorum: int = 0
-    is_last: bool = False  # it is that of a coordinator: no other member will reply
+    is_last: bool = False
 
 
 Envelope = Ask | Answer
@@ -49,7 +58,7 @@ def is_envelope(body: bytes) -> bool:
 
 
 def raw(body: object) -> Raw:
-    """The encoding of a body.  Errors: ``Refused``."""
+    """Encode a body. Raises ``Refused`` if that is impossible."""
     try:
         return Raw(encoded(body))
     except (TypeError, ValueError, OverflowError, RecursionError) as error:

@@ -1,7 +1,7 @@
-"""The locks of nested transactions, as each member works them out. This does no I/O.
+"""The locks of nested transactions, as each member computes them. This does no I/O.
 
 A transaction is a path: its process, its number, and those of its subtransactions. It may have a lock that only its
-ancestors hold. When it commits, its parent inherits its locks; those of the outermost end then (Moss 1981).
+ancestors hold. When it commits, its parent inherits its locks; those of the outermost are released (Moss 1981).
 
 Spec: Transactions.
 Paper: Birman and Joseph 1987, section 3.11.
@@ -29,7 +29,7 @@ class Lock(Struct, frozen=True, array_like=True):
     number: int = 0
 
     def is_within(self, process: Address, path: Path) -> bool:
-        """Whether it is of this transaction, or of one inside."""
+        """Whether it belongs to this transaction, or to a descendant."""
         return self.process == process and self.path[: len(path)] == path
 
 
@@ -58,8 +58,8 @@ class LocksMachine(Struct):
         """Abort the transactions of all other processes."""
         return self._keep(lambda lock: lock.process in members)
 
-    def in_the_way(self, lock: Lock) -> list[Lock]:
-        """What a request waits for: locks; and earlier requests, unless its family has the key already."""
+    def blockers(self, lock: Lock) -> list[Lock]:
+        """What a request waits for: locks; and earlier requests, unless its top-level transaction holds the key."""
         others = [each for each in self.held if each.key == lock.key]
         if not any(each.is_within(lock.process, lock.path[:1]) for each in others):
             others += [each for each in self.waiting[: self.waiting.index(lock)] if each.key == lock.key]
@@ -68,8 +68,7 @@ class LocksMachine(Struct):
     def victim(self) -> Lock | None:
         """The youngest request that waits for itself."""
         waits = {
-            lock: [each for other in self.in_the_way(lock) for each in self._before(lock, other)]
-            for lock in self.waiting
+            lock: [each for other in self.blockers(lock) for each in self._before(lock, other)] for lock in self.waiting
         }
         return next((lock for lock in reversed(self.waiting) if lock in behind(waits, lock)), None)
 
@@ -86,7 +85,7 @@ class LocksMachine(Struct):
     def _settle(self) -> Outcomes:
         outcomes: Outcomes = []
         while True:
-            free = next((lock for lock in self.waiting if not self.in_the_way(lock)), None)
+            free = next((lock for lock in self.waiting if not self.blockers(lock)), None)
             if not (lock := free or self.victim()):
                 return outcomes
             self.waiting.remove(lock)

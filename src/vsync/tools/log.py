@@ -37,7 +37,7 @@ Record = tuple[str, str, bytes]
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):
-    """How far a log goes: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
+    """A log's position: the starts of the group, its view, its updates; and the nodes of that view, oldest first.
 
     ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
     was last restarted, oldest first. An empty log says whether its member ``has_joined``; if not, it may replace one
@@ -69,7 +69,7 @@ class Batch(Struct):
 class LogFile:
     """Record 0 has the mark, and the number of the others. Each of those is a chunk or a change of an item.
 
-    Errors: ``StorageError``.
+    Each method raises ``StorageError`` if the file fails.
     """
 
     def __init__(self, path: Path) -> None:
@@ -85,7 +85,7 @@ class LogFile:
         return self._mark
 
     def read(self) -> Batch:
-        """All that is there, as one batch."""
+        """Return the whole content as one batch."""
         chunks: dict[str, list[bytes]] = {}
         changes = []
         for what, item, data in self._read():
@@ -155,7 +155,7 @@ class LogFile:
             raise
         except UNREADABLE as error:
             advice = "move the file away, and this node gets the state of the others"
-            raise StorageError(f"{self._database.path}: expected a whole log, but {error}: {advice}") from None
+            raise StorageError(f"{self._database.path}: the log is damaged ({error}): {advice}") from None
 
 
 async def off_loop(work: Callable[[], T]) -> T:
@@ -173,7 +173,7 @@ async def off_loop(work: Callable[[], T]) -> T:
 
 
 def _append(sql: sqlite3.Connection, before: int, records: list[Record]) -> int:
-    """Write records behind so many others; return how many there are then."""
+    """Write records after the first ``before`` ones; return the new total."""
     _put(sql, list(enumerate(map(encoded, records), before + 1)))
     return before + len(records)
 

@@ -11,20 +11,35 @@ from collections.abc import AsyncIterator, Callable
 
 from vsync.effects import ProcessFailed, ProcessLeft, SiteEvent, SiteFailed
 from vsync.node import Node
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 from vsync.tools.cohorts import result_of
 from vsync.types import Address
-
-Action = Callable[[Address], object] | None
 
 
 @contextlib.asynccontextmanager
 async def watching(
-    node: Node, group: str | None = None, *, joined: Action = None, left: Action = None, failed: Action = None
+    node: Node,
+    group: str | None = None,
+    *,
+    joined: Callable[[Address], object] | None = None,
+    left: Callable[[Address], object] | None = None,
+    failed: Callable[[Address], object] | None = None,
 ) -> AsyncIterator[None]:
-    """Run these actions while the block lasts, one after the other: for the members of a group, or for the sites.
+    """Call functions on membership changes, for the duration of an ``async with`` block.
 
-    Each gets the address. A site that recovers joins. An error of an action ends the block.
+    They are called one at a time, in the order of the changes, with the address of the process or site. They may be
+    ``async``. An error in one of them ends the block.
+
+    Args:
+        node: An open node.
+        group: The group to watch; None watches the sites of the cluster.
+        joined: Called when a process or site joins, or a site recovers.
+        left: Called when a process leaves.
+        failed: Called when a process or site fails.
+
+    Raises:
+        NoGroup: There is no such group.
+        Excluded: This process has failed.
     """
     actions = {SiteFailed: failed, ProcessFailed: failed, ProcessLeft: left}
 
@@ -33,5 +48,5 @@ async def watching(
             if action := actions.get(type(event), joined):
                 await result_of(action, event.site if isinstance(event, SiteEvent) else event.process)
 
-    async with node.monitor(group) as events, beside(act):
+    async with node.monitor(group) as events, in_background(act):
         yield

@@ -1,8 +1,8 @@
-"""Protection: routines of the application decide who may join a service, and whose requests it takes.
+"""Access control: functions of the application decide who may join a service, and whose requests it accepts.
 
-The founder draws the credentials of the group at random. A joiner shows its own to the oldest member, or to the next if
-that fails, and is told those of the group if the routine agrees. The site sets the sender of each message, so no
-process can forge that.
+The member that creates the group draws its credentials at random. A joiner shows its own to the oldest member, or to
+the next if that one fails, and gets those of the group if it is admitted. The site sets the sender of each message, so
+no process can forge that.
 
 Spec: CoordinatorCohort; Groups (Verify).
 Paper: Birman and Joseph 1987, section 3.10.
@@ -13,34 +13,54 @@ from __future__ import annotations
 import contextlib
 import secrets
 from collections.abc import AsyncIterator, Callable
-from typing import Any, Final
+from typing import Final
 
 from vsync.node import Group, Refused
 from vsync.node.events import WrongCredentials
 from vsync.tools.cohorts import result_of
+from vsync.tools.entries import synchronous
 from vsync.tools.envelopes import OWN
 from vsync.tools.replies import EntryFailed, Unanswered
 from vsync.tools.request import Request
-from vsync.tools.service import Service, plain
+from vsync.tools.service import Service
 from vsync.types import Address
 
 ADMIT: Final = OWN + "admit"
 
 
-def check_senders(service: Service, trusts: Callable[[Request[Any]], object]) -> None:
-    """Take a request of who is no member only if the routine says so. It must say the same at all members."""
+def check_senders(service: Service, trusts: Callable[[Request], object]) -> None:
+    """Accept a request of a non-member only if a function allows it. Otherwise the caller gets ``EntryFailed``.
+
+    Args:
+        service: The service. Its members are always trusted.
+        trusts: A plain function that takes the request. It must decide alike at all members.
+
+    Raises:
+        Refused: The function is ``async``.
+    """
 
     @service.filter
-    def check(request: Request[Any]) -> None:
+    def check(request: Request) -> None:
         if request.sender not in service.group.view.members and not trusts(request):
             raise Refused(f"{request.sender} is not trusted with {request.entry!r}")
 
-    plain(trusts)
+    synchronous(trusts)
 
 
 def check_joins(service: Service, admits: Callable[[Address, str], object]) -> None:
-    """Let a process join, and get the state, only if the routine admits it with its ``credentials``."""
-    shown = service.credentials
+    """Let a process join, and get the state, only if a function admits it. Otherwise it gets ``WrongCredentials``.
+
+    The oldest member decides, or the next if that one fails. A former member stays trusted. Credentials are sent as a
+    message body, so journals record them.
+
+    Args:
+        service: The service, which must not have joined yet.
+        admits: Called with the joiner's address and the ``credentials`` of its ``Service``. It may be ``async``.
+
+    Raises:
+        Refused: The service has joined.
+    """
+    own = service.credentials
 
     @service.entry(name=ADMIT)
     async def admit(request: Request[str]) -> str | None:
@@ -51,18 +71,18 @@ def check_joins(service: Service, admits: Callable[[Address, str], object]) -> N
         return service.credentials
 
     @contextlib.asynccontextmanager
-    async def door(create: bool) -> AsyncIterator[Group]:
+    async def get_admitted(create: bool) -> AsyncIterator[Group]:
         async with contextlib.AsyncExitStack() as block:
             service.credentials = secrets.token_hex(16)
             while True:
                 with contextlib.suppress(WrongCredentials):
-                    group = await block.enter_async_context(service.join(create))
+                    group = await block.enter_async_context(service._member.join(create))
                     break
                 try:
                     with contextlib.suppress(Unanswered):
-                        service.credentials = await service.call(ADMIT, shown, returns=str)
+                        service.credentials = await service.call(ADMIT, own, returns=str)
                 except EntryFailed as error:
                     raise WrongCredentials(f"cannot join {service.name!r}: {error}") from None
             yield group
 
-    service.door = door
+    service._member.get_admitted = get_admitted

@@ -1,6 +1,6 @@
 """The recovery manager: members log their items, and one of the last to fail restarts the group.
 
-Whoever finds no group waits in a lobby, where each shows how far its log goes.
+Whoever finds no group waits in a lobby, a group in which each shows the position (``Mark``) of its log.
 
 Logs get lost, and are put back from backups. So before a member acknowledges anything in a view, it raises a watermark
 to that view, which all nodes keep. A log that falls short of it may lack acknowledged updates, and restarts the group
@@ -17,7 +17,7 @@ import contextlib
 import os
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 from urllib.parse import quote
 
 from msgspec.structs import replace
@@ -28,14 +28,16 @@ from vsync.node.client.state import paced
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.node.watermarks import STARTS, VIEW, forced_start
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
-from vsync.tools.replicated import LOGGED, Replicated
+from vsync.tools.replica import Replica
+from vsync.tools.replicated import LOGGED
 from vsync.tools.replies import Unanswered
 from vsync.tools.request import Request
-from vsync.tools.service import Kept, Service
+from vsync.tools.service import Service
+from vsync.tools.states import AttributeState
 
-AGAIN_SECONDS: Final = 0.2
+RETRY_SECONDS: Final = 0.2
 CHANGE_BYTES: Final = 32
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
@@ -56,7 +58,7 @@ def position(mark: Mark) -> int:
 def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
     """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
 
-    Spec: Recovery!MayBeBehind. It has one watermark for the cluster. Here, two nodes may have gone on alone and lost
+    Spec: Recovery!MayBeBehind. It has one watermark for the cluster. Here, two nodes may have continued alone and lost
     their directories, so that the others have an old one.
     """
     farthest = max(marks.values(), key=lambda mark: mark.reach)
@@ -94,26 +96,44 @@ def _may_be_same(starter: str, other: str) -> bool:
 
 
 async def force_recovery(node: Node, name: str) -> None:
-    """Let a service restart once from the farthest log of the members that wait now, although that may be behind.
+    """Let a service restart once from the most recent log of the members that wait now, although it may be behind.
 
-    Acknowledged updates that only other logs had are lost. The order holds for exactly these members: if one of them
-    fails first, or another comes, they wait again.
-    Errors: ``Refused`` if the service runs, or no member waits to restart it.
+    Acknowledged updates that only other logs had are lost. This applies to exactly these members: if one of them fails
+    first, or another arrives, they wait again.
+
+    Args:
+        node: An open node of the cluster.
+        name: The name of the service.
+
+    Raises:
+        Refused: The service is running, or no member waits to restart it.
     """
     if await node.lookup(name) or not (waiting := await node.lookup(LOBBY + name)):
         raise Refused(f"no member waits to restart {name!r}: it runs, or its members have to be started first")
-    process = await node.process()
+    process = await node._sending_process()
     starts = await process.raise_watermark(STARTS + name, 0)
     await process.raise_watermark(forced_start(name, process.system, waiting), starts.value + 1)
 
 
 class Recovery:
-    """Logs all ``Replicated`` items of a service, which may then have one member at a node.
+    """Makes the ``Replicated`` items, boards and stores of a service durable, with a log at each member.
 
-    Arguments: the ``directory`` of the log, if not that of the node; the addresses of all ``nodes`` that may ever have
-    a member, if not the whole cluster; a checkpoint replaces the log when that has more than ``log_bytes``, and more
-    than the last checkpoint. ``has_restarted`` says whether this member has started the group.
-    Errors: ``StorageError`` ends the block of the service; also if this log is ahead of a group that runs.
+    An update that has returned survives the failure of all members. Entering the service then waits until one of the
+    last members to fail has restarted the group from its log. The service may have one member at each node.
+
+    Args:
+        service: The service, which must not have joined yet.
+        directory: The directory of the log; by default the node's data directory.
+        nodes: The addresses of all nodes that may ever have a member; by default the whole cluster.
+        log_bytes: A checkpoint replaces the log when that is larger than this, and than the last checkpoint.
+
+    Attributes:
+        path: The log file.
+        has_restarted: Whether this member created or restarted the group.
+
+    Raises:
+        Refused: There is no directory, ``nodes`` is invalid, or the service has joined.
+        StorageError: From the block of the service: the log cannot be read or written, or is ahead of a running group.
     """
 
     def __init__(
@@ -127,31 +147,31 @@ class Recovery:
         self.service = service
         self.nodes = sorted(nodes or service.node.cluster)
         if not (directory := directory or service.node.settings.directory):
-            raise Refused("expected a directory for the log; none came: give one, here or to the node")
+            raise Refused("no directory for the log: pass directory= here, or give the node a data directory")
         if service.node.address not in self.nodes or not set(self.nodes) <= set(service.node.cluster):
-            raise Refused(f"expected nodes of the cluster, and {service.node.address} among them; {self.nodes} came")
+            raise Refused(f"nodes={self.nodes} is invalid: list nodes of the cluster, including {service.node.address}")
         self.path = Path(directory, quote(service.name, safe=" ") + ".log.sqlite")
         self.has_restarted = False
-        self.mark = Mark()
-        self._log_bytes = self._room = log_bytes
+        self._mark = Mark()
+        self._log_bytes = self._bytes_to_checkpoint = log_bytes
         self._batch = Batch()
         self._replies: list[Callable[[], None]] = []
         self._written: Mark | None = None
         self._raised = 0  # the watermark of the view, as far as this member has raised it
-        service.way_in, service.is_logged = self._member, True
-        service.states["recovery"] = Kept(self, "mark", Mark)
+        service._member.enter, service._member.is_logged = self._serving, True
+        service.states["recovery"] = AttributeState(self, "_mark", Mark)
         service.on_view(self._view_changed)
         service.entry(self._logged, name=LOGGED)
 
     @property
-    def _items(self) -> dict[str, Replicated[Any]]:
-        return {each.name: each for each in self.service.states.values() if isinstance(each, Replicated)}
+    def _items(self) -> dict[str, Replica]:
+        return {each.name: each for each in self.service.states.values() if isinstance(each, Replica)}
 
-    # -- The way in -----------------------------------------------------------------------------
+    # -- Joining --------------------------------------------------------------------------------
 
     @contextlib.asynccontextmanager
-    async def _member(self) -> AsyncIterator[None]:
-        service, states = self.service, self.service.transferable
+    async def _serving(self) -> AsyncIterator[None]:
+        service, states = self.service, self.service._member.transferable
         fresh = await states.save_whole()
         for item in self._items.values():
             item.on_update = self._updated
@@ -163,18 +183,18 @@ class Recovery:
                     await self._reload(await off_loop(file.read), start)
                 elif not mark.starts and not mark.has_joined:
                     file.append(mark := Mark(has_joined=True), [])
-                self._batch, self._replies, self._room, self._written = Batch(), [], -1, None
+                self._batch, self._replies, self._bytes_to_checkpoint, self._written = Batch(), [], -1, None
                 async with contextlib.AsyncExitStack() as block:
                     try:
-                        await block.enter_async_context(service.member(create=bool(start)))
+                        await block.enter_async_context(service._member.serving(create=bool(start)))
                         self.has_restarted = service.group.brought_state
-                        self._must_not_overwrite(mark)
+                        self._check_not_ahead(mark)
                         await self._may_write()
                     except (NoGroup, StateLost, Unanswered):
                         await block.aclose()
-                        await asyncio.sleep(AGAIN_SECONDS)  # for other joiners to leave, too
+                        await asyncio.sleep(RETRY_SECONDS)  # for other joiners to leave, too
                         continue
-                    async with beside(lambda: self._keep_writing(file)):
+                    async with in_background(lambda: self._keep_writing(file)):
                         await service.until(lambda: self._written)
                         yield
                         await self._write_the_rest()
@@ -182,13 +202,13 @@ class Recovery:
 
     async def _wait_in_lobby(self, mark: Mark) -> int:
         """Wait until there is a group to join, and return 0; or until this node is to make the start of this number."""
-        node, name, said = self.service.node, self.service.name, None
+        node, name, reported = self.service.node, self.service.name, None
         if await node.lookup(name):
             return 0
         lobby = Service(node, LOBBY + name)
         lobby.entry(lambda request: mark, name="mark")
         async with lobby:
-            process = lobby.caller.process
+            process = lobby._member.process
             while not await node.lookup(name):
                 replies = await lobby.ask("mark", returns=Mark)
                 marks = {node.address_of(sender): each for each, sender in replies}
@@ -203,13 +223,13 @@ class Recovery:
                     await process.raise_watermark(VIEW + name, position(mark))
                     await process.raise_watermark(STARTS + name, start)
                     return start
-                await asyncio.sleep(AGAIN_SECONDS)
-                if (missing or doubt) and (missing or doubt) != said and len(lobby.members) <= len(marks):
-                    self._report(said := missing or doubt, marks)
+                await asyncio.sleep(RETRY_SECONDS)
+                if (missing or doubt) and (missing or doubt) != reported and len(lobby.members) <= len(marks):
+                    self._report(reported := missing or doubt, marks)
         return 0
 
     def _report(self, cause: list[str] | str, marks: Mapping[str, Mark]) -> None:
-        log, name = self.service.log, self.service.name
+        log, name = self.service._member.log, self.service.name
         if isinstance(cause, list):
             log.warning("waits for the logs of others", group=name, nodes=cause)
         else:
@@ -217,21 +237,19 @@ class Recovery:
             log.warning(event, group=name, reason=cause, updates={node: mark.updates for node, mark in marks.items()})
 
     async def _reload(self, stored: Batch, start: int) -> None:
-        process = await self.service.node.process()
+        process = await self.service.node._sending_process()
         restarts = (*stored.mark.restarts, replace(stored.mark, nodes=(), restarts=()))[-RESTARTS_MAX:]
         starter = f"{process.system[:12]}/{process.address}"
-        self.mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
+        self._mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
                 await self._items[name].load_chunks(paced(chunks), changes)
             except Exception as error:
-                raise StorageError(
-                    f"{self.path}: expected a service that reads its item {name!r}: {error!r}"
-                ) from error
+                raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
 
-    def _must_not_overwrite(self, own: Mark) -> None:
-        if not self.has_restarted and is_ahead(own, self.mark):
+    def _check_not_ahead(self, own: Mark) -> None:
+        if not self.has_restarted and is_ahead(own, self._mark):
             raise StorageError(
                 f"{self.path} has updates that {self.service.name!r} lacks, since that was restarted from an older "
                 "log. Move this file away to join without them. To keep them, stop the other members, move their "
@@ -242,7 +260,7 @@ class Recovery:
         """Wait until an older member has logged a view with this one.  Spec: Recovery!MayWrite."""
         me, members = self.service.me, self.service.group.view.members
         if any(each.site == me.site for each in members[: members.index(me)]):
-            raise Refused(f"expected one member of {self.service.name!r} at this node, for it has a log; another came")
+            raise Refused(f"this node already has a member of {self.service.name!r}, and only one can use its log")
         if not self.has_restarted:
             await self.service.call(LOGGED, "older")
 
@@ -250,40 +268,42 @@ class Recovery:
 
     def _view_changed(self, view: View) -> None:
         nodes = tuple(map(self.service.node.address_of, self.service.group.view.members))
-        self.mark = replace(self.mark, view=view.number, nodes=nodes)
+        self._mark = replace(self._mark, view=view.number, nodes=nodes)
 
     def _updated(self, item: str, change: bytes, reply: Callable[[], None]) -> None:
-        self.mark = replace(self.mark, updates=self.mark.updates + 1)
+        self._mark = replace(self._mark, updates=self._mark.updates + 1)
         self._batch.changes.append((item, change))
-        self._room -= CHANGE_BYTES + len(change)
+        self._bytes_to_checkpoint -= CHANGE_BYTES + len(change)
         self._replies.append(reply)
 
     def _logged(self, request: Request[str | None]) -> None:
         members = self.service.group.view.members
         if not request.body or request.sender in members[members.index(self.service.me) + 1 :]:
             request.defer()
-            self._replies.append(lambda: request.finish(True))
+            self._replies.append(lambda: request._finish(True))
 
     async def _write_the_rest(self) -> None:
-        """Wait until the log has the updates for which nobody has waited; but not long, for that needs a majority."""
+        """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""
         try:
             async with asyncio.timeout(LEAVE_SECONDS):
-                await self.service.drained()
-                updates = self.mark.updates
+                await self.service._member.drained()
+                updates = self._mark.updates
                 await self.service.until(lambda: self._written and self._written.updates >= updates)
         except TimeoutError:
-            self.service.log.warning("the last updates may not be logged", group=self.service.name)
+            self.service._member.log.warning("the last updates may not be logged", group=self.service.name)
 
     async def _keep_writing(self, file: LogFile) -> None:
-        """Write all that has come meanwhile at once, after a flush; then reply.  Spec: Recovery!Write."""
+        """Write the pending updates as one batch, after a flush; then reply.  Spec: Recovery!Write."""
         service = self.service
         while True:
-            await service.until(lambda: self._replies or self.mark != self._written)
-            batch, replies = await self._write_checkpoint(file) if self._room < 0 else await self._write_batch(file)
+            await service.until(lambda: self._replies or self._mark != self._written)
+            batch, replies = (
+                await self._write_checkpoint(file) if self._bytes_to_checkpoint < 0 else await self._write_batch(file)
+            )
             self._written = batch.mark
-            service.waiters.wake()
+            service._member.waiters.wake()
             if position(batch.mark) > self._raised:
-                await service.caller.process.raise_watermark(VIEW + service.name, position(batch.mark))
+                await service._member.process.raise_watermark(VIEW + service.name, position(batch.mark))
                 self._raised = position(batch.mark)
             for reply in replies:
                 reply()
@@ -291,7 +311,7 @@ class Recovery:
     async def _write_batch(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
         batch, replies = self._take_batch()
         if batch.mark != self._written:
-            await self.service.doubts.settled()
+            await self.service._member.doubts.settled()
             await self.service.group.flush()
             file.append(batch.mark, batch.changes)
         return batch, replies
@@ -301,24 +321,24 @@ class Recovery:
         service, taken = self.service, []
 
         async def take_chunks(note_progress: Callable[[], None]) -> None:
-            async def chunks_of(item: Replicated[Any]) -> AsyncIterator[bytes]:
+            async def chunks_of(item: Replica) -> AsyncIterator[bytes]:
                 async for chunk in item.save_chunks():
                     note_progress()
                     yield chunk
 
-            taken.append((self._take_batch(), service.doubts.settlement()))
-            size = await write(self.mark, {name: chunks_of(item) for name, item in self._items.items()})
-            self._room = max(self._log_bytes, size)
+            taken.append((self._take_batch(), service._member.doubts.settlement()))
+            size = await write(self._mark, {name: chunks_of(item) for name, item in self._items.items()})
+            self._bytes_to_checkpoint = max(self._log_bytes, size)
 
         async with file.rewriting() as write:
-            await service.caller.process.between_events(service.name, take_chunks)
-            service.waiters.wake()
+            await service._member.process.between_events(service.name, take_chunks)
+            service._member.waiters.wake()
             ((batch, settled),) = taken
             await settled()
             await service.group.flush()
         return batch
 
     def _take_batch(self) -> tuple[Batch, list[Callable[[], None]]]:
-        batch, replies = replace(self._batch, mark=self.mark), self._replies
+        batch, replies = replace(self._batch, mark=self._mark), self._replies
         self._batch, self._replies = Batch(), []
         return batch, replies

@@ -1,4 +1,4 @@
-"""The replies to one call of group RPC, and when the call is over. This does no I/O.
+"""The replies to one group RPC call, and the decision that the call is complete. This does no I/O.
 
 Spec: CoordinatorCohort (Answered, Unanswered).
 Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
@@ -7,37 +7,52 @@ Paper: Birman and Joseph 1987, sections 3.2 and 3.3.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from typing import Any, Final, Generic, Literal, NamedTuple, TypeVar
+from typing import Any, Final, Generic, Literal, NamedTuple
 
+from vsync.compat import keep_old_names
 from vsync.errors import VsyncError
 from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.events import T
 from vsync.tools.envelopes import Answer
 from vsync.types import Address
 
 ALL: Final = "all"
-"""Wait for each member, unless it fails or sends a null reply."""
+"""For ``wants``: wait until each member that got the request has replied, sent a null reply, or failed."""
 QUORUM: Final = "quorum"
-"""Wait for as many replies as they say."""
+"""For ``wants``: wait for as many replies as the entry declares with ``quorum``."""
 Wants = int | Literal["all", "quorum"]
-
-T = TypeVar("T")
+"""How many replies a call waits for: a number, ``ALL`` or ``QUORUM``."""
 
 
 class Reply(NamedTuple, Generic[T]):
-    """What one member has replied."""
+    """The reply of one member.
+
+    Attributes:
+        body: The reply, decoded as the type that was passed as ``returns``.
+        sender: The member.
+    """
 
     body: T
     sender: Address
 
 
 class Replies(list[Reply[T]]):
-    """The replies, by the age of their senders; and why no more came from the ``members`` that got the request."""
+    """The result of ``Client.ask``: a list of ``Reply``, oldest sender first.
+
+    Attributes:
+        members: The members that got the request.
+        skipped: Those that sent a null reply.
+        failed: Those that failed or left without an answer.
+        errors: The message of each member that answered with an error.
+    """
 
     def __init__(self) -> None:
         self.members: tuple[Address, ...] = ()
-        self.passed: list[Address] = []  # they have sent a null reply
-        self.failed: list[Address] = []  # they have failed or left, without an answer
+        self.skipped: list[Address] = []
+        self.failed: list[Address] = []
         self.errors: dict[Address, str] = {}
+
+    passed = property(lambda self: self.skipped)  # TRANSITIONAL
 
     @property
     def bodies(self) -> list[T]:
@@ -46,11 +61,15 @@ class Replies(list[Reply[T]]):
 
 
 class CallFailed(VsyncError):
-    """A call has not got the replies that it wants. It may have had its effect; ``replies`` is what has come."""
+    """A call did not get the replies that it wanted. Its outcome is unknown: it may have taken effect.
 
-    def __init__(self, reason: str, replies: Replies[Any] | None = None) -> None:
+    Attributes:
+        replies: The answers that did arrive.
+    """
+
+    def __init__(self, reason: str, replies: Replies | None = None) -> None:
         super().__init__(reason)
-        self.replies = Replies() if replies is None else replies
+        self.replies: Replies = Replies() if replies is None else replies
 
 
 class Unanswered(CallFailed):
@@ -58,16 +77,16 @@ class Unanswered(CallFailed):
 
 
 class EntryFailed(CallFailed):
-    """A member has refused the request, or its entry has raised an error."""
+    """A member refused the request, or its entry raised an error or timed out. Others may have served the request."""
 
 
 class CallMachine:
-    """A call that wants so many replies of this type; only from the members ``among`` these, if they are given."""
+    """A call that wants a number of replies of one type; if given, only from the members ``among`` these."""
 
     def __init__(self, wants: Wants, returns: Any, among: Collection[Address] | None = None) -> None:
         self.wants = wants
         self._among = among
-        self.replies: Replies[Any] = Replies()
+        self.replies: Replies = Replies()
         self.awaited: set[Address] | None = None  # known when the request has been delivered
         self._decode = decoder_of(returns)
 
@@ -77,19 +96,19 @@ class CallMachine:
         return len(self.replies) == self.wants or self.awaited == set()
 
     def delivered(self, members: Iterable[Address]) -> None:
-        """Note who has got the request. That is known before any answer."""
+        """Record who received the request. That is known before any answer."""
         self.replies.members = tuple(members if self._among is None else filter(self._among.__contains__, members))
         self.awaited = set(self.replies.members)
 
     def answered(self, member: Address, answer: Answer) -> None:
-        """Take an answer, unless it is a second one, or too late."""
+        """Record an answer, unless it is the member's second, or too late."""
         if not self._was_awaited(member):
             return
         if answer.is_last:
             self.awaited = set()
         try:
             if answer.what == "null":
-                self.replies.passed.append(member)
+                self.replies.skipped.append(member)
             elif answer.what == "error":
                 self.replies.errors[member] = decoder_of(str)(answer.body)
             else:
@@ -104,23 +123,23 @@ class CallMachine:
             self.replies.failed.append(member)
 
     def narrow(self) -> None:
-        """Wait no more for those that have been taken out of ``among``."""
+        """Stop waiting for those that were removed from ``among``."""
         for member in self.replies.members:
             if self._among is not None and member not in self._among:
                 self.gone(member)
 
-    def result(self, name: str) -> Replies[Any]:
-        """The replies, when the call of this entry is over.  Errors: ``EntryFailed``, ``Unanswered``."""
+    def result(self, name: str) -> Replies:
+        """Return the replies of the completed call, or raise ``EntryFailed`` or ``Unanswered``."""
         replies = self.replies
         replies.sort(key=lambda reply: replies.members.index(reply.sender))
-        if len(replies) == self.wants or (self.wants == ALL and not replies.errors and (replies or replies.passed)):
+        if len(replies) == self.wants or (self.wants == ALL and not replies.errors and (replies or replies.skipped)):
             return replies
         for member, reason in replies.errors.items():
             raise EntryFailed(f"{name} at {member}: {reason}", replies)
-        advice = "ask again if the request bears that" if replies.failed else "None is no reply; want fewer, or ALL"
+        advice = "retry if the request is idempotent" if replies.failed else "returning None is a null reply"
         raise Unanswered(
-            f"{name} wants {self.wants} of {len(replies.members)} members to reply; {len(replies)} did, "
-            f"{len(replies.passed)} passed, {len(replies.failed)} failed: {advice}",
+            f"{name} has too few replies for wants={self.wants}: of {len(replies.members)} members, {len(replies)} "
+            f"replied, {len(replies.skipped)} skipped and {len(replies.failed)} failed ({advice})",
             replies,
         )
 
@@ -129,3 +148,6 @@ class CallMachine:
             return False
         self.awaited.remove(member)
         return True
+
+
+keep_old_names(__name__)

@@ -7,21 +7,29 @@ Paper: Birman and Joseph 1987, section 3.2.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Generic, Literal
 
+from vsync.compat import keep_old_names
 from vsync.node.client.outbox import Route
-from vsync.node.client.process import Process, fitting_route
-from vsync.node.events import Refused
+from vsync.node.client.process import Process, validated_route
+from vsync.node.events import Refused, T
 from vsync.tools.envelopes import Answer, Ask, raw
 from vsync.types import Address
 
-T = TypeVar("T")
-
 
 class Request(Generic[T]):
-    """``members`` are those of the service when it came, the same at all; ``rank`` is the place of this one.
+    """A request, as the service passes it to an entry. ``Request[T]`` has a body that was decoded as ``T``.
 
-    Each member answers once; further answers are dropped.
+    An entry usually answers by returning a value. Each member answers once; further answers are dropped.
+
+    Attributes:
+        body: The argument of the call.
+        entry: The name of the entry.
+        sender: The calling process. The site sets it, so it cannot be forged.
+        members: The members of the service when the request was delivered; the same at all of them.
+        rank: The index of this member in ``members``.
+        wants_replies: Whether the caller waits for replies.
+        is_answered: Whether this member has answered.
     """
 
     body: T
@@ -32,53 +40,68 @@ class Request(Generic[T]):
         self.members = members
         self.rank = members.index(process.address) if process.address in members else len(members)
         self.wants_replies = ask.wants_replies
-        self.is_answered = self.is_deferred = self._is_last = False
-        self.ask = ask
-        self.quorum = 0
-        self.copies: tuple[Address, ...] = ()  # who else gets the answer
-        self.is_update = False  # whether all members have to succeed with it, or all to fail
-        self.process = process
-        self.post: Callable[[Route, object], None] = process.post  # sends the answer
+        self.is_answered = self._is_deferred = self._is_last = False
+        self._ask = ask
+        self._quorum = 0
+        self._copies: tuple[Address, ...] = ()  # who else gets the answer
+        self._is_update = False  # whether it must succeed at all members or at none
+        self._process = process
+        self._post: Callable[[Route, object], None] = process.post  # sends the answer
 
     @property
     def id(self) -> str:
-        """A name that all members have for this request, and for no other one, even after a restart."""
-        return f"{self.sender}#{self.ask.number}"
+        """An idempotency key: the same at all members, and never used for another request, even after a restart."""
+        return f"{self.sender}#{self._ask.number}"
 
     def reply(self, body: object, *, cc: Iterable[Address] = ()) -> None:
-        """Reply; the same multicast takes copies to the processes and groups ``cc``.  Errors: ``Refused``."""
-        cc = fitting_route(tuple(cc), "cbcast")[0]
-        if not (self.wants_replies or self.copies or cc):
-            raise Refused(f"expected somebody to reply to, but {self.sender} wants no reply: see wants_replies")
-        if self.rank < min(self.quorum or len(self.members), len(self.members)):
-            self._answer("reply", body, cc)
-        self.pass_over()
+        """Send this member's reply.
 
-    def pass_over(self) -> None:
-        """Send a null reply: the caller is not to wait for this member."""
+        Args:
+            body: The reply. Unlike a return value of the entry, it may be None.
+            cc: Processes and groups that get a copy in the same multicast, as an ``Answer``.
+
+        Raises:
+            Refused: Nobody wants a reply, or the body cannot be encoded.
+        """
+        cc = validated_route(tuple(cc), "cbcast")[0]
+        if not (self.wants_replies or self._copies or cc):
+            raise Refused(f"{self.sender} wants no reply: check request.wants_replies first")
+        if self.rank < min(self._quorum or len(self.members), len(self.members)):
+            self._answer("reply", body, cc)
+        self.skip()
+
+    def skip(self) -> None:
+        """Send a null reply, so that the caller does not wait for this member."""
         self._answer("null", None)
 
     def refuse(self, reason: str) -> None:
-        """Answer with an error."""
+        """Answer with an error, which the caller gets as ``EntryFailed``.
+
+        Args:
+            reason: The message; it is cut to 1,000 characters.
+        """
         self._answer("error", reason[:1000].encode(errors="replace").decode())
 
     def defer(self) -> None:
-        """Answer later, not when the entry returns. The caller waits until then."""
-        self.is_deferred = True
+        """Do not answer when the entry returns. The caller waits until ``reply``, ``skip`` or ``refuse`` is called."""
+        self._is_deferred = True
 
-    def speak_for(self, group: Address) -> None:
-        """For tools: the answer of this member is that of all, and they get a copy."""
-        self.copies, self._is_last = (group,), True
+    def _speak_for(self, group: Address) -> None:
+        """Make this member's answer that of the whole group, which gets a copy."""
+        self._copies, self._is_last = (group,), True
 
-    def finish(self, result: Any) -> None:
-        """Answer with what an entry has returned: None is a null reply."""
-        if result is not None and (self.wants_replies or self.copies):
+    def _finish(self, result: Any) -> None:
+        """Answer with what an entry returned: None is a null reply."""
+        if result is not None and (self.wants_replies or self._copies):
             self.reply(result)
-        self.pass_over()
+        self.skip()
 
     def _answer(self, what: Literal["reply", "null", "error"], body: object, cc: tuple[Address, ...] = ()) -> None:
-        to = (self.sender, *self.copies, *cc) if self.wants_replies else (*self.copies, *cc)
+        to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered:
-            answer = Answer(self.sender, self.ask.number, what, raw(body), self.quorum, self._is_last)
-            self.post((tuple(dict.fromkeys(to)), "cbcast"), answer)
+            answer = Answer(self.sender, self._ask.number, what, raw(body), self._quorum, self._is_last)
+            self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True
+
+
+keep_old_names(__name__)

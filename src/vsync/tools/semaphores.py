@@ -1,10 +1,10 @@
-"""Semaphores: replicated, first come first served, and told of deadlocks and of holders that fail.
+"""Semaphores: replicated, first come first served, with detection of deadlocks and of failed holders.
 
 Whoever uses them is a member, and applies each P and V in the order of all. So a P needs no replies. It is uniform: no
 member believes in a claim that the survivors do not know.
 
 Tokens are fencing tokens. One is handed out only when a watermark covers it, and a service that begins without a state
-counts on from that watermark, or from the wall clock if that is later. So tokens grow across restarts.
+continues from that watermark, or from the wall clock if that is later. So tokens increase across restarts.
 
 Spec: Semaphores, Watermarks.
 Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
@@ -23,10 +23,11 @@ from msgspec import Struct, field
 
 from vsync.node import Excluded, Refused
 from vsync.node.watermarks import TOKENS
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 from vsync.tools.departure import LockLost
 from vsync.tools.request import Request
-from vsync.tools.service import Kept, Service
+from vsync.tools.service import Service
+from vsync.tools.states import AttributeState
 from vsync.types import Address
 
 TOKENS_AT_ONCE: Final = 1 << 16
@@ -35,15 +36,15 @@ H = TypeVar("H", bound=Hashable)
 
 
 class Deadlock(Refused):
-    """This call would wait for ever, for others that wait for it. It waits no longer; what it holds, it keeps."""
+    """Waiting for this semaphore or lock would deadlock. The call stops waiting; the task keeps what it holds."""
 
 
 class Abandoned(Refused):
-    """A holder of the semaphore has failed, and had asked that it stay taken."""
+    """A holder failed that had passed ``free_on_failure=False``. The semaphore stays taken until ``free`` is called."""
 
 
 class Claim(Struct, array_like=True):
-    """One P: the request with this ``number`` of a ``process``. ``token`` is its place among all."""
+    """One P: the request with this ``number`` of a ``process``. ``token`` is its position among all requests."""
 
     process: Address
     number: int
@@ -72,7 +73,7 @@ def behind(waits_for: Mapping[H, Iterable[H]], one: H) -> set[H]:
 
 
 class SemaphoresMachine(Struct):
-    """The lines of all semaphores. Each input returns the claims that are granted or refused by it."""
+    """The queue (``line``) of each semaphore. Each input returns the claims that it grants or refuses."""
 
     lines: dict[str, list[Claim]] = field(default_factory=dict)
     tokens: int = 0
@@ -81,7 +82,7 @@ class SemaphoresMachine(Struct):
         """Spec: Semaphores!P."""
         line = self.lines.setdefault(name, [])
         if line and line[0].permits != claim.permits:
-            return [(claim, Refused(f"expected permits={line[0].permits} for {name!r}; {claim.permits} came"))]
+            return [(claim, Refused(f"{name!r} is in use with permits={line[0].permits}, not {claim.permits}"))]
         claim.token = self.tokens = self.tokens + 1
         line.append(claim)
         return self._settle([name])
@@ -97,7 +98,7 @@ class SemaphoresMachine(Struct):
         return self._settle([name])
 
     def fail(self, members: Collection[Address]) -> Outcomes:
-        """Go on with these members.  Spec: Semaphores!Fail."""
+        """Handle the failure of all but these members.  Spec: Semaphores!Fail."""
         for name, line in list(self.lines.items()):
             for claim in line:
                 claim.is_abandoned |= claim.process not in members
@@ -121,56 +122,80 @@ class SemaphoresMachine(Struct):
                 claim.holds = True
             for claim in holders:
                 if claim.is_abandoned:
-                    reason = f"{claim.process} has failed while it held {name!r}: mend what it has left, and call free"
+                    reason = f"{claim.process} failed while it held {name!r}: repair what it left, then call free()"
                     outcomes += [(each, Abandoned(reason)) for each in self._drop(name, lambda each: not each.holds)]
         if stuck := self.deadlocked():
             among = ", ".join(sorted({str(process) for process, _ in stuck}))
             for name in list(self.lines):
-                reason = f"to wait for {name!r} is a deadlock of {among}: release what you hold, and try again"
+                reason = f"waiting for {name!r} would deadlock {among}: release what you hold, and retry"
                 dropped = self._drop(name, lambda claim: not claim.holds and claim.owner in stuck)
                 outcomes += [(claim, Deadlock(reason)) for claim in dropped]
         return outcomes
 
-    def _drop(self, name: str, goes: Callable[[Claim], bool]) -> list[Claim]:
+    def _drop(self, name: str, is_dropped: Callable[[Claim], bool]) -> list[Claim]:
         line = self.lines.pop(name, [])
-        if staying := [claim for claim in line if not goes(claim)]:
+        if staying := [claim for claim in line if not is_dropped(claim)]:
             self.lines[name] = staying
-        return list(filter(goes, line))
+        return list(filter(is_dropped, line))
 
 
 class Semaphores:
-    """The semaphores of a service, by their names. Each is held by a task."""
+    """Distributed locks and counting semaphores, by name, for the members of a service.
+
+    A semaphore is held by a task, and granted first come, first served. Each grant has a fencing token, greater than
+    those of all earlier grants, even across restarts. Deadlocks among the semaphores of one service are detected.
+
+    Args:
+        service: The service, which must not have joined yet.
+
+    Raises:
+        Refused: The service has joined, or already has semaphores.
+    """
 
     def __init__(self, service: Service) -> None:
         self.service = service
-        self.machine = SemaphoresMachine()
+        self._machine = SemaphoresMachine()
         self._outcomes: dict[int, Refused | int | None] = {}  # of this member's claims that wait
         self._held: dict[tuple[int, str], list[int]] = {}  # the numbers of claims, by task and semaphore
         self._tasks: WeakKeyDictionary[asyncio.Task[object] | None, int] = WeakKeyDictionary()
         self._numbers = count()
         self._covered = 0  # the greatest token that the watermark is known to cover
-        service.beginnings.append(self._count_on_from_watermark)
-        self._send_p = service.among_members("P", self._p, "uniform")
-        self._send_v = service.among_members("V", self._v)
-        service.expendable.add("semaphores")
-        service.states["semaphores"] = Kept(self, "machine", SemaphoresMachine)
-        service.on_view(lambda view: self._tell(self.machine.fail(service.group.view.members)))
+        service._member.on_create.append(self._resume_from_watermark)
+        self._send_p = service._member.add_member_entry("P", self._p, "uniform")
+        self._send_v = service._member.add_member_entry("V", self._v)
+        service._member.expendable.add("semaphores")
+        service.states["semaphores"] = AttributeState(self, "_machine", SemaphoresMachine)
+        service.on_view(lambda view: self._record_outcomes(self._machine.fail(service.group.view.members)))
 
     @contextlib.asynccontextmanager
     async def hold(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> AsyncIterator[int]:
-        """Acquire the semaphore, run the block with the fencing token, and release it.
+        """Hold a semaphore for the duration of an ``async with`` block.
 
-        Errors: those of ``acquire``. ``LockLost`` interrupts the block at its next ``await`` when the node's lease
-        ends, before another member can get the semaphore. A block that ends without an error has held it throughout.
+        A block that ends without an error has held the semaphore throughout.
+
+        Args:
+            name: The name of the semaphore.
+            permits: How many tasks may hold it at once. All its users must pass the same number.
+            free_on_failure: Release it if this member fails. If False, those who wait get ``Abandoned`` instead.
+
+        Yields:
+            The fencing token. Pass it to the protected resource, which should reject smaller ones afterwards.
+
+        Raises:
+            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another member can
+                get the semaphore.
+            Deadlock: Waiting would deadlock.
+            Abandoned: A failed holder left it taken.
+            Excluded: This member has failed.
         """
         service = self.service
-        service.must_be_open()
-        process, is_in_doubt = service.caller.process, False
+        service._member.check_open()
+        process, is_in_doubt = service._member.process, False
 
         def majority_changed() -> None:
             nonlocal is_in_doubt
             is_in_doubt |= bool(process.ended) or not process.has_majority
-            service.waiters.wake()
+            service._member.waiters.wake()
 
         async def interrupt() -> None:
             with contextlib.suppress(Refused, Excluded):
@@ -182,9 +207,9 @@ class Semaphores:
             token = await self.acquire(name, permits=permits, free_on_failure=free_on_failure)
             is_in_doubt = False
             try:
-                async with beside(interrupt):
+                async with in_background(interrupt):
                     yield token
-                service.must_be_open()
+                service._member.check_open()
             finally:
                 with contextlib.suppress(Excluded):
                     if service.is_open:
@@ -192,13 +217,26 @@ class Semaphores:
         await process.confirm()
 
     async def acquire(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> int:
-        """P: wait for one of the permits, and return a token that is greater than those of all earlier holders.
+        """Wait for a permit of a semaphore (P). If this is cancelled, nothing is held.
 
-        If this is cancelled, nothing is held. Unlike ``hold``, it does not tell of a loss: see ``monitor_majority``.
-        Errors: ``Deadlock``, ``Abandoned``, ``Excluded``.
+        Unlike ``hold``, this does not report the loss of the semaphore: see ``Node.monitor_majority``.
+
+        Args:
+            name: The name of the semaphore.
+            permits: How many tasks may hold it at once. All its users must pass the same number.
+            free_on_failure: Release it if this member fails. If False, those who wait get ``Abandoned`` instead.
+
+        Returns:
+            The fencing token, which is greater than those of all earlier holders.
+
+        Raises:
+            Deadlock: Waiting would deadlock.
+            Abandoned: A failed holder left it taken.
+            Refused: The arguments are invalid, or the service is not a member.
+            Excluded: This member has failed.
         """
         if not isinstance(name, str) or type(permits) is not int or permits < 1:
-            raise Refused(f"expected a text as the name, and one or more permits; {name!r} and {permits!r} came")
+            raise Refused(f"invalid semaphore {name!r} with permits={permits!r}: pass a str, and at least 1 permit")
         number = self._send_p((name, self._task(), permits, bool(free_on_failure)))
         self._outcomes[number] = None
         try:
@@ -218,50 +256,65 @@ class Semaphores:
         return outcome
 
     def release(self, name: str) -> None:
-        """V. It does not wait.
+        """Release a permit (V), without waiting. Any task of the member may release that of a task that has ended.
 
-        Errors: ``Refused`` unless this task holds the semaphore, or one that has ended; ``Excluded``.
+        Args:
+            name: The name of the semaphore.
+
+        Raises:
+            Refused: Neither this task holds the semaphore, nor one that has ended.
+            Excluded: This member has failed.
         """
-        self.service.must_not_be_excluded()
+        self.service._member.check_not_excluded()
         if (key := (self._task(), name)) not in self._held:
             running = {number for task, number in self._tasks.items() if task and not task.done()}
             key = next((each for each in self._held if each[1] == name and each[0] not in running), key)
         if not (numbers := self._held.pop(key, None)):
-            raise Refused(f"expected a holder of {name!r}, but this task has not acquired it")
+            raise Refused(f"this task has not acquired {name!r}, so it cannot release it")
         if numbers[1:]:
             self._held[key] = numbers[1:]
         self._send_v((name, numbers[0]))
 
     def free(self, name: str) -> None:
-        """Give back what failed holders have left taken."""
+        """Release the permits that failed holders have left taken, without waiting.
+
+        Args:
+            name: The name of the semaphore.
+
+        Raises:
+            Refused: The service is not a member.
+            Excluded: This member has failed.
+        """
         self._send_v((name, None))
 
-    async def _count_on_from_watermark(self) -> None:
-        watermark = await self.service.caller.process.raise_watermark(TOKENS, 0)
-        self.machine.tokens = max(self.machine.tokens, watermark.value, watermark.clock)
+    async def _resume_from_watermark(self) -> None:
+        watermark = await self.service._member.process.raise_watermark(TOKENS, 0)
+        self._machine.tokens = max(self._machine.tokens, watermark.value, watermark.clock)
 
     async def _cover(self, token: int) -> None:
         """Wait until no later start of the service can give a smaller token, and the node holds a lease."""
-        process = self.service.caller.process
+        process = self.service._member.process
         if token > self._covered:
             covered = (token // TOKENS_AT_ONCE + 1) * TOKENS_AT_ONCE
             await process.raise_watermark(TOKENS, covered)
             self._covered = max(self._covered, covered)
         await process.confirm()
-        self.service.must_be_open()
+        self.service._member.check_open()
 
     def _task(self) -> int:
         return self._tasks.setdefault(asyncio.current_task(), next(self._numbers))
 
     def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
         name, task, permits, frees = request.body
-        self._tell(self.machine.p(name, Claim(request.sender, request.ask.number, task, permits, frees)))
+        self._record_outcomes(self._machine.p(name, Claim(request.sender, request._ask.number, task, permits, frees)))
 
     def _v(self, request: Request[tuple[str, int | None]]) -> None:
         name, number = request.body
-        self._tell(self.machine.free(name) if number is None else self.machine.v(name, request.sender, number))
+        self._record_outcomes(
+            self._machine.free(name) if number is None else self._machine.v(name, request.sender, number)
+        )
 
-    def _tell(self, outcomes: Outcomes) -> None:
+    def _record_outcomes(self, outcomes: Outcomes) -> None:
         for claim, refusal in outcomes:
             if claim.process == self.service.me and claim.number in self._outcomes:
                 self._outcomes[claim.number] = refusal or claim.token

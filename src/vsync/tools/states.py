@@ -11,26 +11,39 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import AsyncIterator, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
 
 if TYPE_CHECKING:
-    from vsync.tools.service import Service
+    from vsync.tools.member import Member
 
 END, ESCAPE = b"", b"\\"
 _SPECIAL: Final = (END, ESCAPE)
 
 
-class ServiceState(Transferable):
-    """How the ``states`` of a service travel.  Errors: loading raises ``Refused`` for those of other tools."""
+class AttributeState:
+    """The ``State`` that is one attribute of a tool, encoded as this type."""
 
-    def __init__(self, service: Service) -> None:
-        super().__init__(service, service.name)
+    def __init__(self, owner: object, attribute: str, kind: Any) -> None:
+        self._owner, self._attribute, self._decode = owner, attribute, decoder_of(kind)
+
+    def save(self) -> bytes:
+        return encoded(getattr(self._owner, self._attribute))
+
+    def load(self, data: bytes) -> None:
+        setattr(self._owner, self._attribute, self._decode(data))
+
+
+class ServiceState(Transferable):
+    """Transfers the ``states`` of a service. Loading raises ``Refused`` if the donor has other tools."""
+
+    def __init__(self, member: Member) -> None:
+        super().__init__(member, member.name)
         self.has_chunks = True
-        self._service = service
+        self._member = member
 
     async def save_whole(self) -> bytes:
         return encoded({name: await state.save_whole() for name, state in self._states().items()})
@@ -61,16 +74,16 @@ class ServiceState(Transferable):
         for name in names:
             async with contextlib.aclosing(of_one_state()) as own:
                 await states[name].load_chunks(own)
-                async for _ in own:  # what it has not asked for
+                async for _ in own:  # what the state did not read
                     pass
 
     def confirmation(self) -> Confirm:
-        return self._service.doubts.settlement()
+        return self._member.doubts.settlement()
 
     def _states(self) -> dict[str, Transferable]:
-        return {name: transferable(state, name) for name, state in self._service.states.items()}
+        return {name: transferable(state, name) for name, state in self._member.service.states.items()}
 
     def _states_named(self, given: Iterable[str]) -> dict[str, Transferable]:
-        if (names := sorted(given)) != (own := sorted(self._service.states)):
+        if (names := sorted(given)) != (own := sorted(self._member.service.states)):
             raise Refused(f"the members of {self._name!r} keep {names}, and this one {own}: add the same tools")
         return self._states()

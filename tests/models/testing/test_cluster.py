@@ -150,7 +150,7 @@ def test_the_wall_clock_of_one_host_is_skewed():
 
     async def faults(cluster) -> None:
         cluster.skew_clock(1, -60)
-        first, second, third = (site.lives.network.microseconds() for site in cluster.sites.values())
+        first, second, third = (site.supervisor.network.microseconds() for site in cluster.sites.values())
         assert first < second == third
 
     simulate(lambda node: node.ready(), faults=faults)

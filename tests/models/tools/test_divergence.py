@@ -43,7 +43,7 @@ def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
                 items[node.number] = item
                 await service.serve()
 
-    async def direct(cluster):
+    async def faults(cluster):
         await asyncio.sleep(2)
         await script(tools.Item(tools.Client(cluster.nodes[4], "s"), "values"), items, cluster)
         await asyncio.sleep(3)
@@ -51,10 +51,11 @@ def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
         cluster.crash(*cluster.numbers)
 
     copies = []
-    simulate(main, nodes=4, faults=direct, directories=True, seed=seed, **options)
+    simulate(main, nodes=4, faults=faults, directories=True, seed=seed, **options)
     return copies, dict(starts)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("logged", [False, True])
 @pytest.mark.parametrize("failing", [{1}, {3}, {1, 2}])
 def test_a_member_at_which_an_update_raises_alone_rejoins(failing, logged):
@@ -86,11 +87,12 @@ def test_an_update_that_raises_everywhere_excludes_nobody():
             await item.update(1)
         assert await item.update(2) == [2]
         await asyncio.sleep(1)
-        assert not any(each.service.doubts._raised for each in items.values())
+        assert not any(each.service._member.doubts._raised for each in items.values())
 
     assert run(script, lambda node, value: value == 1) == ([[2]] * 3, {1: 1, 2: 1, 3: 1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("updates", ["abcast", "cbcast"])
 @pytest.mark.parametrize("seed", range(5))
 def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed):
@@ -106,6 +108,7 @@ def test_one_member_stays_when_each_fails_where_the_others_succeed(updates, seed
     assert 1 in starts.values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_checkpoint", [False, True])
 def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
     """Its cause has passed when a member joins, and when the group restarts. One that always raises is made again."""
@@ -119,10 +122,10 @@ def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
             if value == 2:
                 raise ValueError("after a change")
 
-    routines = {"checkpoint": lambda self: [bytes(self)], "restore": lambda self, chunks: self.extend(chunks[0])}
+    methods = {"checkpoint": lambda self: [bytes(self)], "restore": lambda self, chunks: self.extend(chunks[0])}
 
     async def main(node):
-        data = type("Data", (Values,), routines if has_checkpoint else {})
+        data = type("Data", (Values,), methods if has_checkpoint else {})
         item = tools.Replicated(service := tools.Service(node, "s"), "values", data)
         tools.Recovery(service)
         async with service:
@@ -142,6 +145,7 @@ def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
     simulate(main, faults=faults, directories=True, seconds=10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_current_never_returns_a_copy_in_doubt(seed):
     """A second doubt arises while it waits for the first."""
@@ -150,7 +154,7 @@ def test_current_never_returns_a_copy_in_doubt(seed):
         await item.send(1)
         await asyncio.sleep(0.5)
         await item.send(2)
-        while items[3].service.doubts.are_none():
+        while items[3].service._member.doubts.are_none():
             await asyncio.sleep(0.0001)
         cluster.pause(1, 2, only="application")
         current = asyncio.create_task(items[3].current())
@@ -164,6 +168,7 @@ def test_current_never_returns_a_copy_in_doubt(seed):
     run(script, lambda node, value: value == 2 or (node, value) == (3, 3), daemons=True, seed=seed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_donor_in_doubt_does_not_wait_for_a_member_that_has_rejoined(seed):
     """The donor asks when member 3 is back under the same address, and waits for the donor's state."""
@@ -195,6 +200,7 @@ def test_different_results_are_reported(caplog):
     run(script, lambda node, value: False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("linearizable", [False, True])
 def test_only_a_linearizable_read_never_goes_back(linearizable):
     """The update is on its way to a member whose process is paused; a read has shown it; then that member reads."""
@@ -230,6 +236,7 @@ def test_members_refuse_a_value_that_their_readers_could_not_decode():
     assert list(simulate(main).results.values()) == [{}] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(8))
 def test_only_one_caller_is_told_that_it_came_first(seed):
     """The first to hear so is partitioned in that moment."""

@@ -72,14 +72,15 @@ class Tills:
 
 
 def run(script):
-    async def direct(cluster):
+    async def faults(cluster):
         await script(tills, cluster)
         cluster.crash(*cluster.numbers)
 
     tills = Tills()
-    simulate(tills.main, nodes=5, faults=direct, directories=True)
+    simulate(tills.main, nodes=5, faults=faults, directories=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", ["lost log", "lost directory", "outdated log", "outdated directory"])
 def test_the_group_waits_for_the_latest_log(damage):
     """Nodes 1 and 2 are all of the latest view that they know of. When node 3 comes, nothing is lost."""
@@ -100,6 +101,7 @@ def test_the_group_waits_for_the_latest_log(damage):
     run(script)
 
 
+@pytest.mark.slow
 def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
     """That member refuses to join, however far the group has got since. The manual's way back to its log works."""
 
@@ -137,6 +139,7 @@ def test_an_operator_forces_one_restart_and_the_later_log_is_kept():
     run(script)
 
 
+@pytest.mark.slow
 def test_an_order_holds_only_for_the_members_that_the_operator_saw():
     """The one with the approved log fails before it has acted. Another, whose log is lost, does not restart."""
 
@@ -146,18 +149,19 @@ def test_an_order_holds_only_for_the_members_that_the_operator_saw():
         await tills.restart(cluster, {2}, lambda: cluster.lose_files(1, LOG))
         lobby = await waiting_to_restart(address, "till", network)
         cluster.pause(2)
-        cluster.nodes[4]._access.lives.raise_watermark(lobby.watermark, lobby.start)
+        cluster.nodes[4]._access.supervisor.raise_watermark(lobby.watermark, lobby.start)
         cluster.crash(2)
         tills.running.add(1)
         await asyncio.sleep(5)
         assert tills.values() == {}
-        with pytest.raises(InputError, match="other members wait"):
+        with pytest.raises(InputError, match="have changed"):
             await force_restart(address, lobby, network)
 
     run(script)
 
 
-def test_the_group_waits_when_the_nodes_that_went_on_have_lost_everything():
+@pytest.mark.slow
+def test_the_group_waits_when_the_nodes_that_continued_have_lost_everything():
     """The third has an old log, and an old watermark that it reaches."""
 
     async def faults(cluster):
@@ -177,6 +181,7 @@ def test_the_group_waits_when_the_nodes_that_went_on_have_lost_everything():
     simulate(tills.main, faults=faults, directories=True, seconds=8)
 
 
+@pytest.mark.slow
 def test_a_member_that_has_missed_restarts_joins():
     """Its log is behind, not ahead."""
 

@@ -15,8 +15,8 @@ import apsw
 import pytest
 
 import vsync
-from models.tools.test_rpc import serving
-from support.node_clusters import Live, story, until
+from support.node_clusters import Live, cluster_test, until
+from support.services import serving
 from vsync import tools
 from vsync.node import database
 from vsync.testing import simulate
@@ -50,11 +50,12 @@ def orders(left: frozenset):
             yield from ([first, *rest] for rest in ([], *orders(left - set(first))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", list(orders(frozenset(range(1, 5)))), ids=str)
 def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     """Who failed first is back first, and has to wait. If a member is left, nobody restarts."""
 
-    async def direct(cluster) -> None:
+    async def faults(cluster) -> None:
         await cluster.ready()
         members = {number: await member_at(node) for number, node in cluster.nodes.items()}
         await until(lambda: all(len(each.members) == 4 for each in members.values()))
@@ -71,10 +72,10 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
         assert [number in order[-1] for number in failed if members[number].recovery.has_restarted] == [True] * is_total
         assert all(each.tool.data == list(range(len(order))) for each in members.values())
 
-    simulate(lambda node: node.ready(), nodes=4, faults=direct, directories=True)
+    simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True)
 
 
-@story(remember=True, worlds=("virtual",))
+@cluster_test(remember=True, worlds=("virtual",))
 async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live: Live) -> None:
     """Else both could take themselves for the last one."""
     a, b, c = [await member_at(node) for node in await live.start()]
@@ -91,7 +92,8 @@ async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live
     await until(lambda: b.is_open and b.tool.data == [1])
 
 
-@story(remember=True)
+@pytest.mark.slow
+@cluster_test(remember=True)
 async def test_all_nodes_are_killed_under_load(live: Live) -> None:
     """The state is that of the longest log, with each update that was acknowledged."""
     members, acknowledged, numbers = [await member_at(node) for node in await live.start()], [], itertools.count()
@@ -176,6 +178,7 @@ def update_alone(folder, times: int, acknowledged: list) -> None:
     simulate(main, nodes=1)
 
 
+@pytest.mark.slow
 def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
     """A kill leaves the files as they are, so a copy of them is recovered. Each update is synced before its reply."""
     acknowledged, kills, connect = [], [], sqlite3.connect
@@ -194,23 +197,24 @@ def test_a_kill_at_every_write_of_200_updates(tmp_path) -> None:
     assert {sure for when, sure, found in kills if when == "after xSync" and len(found) > sure} == set(range(200))
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_a_disk_that_is_full_from_any_write_on(tmp_path) -> None:
-    """The member ends with the reason. When there is room, it goes on with all that was acknowledged."""
-    for room in itertools.count():
-        acknowledged, left = [], iter(range(room))
+    """The member ends with the reason. When there is space, it continues with all that was acknowledged."""
+    for writes in itertools.count():
+        acknowledged, left = [], iter(range(writes))
 
         def fill(when: str, left=left, acknowledged=acknowledged) -> None:
             if len(acknowledged) < 3 and next(left, None) is None:
                 raise apsw.FullError("the disk is full")
 
         with hooked(fill), contextlib.suppress(tools.StorageError):
-            update_alone(tmp_path / str(room), 3, acknowledged)
+            update_alone(tmp_path / str(writes), 3, acknowledged)
             break
-        assert numbers_in(tmp_path / str(room) / "s.log.sqlite")[: len(acknowledged)] == acknowledged
-        update_alone(tmp_path / str(room), 3, [])
-        assert numbers_in(tmp_path / str(room) / "s.log.sqlite") == [0, 1, 2]
-    assert room > 30
+        assert numbers_in(tmp_path / str(writes) / "s.log.sqlite")[: len(acknowledged)] == acknowledged
+        update_alone(tmp_path / str(writes), 3, [])
+        assert numbers_in(tmp_path / str(writes) / "s.log.sqlite") == [0, 1, 2]
+    assert writes > 30
 
 
 @pytest.mark.parametrize(
@@ -229,12 +233,13 @@ def test_a_damaged_log_is_refused(damage: str, tmp_path) -> None:
         update_alone(tmp_path, 3, [])
 
 
+@pytest.mark.slow
 def test_a_changed_application_reads_its_log_or_leaves_it_alone(tmp_path) -> None:
     """It has a mistake in its update, or in its checkpoint; then it has a right one. Nobody waits for the update."""
 
-    def run(**routines) -> list:
+    def run(**methods) -> list:
         async def main(node: vsync.Node) -> list:
-            item = tools.Replicated(service := tools.Service(node, "s"), "n", type("Data", (list,), routines))
+            item = tools.Replicated(service := tools.Service(node, "s"), "n", type("Data", (list,), methods))
             tools.Recovery(service, tmp_path)
             async with service:
                 await item.send(7)

@@ -113,6 +113,7 @@ def corrupt(operations, chance):
     return [*operations[:index], attrs.evolve(victim, **change), *operations[index + 1 :]]
 
 
+@pytest.mark.slow
 def test_generated_histories(porcupine, tmp_path):
     """Each good history holds for both checkers; on the corrupted ones they agree, and most of those are violations."""
     chance, names = Random(0), list(MODELS)
@@ -142,6 +143,7 @@ def run(name, seed):
     return workload.operations(*workload.PROGRESS)
 
 
+@pytest.mark.slow
 def test_histories_of_the_workloads(porcupine, tmp_path, caplog):
     """Both agree on what clients of simulated nodes record under faults, and on corrupted copies of that."""
     caplog.set_level(logging.CRITICAL, "vsync")

@@ -21,13 +21,13 @@ async def main(plant: Plant, node: vsync.Node) -> None:
     @external(service, outcome=lambda request: plant.coats(request.body) or None)
     async def coat(request: Request[str]) -> int:
         async with baths.hold("bath"):
-            began = await clock.now()
+            started = await clock.now()
             if plant.coats(request.body):  # a scheduler that takes over asks again
                 return plant.coats(request.body)
             await plant.coat(request.body, microns.value)
         with contextlib.suppress(vsync.NoGroup):
             await News(node, "floor").post(
-                f"node {node.number} coats {request.body} in {await clock.now() - began:.1f} s"
+                f"node {node.number} coats {request.body} in {await clock.now() - started:.1f} s"
             )
         return plant.coats(request.body)
 

@@ -8,7 +8,7 @@ STAGES = ("in the store", "at the bath", "coated", "shipped")
 
 
 class Plant:
-    """Each motion takes so many seconds."""
+    """The physical plant. Each motion takes ``seconds``."""
 
     def __init__(self, folder: Path, seconds: float) -> None:
         self.folder = folder

@@ -1,4 +1,4 @@
-"""The scheduler takes each wafer through its stages. The oldest member does the work; all log how far it is."""
+"""The scheduler takes each wafer through its stages. The oldest member does the work; all log the progress."""
 
 import asyncio
 import contextlib
@@ -18,11 +18,10 @@ async def main(plant: Plant, node: vsync.Node) -> None:
 
     @coordinated(service)
     async def stages(request: Request[None]) -> dict[str, int]:
-        values = (await books.table.current()).values
-        return {key: books.decode(values[key]) if key in values else 0 for key in (*WAFERS, "shipped")}
+        return dict.fromkeys((*WAFERS, "shipped"), 0) | await books.snapshot()
 
     async def advance(wafer: str) -> bool:
-        """Do the next thing with a wafer, and book it; false if it is shipped."""
+        """Take a wafer to its next stage, and record that. Return False if it is already shipped."""
         async with books.transaction() as transaction:
             stage = (await transaction.get(wafer, for_update=True) or 0) + 1
             if stage == len(STAGES):
@@ -36,7 +35,7 @@ async def main(plant: Plant, node: vsync.Node) -> None:
                 await transaction.put("shipped", (await transaction.get("shipped", for_update=True) or 0) + 1)
         return True
 
-    async def see_through(wafer: str) -> None:
+    async def process_wafer(wafer: str) -> None:
         while True:
             with contextlib.suppress(Unanswered):
                 while await advance(wafer):
@@ -47,5 +46,5 @@ async def main(plant: Plant, node: vsync.Node) -> None:
     async with service, asyncio.TaskGroup() as tasks:
         await service.until(lambda: service.rank == 0)
         for wafer in WAFERS:
-            tasks.create_task(see_through(wafer))
+            tasks.create_task(process_wafer(wafer))
         await service.serve()

@@ -1,4 +1,4 @@
-"""The transport service moves wafers with two carts. A move bears repetition."""
+"""The transport service moves wafers with two carts. A move is idempotent."""
 
 import vsync
 from vsync.tools import Board, Request, Semaphores, Service, coordinated

@@ -29,12 +29,12 @@ class Query(NamedTuple):
     def parts(self) -> tuple[int, str, str | int]:
         """The number of the column, the operator, and the value."""
         if not (found := re.fullmatch(r"\*?\s*(\w+)\s*([=<>])\s*(\S+)", self.text.strip().lower())):
-            raise Refused(f"expected a question like color =red or *price >9000; {self.text!r} came")
+            raise Refused(f"{self.text!r} is not a question: write something like color =red or *price >9000")
         column, sign, value = found.groups()
         if column not in COLUMNS:
-            raise Refused(f"expected one of the columns {', '.join(COLUMNS)}; {column!r} came")
+            raise Refused(f"unknown column {column!r}: use one of {', '.join(COLUMNS)}")
         if not (value.isdecimal() if column == "price" else sign == "="):
-            raise Refused(f"expected a number for the price, and = for the other columns; {self.text!r} came")
+            raise Refused(f"{self.text!r} cannot be answered: compare the price with a number, and the rest with =")
         return COLUMNS.index(column), sign, int(value) if column == "price" else value
 
     def answer(self, rows: list[Row]) -> str:

@@ -10,7 +10,7 @@ Answer = tuple[int, int, str]
 
 
 class Server:
-    nodes = 1  # on how many it runs
+    nodes = 1  # how many nodes it needs
 
     def __init__(self, node: vsync.Node) -> None:
         self.node = node

@@ -124,7 +124,9 @@ class Trust:
 
 
 Fault = CrashProcess | CrashSite | BreakBulk | Recover | Suspect | Trust
+"""A step that injects a fault, or ends one."""
 Step = Ask | Arrive | ArriveEverywhere | Settle | Fire | Join | Leave | Fault
+"""Any step of a run."""
 
 
 def take(group: SimulatedGroup, step: Step) -> None:

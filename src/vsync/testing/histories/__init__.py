@@ -6,7 +6,7 @@ the protocols, and in the application itself. ``docs/guides/histories.md`` is th
 
 from vsync.testing.histories.durability import check_durable
 from vsync.testing.histories.exclusion import check_mutual_exclusion
-from vsync.testing.histories.history import History, Operation
+from vsync.testing.histories.history import History, Operation, Outcome
 from vsync.testing.histories.linearizability import check_linearizable
 from vsync.testing.histories.models import COUNTER, KEY_VALUE, REGISTER, Model
 from vsync.testing.histories.order import check_order
@@ -21,6 +21,7 @@ __all__ = [
     "HistoryViolation",
     "Model",
     "Operation",
+    "Outcome",
     "Undecided",
     "Verdict",
     "check_durable",

@@ -26,6 +26,7 @@ VERSION: Final = 1
 _TEXT_MAX: Final = 100
 
 Outcome = Literal["ok", "failed", "unknown"]
+"""Whether an operation took effect, certainly did not, or may have."""
 
 
 @define(kw_only=True, eq=False)

@@ -1,0 +1,235 @@
+"""The membership of a service: its event loop, and the hooks through which tools extend it.
+
+One task reads the events of the group. It notifies the tools of each view, dispatches each request to its entry, and
+gives a joiner the states of all tools. The services of one process are dispatched in the order of their events.
+
+A service belongs to the process as which it joined. Once that process is excluded, each call of the service and of its
+tools raises ``Excluded``, although the node starts another process.
+
+Spec: VirtualSynchrony, StateTransfer.
+Paper: Birman and Joseph 1987, sections 3.2, 3.8 and 4.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractAsyncContextManager
+from typing import TYPE_CHECKING, Any
+
+from vsync.messages import Primitive
+from vsync.node import Excluded, Group, Message, Refused, Unreadable, View
+from vsync.node.client.process import Process
+from vsync.node.client.state import Transferable, run_synchronously
+from vsync.node.events import Event
+from vsync.node.log import Log
+from vsync.node.waiters import Waiters
+from vsync.tools.background import Work, in_background
+from vsync.tools.caller import Caller, Watch
+from vsync.tools.departure import STAYS, Departure, is_lock_loss
+from vsync.tools.divergence import OUTCOME, Doubts
+from vsync.tools.entries import Entries, Entry, Handler, body_of
+from vsync.tools.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
+from vsync.tools.request import Request
+from vsync.tools.states import ServiceState
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from vsync.tools.service import Service
+
+
+class Member:
+    """What a ``Service`` is to its tools. ``group``, ``caller`` and ``watch`` exist once it has joined."""
+
+    group: Group
+    caller: Caller
+    watch: Watch
+
+    def __init__(self, service: Service) -> None:
+        self.service = service
+        self.name = service.name
+        self.members: tuple[Address, ...] = ()
+        self.is_open = False
+        self.log = Log(service.node.address)
+        self.waiters = Waiters()
+        self.doubts = Doubts(self)
+        self.entries = Entries(self.log, self.doubts.updated)
+
+        # Hooks that tools add to, or replace.
+        self.expendable: set[str] = set()  # the states that mean nothing once all members have left
+        self.is_logged = False
+        self.background: list[Work] = []  # runs as long as it is a member
+        self.warm_ups: list[Work] = []  # a successor waits for these before it takes its rank
+        self.on_create: list[Work] = []  # runs before the first event, if no member gave it a state
+        self.on_copies: list[Callable[[Answer], object]] = []
+        self.on_views: list[Callable[[View], object]] = []
+        self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
+        self.enter: Callable[[], AbstractAsyncContextManager[object]] = self.serving
+        self.get_admitted: Callable[[bool], AbstractAsyncContextManager[Group]] = self.join
+
+        self._last_own_request = 0  # the number of its last request that it has served itself
+        self._exclusion = ""  # why it is no longer a member, although its process runs
+        self._departure = Departure(self)
+        handlers: dict[str, Handler] = {
+            ENTRIES: lambda request: None if request.body else self.entries.required,
+            OUTCOME: self.doubts.asked,
+            STAYS: self._departure.asked,
+        }
+        for name, handler in handlers.items():
+            self.add_entry(name, Entry(handler=handler, body=body_of(handler)), None)
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether it is a member, or has been one."""
+        return hasattr(self, "group")
+
+    @property
+    def process(self) -> Process:
+        """The process as which it joined."""
+        return self.caller.process
+
+    # -- Entries --------------------------------------------------------------------------------
+
+    def add_entry(self, name: str, entry: Entry, requires: Primitive | None) -> None:
+        """Add an entry. Raises ``Refused`` if the name is taken, or the service has joined."""
+        if self.is_open:
+            raise Refused(f"{name!r} is added too late: add all entries and tools before {self.name!r} joins")
+        self.entries.add(name, entry, requires)
+
+    def add_member_entry(self, name: str, routine: Handler, kind: Primitive = "abcast") -> Callable[[object], int]:
+        """Add an entry that only members may call. Return a function that sends it a body, and returns the number."""
+
+        def from_a_member(request: Request) -> Any:
+            if request.sender not in self.group.view.members:
+                raise Refused(f"{request.sender} is not a member, and only members may call this entry")
+            return routine(request)
+
+        def post(body: object) -> int:
+            self.check_open()
+            return self.caller.post(self.watch, OWN + name, body, kind)
+
+        self.add_entry(OWN + name, Entry(handler=from_a_member, body=body_of(routine)), kind)
+        return post
+
+    # -- Waiting --------------------------------------------------------------------------------
+
+    async def until(self, condition: Callable[[], object]) -> None:
+        """Wait until a condition holds after an event; then ``check_open``."""
+        await self.waiters.until(lambda: not self.is_open or self._exclusion or condition())
+        self.check_open()
+
+    async def drained(self) -> None:
+        """Wait until this member has served its own requests, and all that its process has received."""
+        own, received, group = self.watch.last, self.group._event_count, self.group
+        await self.until(lambda: self._last_own_request >= own and group._event_count - group.behind >= received)
+
+    async def caught_up(self) -> None:
+        """Wait for a lease, for the events so far, and until the replicas are known not to have diverged."""
+        self.check_open()
+        await self.process.confirm()
+        await self.drained()
+        await self.doubts.settled()
+
+    # -- Membership -----------------------------------------------------------------------------
+
+    def exclude(self, reason: str) -> None:
+        """End the block of this service with ``Excluded``; the process continues."""
+        self._exclusion = reason
+        self.waiters.wake()
+
+    def check_not_excluded(self) -> None:
+        """Raise ``Excluded`` if this service has joined, and has been excluded since."""
+        if reason := self._exclusion or (hasattr(self, "caller") and self.process.ended):
+            raise Excluded(reason)
+
+    def check_open(self) -> None:
+        """Raise ``Excluded`` or ``Refused``, unless this is a member."""
+        self.check_not_excluded()
+        if not self.is_open:
+            raise Refused(f"this service is not a member of {self.name!r}: make this call inside `async with service`")
+
+    def join(self, create: bool) -> AbstractAsyncContextManager[Group]:
+        """Join the group, with the states of the tools."""
+        node, credentials = self.service.node, self.service.credentials
+        return node.join(self.name, state=self, messages=Envelope, credentials=credentials, create=create)
+
+    @contextlib.asynccontextmanager
+    async def serving(self, *, create: bool = True) -> AsyncIterator[None]:
+        """Join, and serve requests for the duration of the block."""
+        self.doubts.reset()
+        async with self.get_admitted(create) as self.group:
+            self.caller = Caller.of(self.group._process)
+            self.watch = await self.caller.watch(self.name)
+            self.watch.entries |= self.entries.required
+            self._last_own_request, self.members, self.is_open = self.watch.last, (), True
+            try:
+                for initialise in self.on_create if self.group.brought_state else ():
+                    await initialise()
+                self._dispatch(await anext(self.group))
+                async with in_background(self._read, lambda: self.until(lambda: False), *self.background):
+                    try:
+                        yield
+                    except Exception as error:
+                        if is_lock_loss(error) and not self.is_logged and self.service.states.keys() - self.expendable:
+                            await self._departure.wait_for_another_holder()
+                        raise
+            finally:
+                self.is_open = False
+                self.process.end_turns(self.name)
+                self.doubts.close()
+                self.waiters.wake()
+                await self.entries.cancel()
+
+    def update_ranks(self) -> None:
+        """Compute ``members`` from the view of the group, and notify the tools."""
+        self.members = self.ranked(self.group.view.members)
+        for notify in self.on_views:
+            notify(View(self.members, self.service.rank, self.group.view.number))
+
+    # -- The state of the group -----------------------------------------------------------------
+
+    @property
+    def transferable(self) -> Transferable:
+        """The states of all tools, as a joiner gets them. A subclass of ``Service`` may have its own ``save``."""
+        state = Transferable(self.service, self.name) if self.service._has_own_save else ServiceState(self)
+        state.takes_turns = True
+        return state
+
+    def save(self) -> bytes:
+        """Return the states of all tools as bytes."""
+        return run_synchronously(ServiceState(self).save_whole())
+
+    def load(self, data: bytes) -> None:
+        """Load the states of all tools from the result of ``save``."""
+        run_synchronously(ServiceState(self).load_whole(data))
+
+    # -- Events ---------------------------------------------------------------------------------
+
+    async def _read(self) -> None:
+        async for event in self.group:
+            self._dispatch(event)
+            if self.entries.has_new_task:
+                self.entries.has_new_task = False
+                self.process.outbox.expects_more = self.group.behind > 0  # so that replies are batched
+                await asyncio.sleep(0)
+
+    def _dispatch(self, event: Event) -> None:
+        match event:
+            case Message(Ask() as ask, sender):
+                if sender == self.group.me:
+                    self._last_own_request = max(self._last_own_request, ask.number)
+                request: Request = Request(ask, sender, self.members, self.process)
+                request._post = self.doubts.post
+                self.entries.dispatch(request)
+            case Message(answer):
+                for notify in self.on_copies:
+                    notify(answer)
+            case View():
+                self.doubts.view_changed()
+                self.update_ranks()
+            case Unreadable(reason, sender):
+                self.log.warning(
+                    "ignored a message that is not a request", group=self.name, sender=sender, reason=reason
+                )
+        self.waiters.wake()

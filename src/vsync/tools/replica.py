@@ -1,0 +1,128 @@
+"""One member's replica of an item: it applies updates, and is saved and loaded for joiners and logs.
+
+Spec: Recovery (Acknowledge), if the service has a log.
+Paper: Birman and Joseph 1987, section 3.6.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator, Callable, Iterable
+from typing import Any
+
+from vsync.node import Refused
+from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.state import Chunks, Transferable, feed_chunks, paced, resolved, run_synchronously
+from vsync.tools.entries import synchronous, type_of_first
+from vsync.tools.envelopes import raw
+from vsync.tools.member import Member
+from vsync.tools.request import Request
+
+CHECKPOINT, CHANGES = b"checkpoint", b"changes"
+"""The first chunk of a saved replica, which says what the others are."""
+APPLIED, RAISED = b"+", b"!"
+"""The first byte of a stored change, which says how it ended."""
+
+
+class Replica(Transferable):
+    """The application's ``data``, which ``new`` makes. Saved whole, it is the array of its chunks."""
+
+    def __init__(self, member: Member, name: str, new: Callable[[], Any]) -> None:
+        super().__init__(self, name)
+        self.has_chunks = True
+        self.name = name
+        self.data = new()
+        self.on_update: Callable[[str, bytes, Callable[[], None]], None] | None = None  # the log, which replies
+        if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
+            raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
+        self.change_type = type_of_first(synchronous(self.data.update))
+        self.is_readable = bool(read := getattr(self.data, "read", None))
+        self._decode_query = decoder_of(type_of_first(synchronous(read)) if read else Any)
+        self._member = member
+        self._new = new
+        self._changes: list[bytes] | None = None if hasattr(self.data, "checkpoint") else []
+
+    def read(self, query: Any) -> Any:
+        """Answer an encoded query."""
+        return self.data.read(self._decode_query(query))
+
+    def update(self, request: Request) -> None:
+        """The entry that applies a change. With a log, the reply waits until the change is written."""
+        change, result = encoded(request.body) if self.on_update or self._changes is not None else b"", None
+
+        def reply() -> None:
+            self._member.entries.run(lambda request: result, request, None)
+
+        outcome = RAISED
+        try:
+            result, outcome = self.data.update(request.body), APPLIED
+            result = raw(result) if request.wants_replies else None
+        finally:
+            if self._changes is not None:
+                self._changes.append(outcome + change)
+            if self.on_update:
+                self.on_update(self.name, outcome + change, reply)
+        if self.on_update:
+            request.defer()
+        else:
+            request._finish(result)
+
+    # -- Saving and loading ---------------------------------------------------------------------
+
+    @property
+    def transferable(self) -> Transferable:
+        """A replica is a ``State`` that streams itself."""
+        return self
+
+    def save(self) -> bytes:
+        return run_synchronously(self.save_whole())
+
+    def load(self, data: bytes) -> None:
+        run_synchronously(self.load_whole(data))
+
+    async def save_whole(self) -> bytes:
+        return encoded(await _listed(self.save_chunks()))
+
+    async def load_whole(self, data: bytes) -> None:
+        await self.load_chunks(paced(decoder_of(list[bytes])(data)))
+
+    async def save_chunks(self) -> Chunks:
+        """Yield a checkpoint, or all changes so far if the data has none. No update may be applied meanwhile."""
+        yield CHECKPOINT if self._changes is None else CHANGES
+        async for chunk in paced(await resolved(self.data.checkpoint()) if self._changes is None else self._changes):
+            if not isinstance(chunk, bytes | bytearray | memoryview):
+                found = f"checkpoint() of {self.name!r} gave a chunk of type {type(chunk).__name__}"
+                raise Refused(f"{found}: return a list of chunks of bytes")
+            yield bytes(chunk)
+
+    async def load_chunks(self, chunks: AsyncIterator[bytes], changes: Iterable[bytes] = ()) -> None:
+        """Make new data from a checkpoint and later changes.
+
+        A change that raised is applied again, for what it did before it raised. If it succeeds this time, its cause was
+        transient; then the data is made once more, without it. Any other error of the data's methods is raised.
+        """
+        has_checkpoint, changes = await anext(chunks) == CHECKPOINT, list(changes)
+        if has_checkpoint and not changes:
+            await self._replay(chunks, [])
+            return
+        listed = await _listed(chunks)
+        changes = changes if has_checkpoint else listed + changes
+        while succeeded := await self._replay(paced(listed) if has_checkpoint else None, changes):
+            changes = [change for index, change in enumerate(changes) if index not in succeeded]
+
+    async def _replay(self, checkpoint: AsyncIterator[bytes] | None, changes: list[bytes]) -> set[int]:
+        """Make new data; return the indexes of the changes that had raised, and succeeded now."""
+        self.data, succeeded = self._new(), set[int]()
+        self._changes = None if self._changes is None else changes
+        if checkpoint:
+            await feed_chunks(self.data.restore, checkpoint)
+        async for index, change in paced(enumerate(changes)):
+            has_raised = change.startswith(RAISED)
+            with contextlib.suppress(Exception) if has_raised or succeeded else contextlib.nullcontext():
+                self.data.update(decoder_of(self.change_type)(change[1:]))
+                succeeded.update([index] if has_raised else [])
+        return succeeded
+
+
+async def _listed(chunks: AsyncIterator[bytes]) -> list[bytes]:
+    return [chunk async for chunk in chunks]

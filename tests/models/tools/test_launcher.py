@@ -1,0 +1,40 @@
+"""The launcher starts, restarts and ends programs."""
+
+import os
+import sys
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from vsync import tools
+
+
+@cluster_test(worlds=("real", "real daemons"))
+async def test_only_registered_programs_are_started(live: Live) -> None:
+    """One that is to run always is started again. A command ends with its launcher."""
+    one, two, _ = await live.start()
+    runs, file = [], live.folder / "pid"
+
+    async def frail(node: vsync.Node) -> None:
+        runs.append(await node.ready())
+        assert len(runs) > 2
+
+    command = [
+        sys.executable,
+        "-c",
+        f"import os, time; open({str(file)!r}, 'w').write(str(os.getpid())); time.sleep(60)",
+    ]
+    programs = {"frail": frail, "command": command, "missing": [str(live.folder / "nothing")]}
+    async with tools.Launcher(one, programs, always=["frail"], limit=1), tools.Launcher(two, {}):
+        for name, at in (("unknown", ""), ("command", two.address)):
+            with pytest.raises(vsync.Refused, match="registered"):
+                await tools.launch(two, name, at=at)
+        with pytest.raises(tools.EntryFailed, match="FileNotFound"):
+            await tools.launch(two, "missing")
+        assert await tools.launch(two, "command") == one.address
+        with pytest.raises(tools.EntryFailed, match="limit of 1 programs"):
+            await tools.launch(two, "command")
+        await until(lambda: len(set(runs)) == 3 and file.exists() and file.read_text())
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(file.read_text()), 0)

@@ -1,0 +1,48 @@
+"""The internals that release a663a14 offered as members of the public classes still work under their names."""
+
+import vsync
+from vsync import tools
+from vsync.testing import simulate
+
+
+class Total:
+    value = 0
+
+    def update(self, amount: int) -> int:
+        self.value += amount
+        return self.value
+
+
+def test_old_members_do_what_they_did() -> None:
+    """Each is called, not only looked up."""
+    views, heard = [], []
+
+    async def main(node: vsync.Node) -> None:
+        service = tools.Service(node, "s")
+        total, store = tools.Replicated(service, "total", Total), tools.Store(service, "store", int)
+        service.entry(lambda request: request.pass_over() or 1, name="nothing")
+        service.entry(lambda request: request.finish(7), name="seven")
+        service.on_view(views.append)
+        send = service.among_members("hello", lambda request: heard.append(request.body))
+        async with service.member():
+            service.must_be_open()
+            service.rank_anew()
+            send("hi")
+            assert (await service.ask("nothing")).passed == [service.me]
+            assert await service.call("seven") == 7
+            assert (await service.way_to("update total"))[2] == "abcast"
+            await total.update(2)
+            chunks, saved = total.chunks(), total.save()
+            for rewind in (lambda: total.restore(chunks), lambda: total.load(saved)):
+                assert await total.update(3) == 5
+                rewind()
+                assert total.data.value == 2
+            async with store.transaction() as transaction:
+                transaction.must_run()
+                await store.lock(transaction, "k", writes=True)
+                await transaction.put("k", 1)
+            assert not transaction.runs
+            assert store.decode((await store.table.current()).values["k"]) == 1
+
+    assert simulate(main, nodes=1).results == {1: None}
+    assert (len(views), heard) == (2, ["hi"])

@@ -1,0 +1,36 @@
+"""Access control for joins and requests."""
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, services, serving
+from vsync import tools
+from vsync.tools import EntryFailed, Service
+from vsync.types import Address
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_routines_decide_who_joins_and_who_is_heard(live: Live) -> None:
+    """The oldest member fails while it checks, and the next one does it. Nobody gets past the check."""
+
+    def build(service: Service) -> None:
+        def admits(process: Address, credentials: str) -> bool:
+            if credentials == "late" and service.me.site == 1:
+                service.node.abort()
+            return credentials != "wrong"
+
+        tools.check_joins(service, admits)
+        tools.check_senders(service, lambda request: request.body == "please")
+        service.entry(lambda request: str(request.sender), name="who")
+
+    (_, b), client = await services(live, build, 2)
+    for attempt in (serving(client.node, build, credentials="wrong").task, client.node.join("s").__aenter__()):
+        with pytest.raises(vsync.WrongCredentials):
+            await attempt
+    with pytest.raises(EntryFailed, match="not trusted"):
+        await client.call("who")
+    assert await client.call("who", "please") == str(await client.node.ready())
+    c = serving(client.node, build, credentials="late")
+    await until(lambda: c.is_open)
+    assert (await c.ask("who")).members == (b.me, c.me)

@@ -1,0 +1,152 @@
+"""Semaphores on nodes, and their state machine against a model of its callers.
+
+Spec: Semaphores (FifoProp, KeptProp, NoVainWaitInv).
+"""
+
+import asyncio
+import contextlib
+import itertools
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, services, serving
+from vsync import tools
+from vsync.tools import Service
+from vsync.tools.semaphores import Claim, Deadlock, SemaphoresMachine
+from vsync.types import Address
+
+PERMITS = {"a": 1, "b": 1, "c": 2}
+
+
+WHO = st.integers(0, 2)
+
+
+@cluster_test()
+async def test_a_deadlock_of_three_is_told_to_each(live: Live) -> None:
+    """A fourth task, which merely waits behind them, gets its turn."""
+    members, _ = await services(live, tools.Semaphores)
+    together = asyncio.Barrier(4)
+
+    async def dine(doors: tools.Semaphores, first: str, second: str) -> int:
+        async with doors.hold(first):
+            await together.wait()
+            return await doors.acquire(second)
+
+    meals = [dine(members[k % 3].tool, *names) for k, names in enumerate(("da", "ab", "bc", "ca"))]
+    assert list(map(type, await asyncio.gather(*meals, return_exceptions=True))) == [int, *[tools.Deadlock] * 3]
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_each_p_says_what_a_failure_does_and_a_joiner_knows(live: Live) -> None:
+    """A P that is cancelled holds nothing; a V without a P is refused."""
+    (a, b), client = await services(live, tools.Semaphores, 2)
+    token = await a.tool.acquire("freed")
+    await a.tool.acquire("kept", free_on_failure=False)
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(b.tool.acquire("freed"), 1)
+    with pytest.raises(vsync.Refused, match="has not acquired"):
+        b.tool.release("freed")
+    with pytest.raises(vsync.Refused, match="permits=1"):
+        await b.tool.acquire("freed", permits=2)
+    c = serving(client.node, tools.Semaphores)
+    await until(lambda: c.is_open)
+    freed, kept = (asyncio.create_task(c.tool.acquire(name)) for name in ("freed", "kept"))
+    await asyncio.sleep(1)
+    assert not freed.done()
+    a.node.abort()
+    assert await freed > token
+    for waiting in (kept, b.tool.acquire("kept")):
+        with pytest.raises(tools.Abandoned):
+            await waiting
+    b.tool.free("kept")
+    await b.tool.acquire("kept")
+
+
+@pytest.mark.slow
+@cluster_test(5)
+async def test_five_ask_for_one_lock_and_holders_are_killed(live: Live) -> None:
+    """One holds it at a time, and no grant is lost."""
+    members, _ = await services(live, tools.Semaphores, 5)
+    inside, tokens = [], []
+
+    async def work(member: Service) -> bool:
+        with contextlib.suppress(vsync.Excluded):
+            for _ in range(10):
+                async with member.tool.hold("lock") as token:
+                    inside.append(member), tokens.append(token)
+                    await asyncio.sleep(0.005)
+                    assert inside == [member]
+                    inside.clear()
+                    if len(tokens) in (7, 20):
+                        live.crash(member.me.site)
+            return True
+        return False
+
+    assert sum(await asyncio.gather(*map(work, members))) == 3
+    assert tokens == sorted(set(tokens))
+
+
+class SemaphoresSearch(RuleBasedStateMachine):
+    def __init__(self) -> None:
+        super().__init__()
+        self.machine, self.numbers = SemaphoresMachine(), itertools.count(1)
+        self.members = [self.new() for _ in range(3)]
+        self.holding, self.waiting = [], []
+
+    def new(self) -> Address:
+        return Address.of_site(1).process(next(self.numbers))
+
+    def stuck(self) -> set:
+        """Who would still wait if all others gave back what they have, and then those who come to get it."""
+        stuck = {claim.process for _, claim in self.waiting}
+        for _ in range(3):
+            freed = {name for name, claim in self.holding if claim.process in set(self.members) - stuck}
+            stuck -= {claim.process for name, claim in self.waiting if name in freed}
+        return stuck
+
+    def check(self, outcomes) -> None:
+        stuck = self.stuck()
+        for claim, refusal in outcomes:
+            name = next(name for name, each in self.waiting if each is claim)
+            if refusal is None:
+                assert claim is next(each for its_name, each in self.waiting if its_name == name), "FifoProp"
+                self.holding.append((name, claim))
+            elif isinstance(refusal, Deadlock):
+                assert claim.process in stuck
+            else:
+                assert any(its_name == name and each.process not in self.members for its_name, each in self.holding)
+            self.waiting.remove((name, claim))
+
+    @rule(calls=st.lists(st.tuples(WHO, st.sampled_from("abc"), st.booleans()), min_size=2, max_size=6))
+    def p(self, calls) -> None:
+        for who, name, frees in calls:
+            if all(claim.process != self.members[who] for _, claim in self.waiting):
+                self.waiting.append((name, Claim(self.members[who], next(self.numbers), 0, PERMITS[name], frees)))
+                self.check(self.machine.p(*self.waiting[-1]))
+
+    @rule(which=st.integers(0, 5), cancels=st.booleans())
+    def v(self, which, cancels) -> None:
+        if claims := self.waiting if cancels else self.holding:
+            name, claim = claims.pop(which % len(claims))
+            self.check(self.machine.v(name, claim.process, claim.number))
+
+    @rule(who=WHO)
+    def fail(self, who) -> None:
+        self.members[who] = self.new()
+        self.waiting = [each for each in self.waiting if each[1].process in self.members]
+        self.holding = [each for each in self.holding if each[1].process in self.members or not each[1].frees]
+        self.check(self.machine.fail(self.members))
+
+    @invariant()
+    def nobody_waits_in_vain_and_not_too_many_hold(self) -> None:
+        assert not self.stuck(), "NoVainWaitInv"
+        for name, permits in PERMITS.items():
+            held, waits = (sum(each == name for each, _ in claims) for claims in (self.holding, self.waiting))
+            assert held == min(held + waits, permits)
+
+
+TestSemaphores = pytest.mark.slow(SemaphoresSearch.TestCase)

@@ -1,0 +1,112 @@
+"""Transactions on nodes, and the state machine of their locks against a model of its callers."""
+
+import asyncio
+import contextlib
+import itertools
+
+import pytest
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, rule
+
+import vsync
+from support.node_clusters import Live, cluster_test
+from support.services import VIRTUAL, services
+from vsync import tools
+from vsync.tools.locks import Lock, LocksMachine
+from vsync.types import Address
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_transactions_nest_and_isolate(live: Live) -> None:
+    """A child aborts alone; two at once lose no update; others see nothing before the commit, or after a failure."""
+    (a, b), _ = await services(live, lambda service: tools.Store(service, "t", int), 2)
+
+    async def add(block, amount: int) -> int:
+        async with block as transaction:
+            before = await transaction.get("x", for_update=True) or 0
+            await transaction.put("x", before + amount)
+            return before // (amount != 100)
+
+    async with a.tool.transaction() as outer:
+        await asyncio.gather(*(add(outer.nested(), amount) for amount in (1, 100, 2)), return_exceptions=True)
+        other = asyncio.create_task(add(b.tool.transaction(), 10))
+        await asyncio.sleep(1)
+        assert (await outer.get("x"), other.done()) == (3, False)
+        assert await a.tool.snapshot() == await b.tool.snapshot() == {}
+    assert await other == 3
+    assert await a.tool.snapshot() == {"x": 13}
+    with pytest.raises(vsync.Refused, match="has ended"):
+        await outer.get("x")
+    with contextlib.suppress(vsync.Excluded):
+        async with a.tool.transaction() as outer:
+            await outer.put("x", 0)
+            (await a.node._sending_process()).line.fail("killed")
+    assert await add(b.tool.transaction(), 0) == 13
+
+
+@cluster_test(worlds=("virtual",))
+async def test_what_would_hang_or_get_past_a_lock_is_refused(live: Live) -> None:
+    """And a semaphore can be released whose task has ended."""
+    (a,), client = await services(live, lambda s: (tools.Store(s, "x"), tools.Store(s, "y"), tools.Semaphores(s)), 1)
+    x, y, doors = a.tool
+    async with x.transaction() as outer, outer.nested():
+        for call, message in (
+            (x.transaction().__aenter__(), "already has a transaction"),
+            (y.transaction(outer).__aenter__(), "not an active transaction of this store"),
+            (outer.get("k"), "has an active child"),
+            (a.__aenter__(), "has joined 's' before"),
+        ):
+            with pytest.raises(vsync.Refused, match=message):
+                await call
+    with pytest.raises(tools.EntryFailed, match="filter"):
+        await tools.Item(client, "x").update({})
+    await asyncio.create_task(doors.acquire("door"))
+    doors.release("door")
+    await doors.acquire("door")
+
+
+class LocksSearch(RuleBasedStateMachine):
+    """Transactions of one process, with children. At the end, all commit that can."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.machine, self.numbers, self.me = LocksMachine(), itertools.count(1), Address.parse("1.1.1")
+        self.running, self.held, self.waiting = [()], [], {}
+
+    def check(self, outcomes) -> None:
+        for lock, is_granted in outcomes:
+            del self.waiting[lock.path]
+            if is_granted:
+                others = [path for path, key, writes in self.held if key == lock.key and (writes or lock.writes)]
+                assert all(lock.path[: len(path)] == path for path in others)
+                self.held.append((lock.path, lock.key, lock.writes))
+
+    def can_end(self) -> list:
+        return [path for path in self.running[1:] if path not in [*self.waiting, *(each[:-1] for each in self.running)]]
+
+    @rule(parent=st.integers(0, 3))
+    def begin(self, parent) -> None:
+        self.running.append((*self.running[parent % len(self.running)], next(self.numbers)))
+
+    @rule(calls=st.lists(st.tuples(st.integers(1, 9), st.sampled_from("xy"), st.booleans()), min_size=2, max_size=5))
+    def ask(self, calls) -> None:
+        for which, key, writes in calls:
+            if (path := self.running[which % len(self.running)]) and path not in self.waiting:
+                self.waiting[path] = Lock(self.me, path, key, writes, next(self.numbers))
+                self.check(self.machine.ask(self.waiting[path]))
+
+    @rule(which=st.integers(0, 5), commits=st.booleans())
+    def end(self, which, commits) -> None:
+        if paths := self.can_end():
+            self.running.remove(path := paths[which % len(paths)])
+            heir = path[:-1] if commits else ()
+            self.held = [(heir if of == path else of, *rest) for of, *rest in self.held if of != path or heir]
+            self.check(self.machine.end(self.me, path, commits=commits))
+
+    def teardown(self) -> None:
+        while self.can_end():
+            self.end(0, True)
+        assert (self.running, self.machine) == ([()], LocksMachine())
+
+
+TestLocks = pytest.mark.slow(LocksSearch.TestCase)

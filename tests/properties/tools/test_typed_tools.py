@@ -1,0 +1,137 @@
+"""mypy and pyright infer the results of the tools, and reject their wrong use."""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import vsync
+from vsync import tools
+
+SOURCE = Path(vsync.__file__).parents[1]
+
+PROGRAM = """\
+from typing import Any, assert_type
+
+import vsync
+from vsync import tools
+
+
+class Total:
+    value = 0
+
+    def update(self, amount: int) -> int:
+        self.value += amount
+        return self.value
+
+    def read(self, unit: str | None) -> str:
+        return f"{self.value} {unit}"
+
+
+class Pairs:
+    def update(self, change: str) -> tuple[int, int]:
+        return 1, 2
+
+
+async def calls(client: tools.Client, service: tools.Service) -> None:
+    assert_type(await client.call("a"), Any)
+    assert_type(await client.call("a", returns=list[int] | None), list[int] | None)
+    replies = await client.ask("a", returns=int)
+    assert_type(replies, tools.Replies[int])
+    replies[0].body.upper()  # error
+    replies.bodies[0].upper()  # error
+    await client.ask("a", wants="every")  # error
+    await client.send("a", by="abcats")  # error
+
+    @service.entry(requires="abcast")
+    def double(request: tools.Request[int]) -> int:
+        request.body.upper()  # error
+        return 2 * request.body
+
+    def takes_no_request(body: int) -> None: ...
+
+    service.entry(takes_no_request)  # error
+    service.on_view(takes_no_request)  # error
+    tools.external(service, outcom=double)  # error
+    service.rank_anew()  # error
+
+
+async def items(client: tools.Client, service: tools.Service) -> None:
+    total = tools.Replicated(service, "total", Total)
+    assert_type(await total.update(1), int)
+    assert_type(await total.read("kg", linearizable=True), str)
+    assert_type(await total.current(), Total)
+    await total.update("one")  # error
+    await total.send("one")  # error
+    await total.read(1)  # error
+    print(total.data.valeu)  # error
+    pairs = tools.Replicated(service, "pairs", Pairs)
+    assert_type(await pairs.update("a"), Any)  # without a type, the tuple is decoded as a list
+    assert_type(await pairs.update("a", returns=tuple[int, int]), tuple[int, int])
+    await pairs.read()  # error
+    tools.Replicated(service, "no update", str)  # error
+    remote = tools.Item[Total](client, "total")
+    assert_type(await remote.update(1), int)
+    await remote.update("one")  # error
+    untyped = tools.Item(client, "total")
+    (await untyped.update("anything")).anything()
+    (await untyped.read()).anything()
+
+
+async def values(node: vsync.Node, service: tools.Service) -> None:
+    store = tools.Store(service, "accounts", int)
+    async with store.transaction() as outer, outer.nested() as inner:
+        assert_type(await inner.get("a"), int | None)
+        await inner.put("a", "one")  # error
+    assert_type(await store.snapshot(), dict[str, int])
+    board = tools.Board(service, "notes", list[str])
+    assert_type(await board.read(), dict[str, list[str]])
+    assert_type(await board.wait_for("a"), list[str])
+    await board.post("a", 1)  # error
+    mode = tools.Configuration(service, "mode", str, "closed")
+    await mode.set(1)  # error
+    news = tools.News(node, "prices", int)
+    await news.post("high")  # error
+    async with news.subscribe() as postings:
+        assert_type(await anext(postings), vsync.Message[int] | vsync.Unreadable)
+    await tools.News(node, "anything").post("high")
+"""
+
+
+def run_checker(folder: Path, *arguments: str) -> str:
+    command, environment = [sys.executable, "-m", *arguments, "program.py"], os.environ | {"PYTHONPATH": str(SOURCE)}
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 1, done.stdout + done.stderr
+    return done.stdout
+
+
+def mypy_errors(folder: Path) -> dict[int, str]:
+    output = run_checker(folder, "mypy", "--strict", "--follow-imports=silent", "--cache-dir", os.devnull)
+    return {int(line): text for line, text in re.findall(r"(?m)^program.py:(\d+): error: (.*)", output)}
+
+
+def pyright_errors(folder: Path) -> dict[int, str]:
+    (folder / "pyrightconfig.json").write_text(json.dumps({"extraPaths": [str(SOURCE)]}))
+    output = json.loads(run_checker(folder, "pyright", "--outputjson", "--pythonpath", sys.executable))
+    return {each["range"]["start"]["line"] + 1: each["message"] for each in output["generalDiagnostics"]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
+def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
+    """Each line that is marked as an error is reported, and no other."""
+    (tmp_path / "program.py").write_text(PROGRAM, encoding="utf-8")
+    lines, reported = dict(enumerate(PROGRAM.splitlines(), 1)), errors(tmp_path)
+    marked = {number for number, line in lines.items() if line.endswith("# error")}
+    assert {lines[number]: reported.get(number) for number in marked ^ reported.keys()} == {}
+
+
+def test_generic_classes_can_be_subscripted_at_run_time() -> None:
+    """Annotations of entries are evaluated, and an item is made with its type."""
+    for name in ("Board", "Configuration", "News", "Replicated", "Replies", "Reply", "Request", "Store", "Transaction"):
+        assert getattr(tools, name)[int].__origin__ is getattr(tools, name)
+    assert tools.Item[list](None, "numbers").name == "numbers"
