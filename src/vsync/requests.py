@@ -81,6 +81,7 @@ class Killing:
 
 
 Request = Joining | Creating | Multicasting | Flushing | Changing | Killing
+"""Anything that a process can ask of its site."""
 R = TypeVar("R", bound=Request | msgspec.Struct)
 
 

@@ -46,15 +46,14 @@ def multicast_many(
 
 
 def with_old_arguments(self: Any, *arguments: Any, **named: Any) -> Any:
-    """``GroupsMachine.multicast``, which also takes one message as ``(p, n, to, kind, payload)``."""
-    from vsync.protocols.groups.actions import GroupsActions
+    """``GroupsMachine.multicast_batch``, which also takes one message as ``(p, n, to, kind, payload)``."""
     from vsync.types import MessageId
 
     if len(arguments) < 5 and "payload" not in named:
-        return GroupsActions.multicast(self, *arguments, **named)
+        return self.multicast_batch(*arguments, **named)
     old = dict(zip(("p", "n", "to", "kind", "payload"), arguments, strict=False)) | named
     self.running[old["p"]] = old["n"]
-    return GroupsActions.multicast(self, (MessageId(old["p"], old["n"]),), old["to"], old["kind"], (old["payload"],))
+    return self.multicast_batch((MessageId(old["p"], old["n"]),), old["to"], old["kind"], (old["payload"],))
 
 
 MODULES: dict[str, str] = {

@@ -26,6 +26,7 @@ from vsync.protocols.flush import FlushMachine
 from vsync.types import Address, MessageId, View
 
 Time = tuple[int, ...]
+"""A vector timestamp: a count of multicasts for each rank."""
 
 ACKNOWLEDGE = "acknowledge"
 ACKNOWLEDGE_MS = (10, 40)

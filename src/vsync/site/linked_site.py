@@ -69,6 +69,7 @@ from vsync.wire.codec import PACKET_BYTES_MAX, encode
 from vsync.wire.parts import Parts, abridged, completed, held_in, in_parts
 
 LinkedEffect = SiteEffect | SendDatagram
+"""An effect of a linked site: one of its site, or a datagram to send."""
 
 #: The prefix of the names of the links' timers.
 LINK = "link "

@@ -111,7 +111,7 @@ class GroupsActions(GroupsState):
         return [MulticastToSites(kind="abcast", to=self.sites_of((g,)), content=kill)]
 
     @action("Groups!Multicast")
-    def multicast(
+    def multicast_batch(
         self, ids: tuple[MessageId, ...], to: tuple[Address, ...], kind: Primitive, payloads: tuple[SymbolTable, ...]
     ) -> list[GroupsEffect]:
         """Begin a multicast of a process, or a batch of them, to groups and processes."""

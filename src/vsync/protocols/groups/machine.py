@@ -331,7 +331,9 @@ class GroupsMachine(GroupsActions):
         for each in batch:
             running[each.process] = number = running[each.process] + 1
             ids.append(MessageId(each.process, number))
-        return effects + self.multicast(tuple(ids), request.to, request.kind, tuple([each.payload for each in batch]))
+        return effects + self.multicast_batch(
+            tuple(ids), request.to, request.kind, tuple([each.payload for each in batch])
+        )
 
     def _begin_changes(self, waiting: frozenset[Address]) -> list[GroupsEffect]:
         """Multicast the waiting changes, together with those of the next requests."""
