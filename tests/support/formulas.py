@@ -537,7 +537,7 @@ def first_false(events: Iterable[ServiceEvent]) -> dict[tuple[str, str], int]:
             found["", "FailureOrder"] = event.line
         for group, history, across in scopes:
             for name, formula in FORMULAS.items():
-                judged = (name in ACROSS_GROUPS) == across and (group, name) not in found
-                if judged and not formula(history):
+                applies = (name in ACROSS_GROUPS) == across and (group, name) not in found
+                if applies and not formula(history):
                     found[group, name] = event.line
     return found

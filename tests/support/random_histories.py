@@ -120,13 +120,13 @@ def disordered(draw: st.DrawFn) -> list[ServiceEvent]:
             sender = draw(st.sampled_from((None, None, senders[name], senders[name], senders[name], *NAMES[:1])))
             programs[p].append(Delivered(line=0, process=p, message=name, group=group, sender=sender))
             if draw(st.integers(0, 5)) == 0:
-                programs[p].append(draw(_now_and_then(p, messages, views)))
+                programs[p].append(draw(_other_event(p, messages, views)))
         place = draw(st.sampled_from((len(programs[p]), len(programs[p]), len(programs[p]) // 2)))
         programs[p][place:place] = [
             Installed(line=0, process=p, view=views[g, 2], group=g) for g in draw(st.sampled_from(((), ("g",), GROUPS)))
         ]
         for _ in range(draw(st.integers(0, 2))):
-            programs[p].append(draw(_now_and_then(p, messages, views)))
+            programs[p].append(draw(_other_event(p, messages, views)))
     events: list[ServiceEvent] = []
     while left := [p for p in NAMES if programs[p]]:
         p = draw(st.sampled_from(left))
@@ -134,7 +134,7 @@ def disordered(draw: st.DrawFn) -> list[ServiceEvent]:
     return numbered(without_events_after_crashes(events))
 
 
-def _now_and_then(
+def _other_event(
     p: str, messages: Sequence[tuple[str, str]], views: dict[tuple[str, int], View]
 ) -> st.SearchStrategy[ServiceEvent]:
     """Draw events other than multicasts and deliveries."""

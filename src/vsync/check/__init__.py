@@ -1,7 +1,7 @@
 """Checks traces against the guarantees of virtual synchrony, and explains violations.
 
 `check_file` checks a trace file, `check_events` a list of events, and `LiveChecker` the lines of a running system. All
-three give a `CheckResult`.
+three give a `CheckResult`. Only the names that `vsync.public` lists are public.
 """
 
 from vsync.check import guarantees  # noqa: F401 (first, because it registers the checkers in their order)

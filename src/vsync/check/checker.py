@@ -87,11 +87,6 @@ def check_file(
         return FileCheck(file, options).check_result
 
 
-def streamed(path: Path, terms: CheckOptions) -> CheckResult | None:  # TEMPORARY
-    """Nothing is streamed any more."""
-    return None
-
-
 def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> CheckResult:
     """Checks events against all guarantees except those in `excluded`, which maps each to the reason."""
     check_result = check_events(events, [name for name in GUARANTEES if name not in excluded])

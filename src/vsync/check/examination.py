@@ -71,7 +71,6 @@ class FileCheck:
 
     def __init__(self, path: Path | str, options: CheckOptions | None = None) -> None:
         self.path, self.options = path, options or CheckOptions()
-        self.terms = self.options  # TEMPORARY
         with _without_garbage_collection():
             self._check()
 
@@ -261,6 +260,3 @@ def _without_garbage_collection() -> Iterator[None]:
     finally:
         if was_enabled:
             gc.enable()
-
-
-Examination = FileCheck  # TEMPORARY

@@ -11,6 +11,7 @@ import attrs
 from vsync.check.checker import TraceChecker
 from vsync.check.properties import Violation
 from vsync.check.results import CheckResult
+from vsync.compat import keep_old_names
 from vsync.errors import InputError
 from vsync.traces.format import Header, Installed, TraceReader
 from vsync.traces.writer import encoded, header_fields
@@ -61,3 +62,6 @@ class LiveChecker:
     def result(self) -> CheckResult:
         """Returns the result for the lines observed so far."""
         return self._checker.result()
+
+
+keep_old_names(__name__)

@@ -24,7 +24,7 @@ from itertools import pairwise
 
 import attrs
 
-from vsync.jobs.interrupts import held_back
+from vsync.jobs.interrupts import deferred_signals
 from vsync.traces.format import ABCAST, CBCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent
 from vsync.traces.groups import MessageKey, key_of
 from vsync.traces.record import Record
@@ -63,7 +63,7 @@ def _is_one_cycle(core: Sequence[Before]) -> bool:
     return len(before) == len(core) and len({*_cycles(before).values()}) == 1
 
 
-@held_back()
+@deferred_signals()
 def _core(reasons: Sequence[Before], *, minimal: bool) -> list[Before]:
     """Returns the unsat core of the constraints, or an empty list if z3 finds none."""
     if not reasons or find_spec("z3") is None:  # browsers and the small installation have no z3

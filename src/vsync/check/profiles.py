@@ -92,6 +92,3 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
 
 def _because(reason: str, names: Iterable[str]) -> dict[str, str]:
     return dict.fromkeys(sorted(names), reason)
-
-
-Terms = CheckOptions  # TEMPORARY

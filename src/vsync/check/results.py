@@ -14,7 +14,6 @@ Spec: VSProperties.
 """
 
 import enum
-import html
 import sys
 from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
@@ -146,6 +145,8 @@ class CheckResult:
 
     def _repr_html_(self) -> str:
         """Returns the result as a table for a notebook, violations first."""
+        import html
+
         rows = (
             (f.guarantee, f.group, f.status.label, f.reason or (f.violation.sentence if f.violation else ""))
             for f in sorted(

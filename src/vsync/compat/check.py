@@ -60,6 +60,7 @@ NAMES: dict[str, dict[str, object]] = {
         }.items()
         for name in names.split()
     },
+    "check.live": {"LiveJudge": "LiveChecker", "LiveChecker.judgement": "result"},
     "show.notebook": {"Trace.judgement": "check_result"},
     "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult"},
 }

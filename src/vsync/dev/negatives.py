@@ -361,6 +361,3 @@ def _describe(event: ServiceEvent) -> str:
             return f"{event.process} crashes"
         case _:
             return f"{event.kind} at {event.process}"
-
-
-judged = check_negatives  # TEMPORARY

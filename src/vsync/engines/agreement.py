@@ -10,13 +10,15 @@ The traces are split into batches, which several runs of TLC check in parallel.
 Spec: TraceService, TraceCbcast, TraceSiteViews. Paper: 2.4.
 """
 
+from __future__ import annotations
+
 import os
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import attrs
 
@@ -24,10 +26,12 @@ from vsync.actions import ARGUMENTS
 from vsync.check.results import CheckResult, TlcCheckResult, disagreement
 from vsync.engines.node_steps import as_one_run
 from vsync.engines.parts import Parts
-from vsync.engines.protocol import OnEvaluated, ProtocolResult, check_protocol_with_tlc
 from vsync.engines.service import check_files_with_tlc
 from vsync.errors import EngineStopped, InputError
 from vsync.traces.format import of_other_protocols, open_trace
+
+if TYPE_CHECKING:
+    from vsync.engines.protocol import OnEvaluated, ProtocolResult
 
 BATCH_MAX: Final = 125
 """The most traces in a batch. Large batches are faster; with small ones, less work is lost on Ctrl-C."""
@@ -167,6 +171,8 @@ def _check_protocol(
     paths: Sequence[Path | str], stop: threading.Event, on_evaluated: OnEvaluated | None, cores: int
 ) -> list[tuple[ProtocolResult | None, str]]:
     """Returns for each file the verdict on its protocol events, if any, or the reason why they cannot be checked."""
+    from vsync.engines.protocol import check_protocol_with_tlc  # only here, because it imports all the protocols
+
     numbers: list[list[int]] = []
     foreign: list[str] = []
 
@@ -211,6 +217,3 @@ def _at_line_of_file(check_result: ProtocolResult, numbers: Sequence[int]) -> Pr
     """Returns the verdict with its line number in the file, where blank lines count."""
     line = None if check_result.line is None else numbers[check_result.line - 2]
     return attrs.evolve(check_result, line=line)
-
-
-_judge_protocol = _check_protocol  # TEMPORARY

@@ -33,7 +33,7 @@ from vsync.engines.itf import ItfTrace, read_itf
 from vsync.engines.pruned import pruned
 from vsync.engines.tlc import find_java
 from vsync.errors import EngineError, InputError
-from vsync.jobs.interrupts import ended_by_signals
+from vsync.jobs.interrupts import exit_on_signals
 from vsync.locate import module_folders
 
 COUNTEREXAMPLE = "violation1.itf.json"
@@ -124,7 +124,7 @@ def ask(
         deadline=None if timeout_seconds is None else started + timeout_seconds,
         stop=stop,
     )
-    with ended_by_signals(), scratch_directory("vsync-apalache-") as scratch:
+    with exit_on_signals(), scratch_directory("vsync-apalache-") as scratch:
         output = scratch / "run"
         arguments = (
             "check",

@@ -31,7 +31,7 @@ from vsync.engines.configurations import read_config
 from vsync.engines.tlc import Progress, TlcResult, TlcRun, run_class, run_tlc, scratch_for
 from vsync.engines.tlc_output import Done, not_understood, progress_in, result_of
 from vsync.errors import EngineError
-from vsync.jobs.interrupts import ended_by_signals
+from vsync.jobs.interrupts import exit_on_signals
 
 SERVER: Final = "tlc2.tool.distributed.TLCServer"
 WORKER: Final = "tlc2.tool.distributed.TLCWorker"
@@ -81,7 +81,7 @@ def run_distributed(
     )
     began = time.monotonic()
     for _ in range(_ATTEMPTS):
-        with ended_by_signals(), scratch_for(run) as scratch:
+        with exit_on_signals(), scratch_for(run) as scratch:
             done = _Cluster(run, scratch, workers, on_progress).check(deadlock=deadlock)
             listed = read_config(scratch / "model.cfg")
         if _NULL_POINTER not in done.stdout + done.stderr:

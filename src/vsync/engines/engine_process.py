@@ -18,7 +18,7 @@ from typing import IO
 import attrs
 
 from vsync.errors import EngineError, EngineStopped, EngineTimeout
-from vsync.jobs.interrupts import held_back
+from vsync.jobs.interrupts import deferred_signals
 
 TOOL_OPTIONS = ("JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS", "CLASSPATH")
 """Environment variables that would override the options of an engine; they are not passed on."""
@@ -85,7 +85,7 @@ def execute(
     process: subprocess.Popen[bytes] | None = None
     with out, err:
         try:
-            with held_back():  # otherwise Ctrl-C could leave an unknown process behind
+            with deferred_signals():  # otherwise Ctrl-C could leave an unknown process behind
                 process = _start(run, command, scratch, variables, out, err)
             exit_code = _wait(process, run, scratch / "stdout", read)
         finally:

@@ -88,6 +88,3 @@ def _written(result: ModelResult, steps: Sequence[Step]) -> Iterator[str]:
     yield f"{result.model.name} violates {result.tlc.violated}: {result.model.note}\n"
     for step in steps:
         yield f"\n{step.state}  {step.action}\n" + "".join(f"     {change}\n" for change in step.changes)
-
-
-retold = described_steps  # TEMPORARY

@@ -62,7 +62,7 @@ from vsync.engines.tlc import (
     run_tlc,
 )
 from vsync.errors import EngineError, InputError
-from vsync.jobs.interrupts import ended_by_signals
+from vsync.jobs.interrupts import exit_on_signals
 
 KINDS = ("safety", "refinement", "liveness", "planted bug", "reached")
 TIERS = ("quick", "full")
@@ -355,7 +355,7 @@ def run_models(
     remote = {model.name for model in models if distributed and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: -(model.seconds or 0))
     results: dict[str, ModelResult] = {}
-    with ended_by_signals():
+    with exit_on_signals():
         for model in longest_first:
             if model.name in remote:
                 results[model.name] = runner.run(model, max(cores, WORKERS_MIN), distributed=True)
@@ -511,6 +511,3 @@ def _summary(result: ModelResult) -> str:
     if result.tlc.violated:
         return f"violates {escape(result.tlc.violated)}"
     return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")
-
-
-most_telling = models_to_verify  # TEMPORARY

@@ -51,8 +51,6 @@ class Parts:
         """Returns the Python checker's result on the same sequences, to compare TLC's with."""
         return self.together(check_without(each, self.excluded).first_events for each in self.sequences)
 
-    streamed = python_result  # TEMPORARY
-
 
 def whole_of(checked: FileCheck, lines: int | None = None) -> Parts:
     """Returns one sequence with all events; or with as many as the first `lines` have, taken in causal order."""

@@ -1,4 +1,4 @@
-"""Rewrites the state counts in `models.toml` and the tables of `spec/models/README.md` after a run.
+"""Rewrites the state counts in `models.toml` after a run.
 
 These pinned counts must be the same in every later run, so they change only on request. The file is edited line by
 line, to keep everything else. Before it is replaced, the new text is read as TOML, and may differ from the old one only
@@ -11,11 +11,11 @@ import os
 import re
 import tempfile
 import tomllib
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from vsync.engines.models import LIST, TIERS, Model, ModelResult
+from vsync.engines.models import LIST, ModelResult
 from vsync.engines.tlc import Verdict
 from vsync.errors import EngineError
 
@@ -53,39 +53,6 @@ def _update(path: Path, results: Sequence[ModelResult]) -> list[str]:
     if changed:
         _replace(path, new)
     return changed
-
-
-def update_tables(readme: Path, models: Sequence[Model]) -> bool:
-    """Rewrites the tables of the models in `spec/models/README.md`; returns whether they changed.
-
-    Raises EngineError if the file cannot be read or written, or has no headings for the tables.
-    """
-    try:
-        old = readme.read_text(encoding="utf-8")
-    except OSError as error:
-        raise EngineError(f"expected to read {readme}, came: {error}") from error
-    new = old
-    for tier in TIERS:
-        heading = f"## {tier.capitalize()} tier"
-        before, found, rest = new.partition(f"{heading}\n\n")
-        if not found:
-            raise EngineError(f"expected the heading {heading!r} in {readme.name}, came none; put it back")
-        after = re.sub(r"(\|[^\n]*\n)*", "", rest, count=1)
-        new = before + found + "".join(_rows(models, tier)) + after
-    if new != old:
-        _replace(readme, new)
-    return new != old
-
-
-def _rows(models: Sequence[Model], tier: str) -> Iterator[str]:
-    """Yields the lines of the table of one tier."""
-    yield "| model | of | kind | must say | states | depth | seconds | bounds |\n"
-    yield "|---|---|---|---|---|---|---|---|\n"
-    for model in models:
-        if model.tier == tier:
-            says = "holds" if model.verdict == "holds" else f"violates `{model.by}`"
-            counts = " | ".join(str(count or "") for count in (model.states, model.depth, model.seconds))
-            yield f"| `{model.name}` | {model.checks} | {model.kind} | {says} | {counts} | {model.note} |\n"
 
 
 def _pins(result: ModelResult) -> dict[str, int]:

@@ -67,10 +67,6 @@ class ProtocolResult:
     line: int | None = None
     reason: str = ""
 
-    @property
-    def unjudged(self) -> int:  # TEMPORARY
-        return self.unchecked
-
 
 def check_protocol_with_tlc(
     traces: Iterable[Sequence[Line]],

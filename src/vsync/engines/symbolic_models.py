@@ -91,8 +91,6 @@ class SymbolicResult:
         """Whether Apalache reached a verdict: a violation, or no violation for every question."""
         return self.refuted is not None or len(self.answers) == len(self.model.questions)
 
-    judged = has_verdict  # TEMPORARY
-
     @property
     def refuted(self) -> ApalacheResult | None:
         """The answer with a violation, if there is one."""
@@ -341,6 +339,3 @@ def expected_json(model: SymbolicModel) -> dict[str, Any]:
         "fails": model.fails,
         "tlc": model.tlc,
     }
-
-
-said = summary  # TEMPORARY

@@ -1,1 +1,1 @@
-"""Drawing traces as space-time diagrams."""
+"""Draws traces as space-time diagrams. Only the names that `vsync.public` lists are public."""

@@ -260,7 +260,9 @@ KINDS: Final = frozenset(
 CHECKED_KINDS: Final = tuple(sorted(KINDS - {JoinAsked.kind, Marked.kind}))
 """The kinds of service events that guarantees speak of."""
 ServiceEvent = Installed | Multicasted | Delivered | Left | Crashed | JoinAsked | Marked | Stated | ToldSafe
+"""An event that a process using virtual synchrony sees. The guarantees are about these."""
 Event = ServiceEvent | Stepped | Moved
+"""Anything that a line of a trace can record: a service event, a protocol step or a move of the simulator."""
 
 # ---------------------------------------------------------------------------------------- entry points
 

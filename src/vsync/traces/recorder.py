@@ -18,6 +18,7 @@ from vsync.traces.format import GAP, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 Name = str | int
+"""The name of a process or a message. An integer stands for its decimal digits."""
 
 
 class Recorder:

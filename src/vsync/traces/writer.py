@@ -6,9 +6,7 @@ The format is specified in docs/reference/trace-format.md.
 import contextlib
 import json
 import os
-import shutil
 import sys
-import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from types import TracebackType
@@ -97,6 +95,9 @@ def whole_file(path: Path) -> Iterator[Path]:
 
     Links are followed, and devices and pipes are written to. Raises InputError if `path` cannot be written.
     """
+    import shutil  # only here: with what they import, these two take more than a megabyte
+    import tempfile
+
     special = path.exists() and not path.is_file()
     target = path if special else path.resolve()
     if not path.name or target.is_dir():

@@ -99,6 +99,7 @@ def assert_smallest(record: Record, lines: Sequence[int], violation: Violation) 
             assert not (true_of(record, part, violation, whole) and broken(part, violation)), [e.line for e in part]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", GUARANTEES)
 def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
     """Each bad trace is explained by at most ten events, which suffice and are all needed."""
@@ -116,6 +117,7 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
     assert count >= 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", PLANTED)
 def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp_path: Path) -> None:
     """One violation among over a thousand events is found, explained by at most ten events, and minimised."""
@@ -160,6 +162,7 @@ def test_a_part_that_lies_about_the_trace_is_none() -> None:
     assert breaks(violation.lines)
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered()))
 def test_explanations_of_random_histories_are_true(events: list[ServiceEvent]) -> None:
@@ -207,6 +210,7 @@ def test_what_is_left_out_is_not_said_to_be_missing() -> None:
 # ---------------------------------------------------------------------------------- z3 and the Python checker
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(st.one_of(disordered(), bent(legal_of_groups()), noise(), noise().map(by_process)))
 def test_z3_and_the_checker_agree_about_orders(events: list[ServiceEvent]) -> None:
@@ -282,6 +286,7 @@ def test_each_way_to_lose_the_primary_component_has_its_reason(trace, because, c
     assert f"However, {because}" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_explain_minimises(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """A foreign log without clocks is reduced to a small trace that breaks the guarantee for the same reason."""
     small = tmp_path / "small.jsonl"

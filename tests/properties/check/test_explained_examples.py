@@ -4,8 +4,8 @@ import pytest
 
 from vsync.check.checker import check_events
 from vsync.check.explain import explanation
-from vsync.cli.explain import told
-from vsync.dev.mutants.examples import EVENTS_MIN, LONG, SMALL, long_example
+from vsync.cli.explain import explanation_lines
+from vsync.learn.mutants.examples import EVENTS_MIN, LONG, SMALL, long_example
 from vsync.locate import traces_directory
 from vsync.traces.record import record_of
 
@@ -70,9 +70,10 @@ def test_the_words_of_small_examples(guarantee: str) -> None:
     """Small bad traces are explained with exactly these words."""
     _, record = record_of(traces_directory() / "bad" / f"{SMALL[guarantee]}.jsonl")
     (violation,) = check_events(record.events).violations
-    assert told(explanation(record, violation)).plain == WORDS[guarantee]
+    assert "\n".join(line.plain for line in explanation_lines(explanation(record, violation))) == WORDS[guarantee]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("guarantee", LONG)
 def test_long_examples_are_explained_by_few_events(guarantee: str) -> None:
     """A violation in a run of over a thousand events is explained by at most ten events."""

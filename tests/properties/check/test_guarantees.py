@@ -30,6 +30,7 @@ from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 
 
+@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=500, deadline=None)
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
@@ -40,6 +41,7 @@ def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEv
     assert found == first_false(merged)
 
 
+@pytest.mark.slow
 @given(st.one_of(legal(), legal_of_groups()))
 @settings(max_examples=200, deadline=None)
 def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[ServiceEvent]) -> None:
@@ -48,6 +50,7 @@ def test_legal_histories_are_accepted_in_any_order_of_processes(events: list[Ser
     assert check_events(by_process(events)).violations == ()
 
 
+@pytest.mark.slow
 @given(ANY, st.permutations(NAMES), st.permutations(NAMES))
 @settings(max_examples=300, deadline=None)
 def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
@@ -59,6 +62,7 @@ def test_the_verdict_does_not_depend_on_the_order_of_the_logs(
     assert results[0].accepted == results[1].accepted
 
 
+@pytest.mark.java
 def test_tlc_and_the_checkers_agree() -> None:
     """Both checkers find the same violations, by the same events, in random traces."""
     batch: list[list[ServiceEvent]] = []
@@ -93,6 +97,7 @@ def _checked(merged: list[ServiceEvent]) -> CheckResult:
     return checker.result()
 
 
+@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=200, deadline=None)
 def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> None:
@@ -104,6 +109,7 @@ def test_the_reported_events_are_a_contradiction(events: list[ServiceEvent]) -> 
             assert f"line {finding.violation.line}" in finding.violation.sentence
 
 
+@pytest.mark.slow
 @given(noise())
 @settings(max_examples=200, deadline=None)
 def test_causal_pasts_are_the_sets_of_the_specification(events: list[ServiceEvent]) -> None:

@@ -8,6 +8,7 @@ import pytest
 import vsync
 from vsync.check import Status, check_file, properties
 from vsync.locate import traces_directory
+from vsync.traces.format import Header
 
 CLASSES_OF_THE_FIRST_RELEASE = """
     SelfInclusion LocalMonotonicity InitialViewEvent PrimaryComponentMembership AgreementOnSuccessors RankAgreement
@@ -30,14 +31,10 @@ def test_they_are_there_without_another_import() -> None:
 
 def test_the_old_functions_give_the_same_result() -> None:
     """So do the old attributes."""
-    from vsync.check import checker, judgement
+    from vsync.check import judge, judgement, live
 
     path = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"
-    assert (
-        checker.judge_file(path)
-        == checker.judge_irregular_file(path)
-        == vsync.Trace(path).judgement
-        == check_file(path)
-    )
-    assert isinstance(checker.Judge().judgement(), judgement.Judgement)
+    assert judge.judge_file(path) == judge.judge_irregular_file(path) == vsync.Trace(path).judgement == check_file(path)
+    assert isinstance(judge.Judge().judgement(), judgement.Judgement)
+    assert live.LiveJudge(Header()).judgement().accepted
     assert judgement.Status.NOT_JUDGED is Status.NOT_CHECKED is Status("not judged")

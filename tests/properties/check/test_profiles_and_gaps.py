@@ -20,6 +20,7 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("logs", "header", "broken"), CASES)
 def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
     """All commands say the same."""
@@ -29,6 +30,7 @@ def test_profiles_and_gaps(vsync, logs: str, header: dict, broken: str) -> None:
         assert broken in vsync.out
 
 
+@pytest.mark.java
 def test_tlc_agrees_on_all_of_these_and_takes_a_long_trace_in_parts(vsync) -> None:
     """The part with the violation is among them."""
     for number, (logs, header, _) in enumerate(CASES):
@@ -62,7 +64,7 @@ def test_zstandard(vsync) -> None:
     for data, code in ((packed, 1), (packed[:-9], 2), (packed[:6] + bytes(50), 2)):
         Path("T.JSONL.ZST").write_bytes(data)
         assert vsync("check", ".") == code
-        assert "defect" not in vsync.err
+        assert "internal error" not in vsync.err
 
 
 def test_a_gap_is_no_violation_where_views_have_no_numbers(tmp_path):
@@ -77,6 +79,7 @@ def test_an_explanation_that_takes_too_long_is_the_sentence_of_the_checker() -> 
     assert explanation(checked.record(), violation, events_max=3).however == violation.sentence
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("logs", "header", "broken"), [case for case in CASES if case[2]])
 def test_a_minimised_trace_breaks_the_same(vsync, logs: str, header: dict, broken: str) -> None:
     assert vsync("explain", trace(logs, **header), "--minimise", "-o", "small.jsonl") == 1

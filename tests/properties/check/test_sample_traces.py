@@ -47,6 +47,7 @@ def by_tlc() -> dict[Path, TlcCheckResult]:
     return dict(zip(paths, check_files_with_tlc(paths), strict=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", GOOD, ids=named)
 def test_a_good_trace_is_accepted(path: Path) -> None:
     """A good trace violates no guarantee, and exercises several."""
@@ -66,12 +67,14 @@ def test_a_bad_trace_is_rejected_for_exactly_what_it_breaks(path: Path) -> None:
         assert any(name in FOLLOWS.get(weaker, ()) for weaker in found)
 
 
+@pytest.mark.java
 @pytest.mark.parametrize("path", [*GOOD, *BAD], ids=named)
 def test_tlc_says_the_same(path: Path, by_tlc: dict[Path, TlcCheckResult]) -> None:
     """TLC finds the same formulas false as the checkers, at the same events."""
     assert disagreement(check_file(path), by_tlc[path]) is None
 
 
+@pytest.mark.java
 def test_tlc_takes_views_that_are_numbered_by_the_time(by_tlc: dict[Path, TlcCheckResult], tmp_path: Path) -> None:
     """View numbers beyond 32 bits, such as milliseconds, give the same verdicts."""
     shifted = {}
@@ -88,6 +91,7 @@ def _later(number: re.Match[str]) -> str:
     return f'"{number[1]}": {int(number[2]) + 1_700_000_000_000}'
 
 
+@pytest.mark.slow
 def test_each_guarantee_says_no_and_yes() -> None:
     """Each guarantee rejects at least two of its own bad traces, and holds in at least one good trace."""
     rejects: defaultdict[str, int] = defaultdict(int)
@@ -100,6 +104,7 @@ def test_each_guarantee_says_no_and_yes() -> None:
     assert held == GUARANTEES.keys()
 
 
+@pytest.mark.java
 def test_one_delivery_moved_across_a_view_is_noticed() -> None:
     """A foreign log holds, and is rejected when one delivery is moved to another view."""
     path = traces_directory() / "foreign" / "one_process_after_the_other.jsonl"
@@ -135,6 +140,7 @@ def test_a_client_has_no_sending_view_and_its_message_one_view() -> None:
     assert findings["SameViewDelivery"] is Status.VIOLATED
 
 
+@pytest.mark.slow
 def test_groups_need_no_clock(tmp_path: Path) -> None:
     """Good traces of several groups also hold if their logs are concatenated process by process."""
     for path in (traces_directory() / "good" / "service").glob("*.jsonl"):
@@ -146,6 +152,7 @@ def test_groups_need_no_clock(tmp_path: Path) -> None:
         assert check_file(apart).violations == ()
 
 
+@pytest.mark.java
 def test_a_verdict_can_be_limited(tmp_path: Path) -> None:
     """Only guarantees that the caller asks for and the header claims are checked."""
     path = traces_directory() / "bad" / "fifo" / "overtaken.jsonl"

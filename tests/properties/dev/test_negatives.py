@@ -34,11 +34,13 @@ def sample(tmp_path_factory: pytest.TempPathFactory) -> list[CheckedNegative]:
     return check_negatives(changed, cores=1)
 
 
+@pytest.mark.java
 def test_both_checkers_say_the_same(sample: list[CheckedNegative]) -> None:
     """On each changed trace, both checkers find the same guarantees violated, by the same events."""
     assert [(each.negative, each.disagreement) for each in sample if each.disagreement] == []
 
 
+@pytest.mark.java
 def test_each_kind_of_change_is_found_out(sample: list[CheckedNegative]) -> None:
     """Unchanged traces hold, and each kind of change gives some traces that are rejected."""
     rejected = Counter(each.negative.operator for each in sample if each.rejected)
@@ -49,6 +51,7 @@ def test_each_kind_of_change_is_found_out(sample: list[CheckedNegative]) -> None
     assert sum(legal.values()) > legal[UNCHANGED]
 
 
+@pytest.mark.java
 def test_most_guarantees_are_broken(sample: list[CheckedNegative]) -> None:
     """The changes break most guarantees; the others need a longer trace, or several changes."""
     broken = {violation.guarantee for each in sample for violation in each.check_result.violations}
@@ -78,6 +81,7 @@ def abcasts_in_any_order(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(total_order._Order, "all_follow", lambda self, deliveries: None)
 
 
+@pytest.mark.java
 @pytest.mark.parametrize("plant", [heard_from_anybody, any_rank_will_do, one_event_late, abcasts_in_any_order])
 def test_a_bug_in_a_checker_is_a_disagreement(
     plant: Callable[[pytest.MonkeyPatch], None], sample: list[CheckedNegative], monkeypatch: pytest.MonkeyPatch
@@ -119,6 +123,7 @@ def test_only_accepted_traces_are_changed(capsys: pytest.CaptureFixture[str]) ->
     assert "FIFO" in capsys.readouterr().err
 
 
+@pytest.mark.java
 def test_the_command_counts_by_operator(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """`vsync negatives` counts, for each kind of change, the rejected and the accepted traces."""
     trace = SERVICE / "two_groups.jsonl"

@@ -64,6 +64,7 @@ def failure(name: str = "APFlush", seconds: float | None = None) -> str:
 # -------------------------------------------------------------------------------------------- the questions
 
 
+@pytest.mark.java
 def test_a_bounded_model_is_one_question(fake) -> None:  # type: ignore[no-untyped-def]
     """The question has the constants, initial states, steps, invariant and length in apalache.toml."""
     notes = fake(HOLDS)
@@ -75,6 +76,7 @@ def test_a_bounded_model_is_one_question(fake) -> None:  # type: ignore[no-untyp
     assert words[-1].endswith("spec/APFlush.tla")
 
 
+@pytest.mark.java
 def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no-untyped-def]
     """The invariant holds at first, each step keeps it, and it implies the property."""
     notes = fake(HOLDS)
@@ -88,6 +90,7 @@ def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no
     ]
 
 
+@pytest.mark.java
 def test_a_violation_where_none_is_expected_is_reported(fake) -> None:  # type: ignore[no-untyped-def]
     """Unexpected violations, planted bugs that are not found, and violations by another question are reported."""
     fake(VIOLATED)
@@ -103,6 +106,7 @@ def test_a_violation_where_none_is_expected_is_reported(fake) -> None:  # type: 
 # ------------------------------------------------------------------------------------- what is not believed
 
 
+@pytest.mark.java
 @pytest.mark.parametrize(
     ("body", "said"),
     [
@@ -126,6 +130,7 @@ def test_what_does_not_agree_is_no_verdict(fake, body: str, said: str) -> None: 
     assert said in failure()
 
 
+@pytest.mark.java
 def test_one_that_hangs_is_ended(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """A run that hangs is ended, with all its processes."""
     fake(f"(sleep 2; touch {tmp_path}/alive) & sleep 60")
@@ -139,6 +144,7 @@ def test_one_that_hangs_is_ended(fake, tmp_path: Path) -> None:  # type: ignore[
 # -------------------------------------------------------------------------------------------- not installed
 
 
+@pytest.mark.java
 def test_where_it_is_not_installed_nothing_is_checked(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -165,6 +171,7 @@ def test_where_it_is_not_installed_nothing_is_checked(
     )
 
 
+@pytest.mark.java
 def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
     """If some models are not checked, the exit code is 2, and the table shows the others."""
     fake(f'case "$@" in *SiteViews*) exit 255;; esac; {HOLDS}')
@@ -188,6 +195,7 @@ def test_what_makes_no_sense_is_refused(words: list[str], capsys: pytest.Capture
 # ------------------------------------------------------------------------------------------ counterexamples
 
 
+@pytest.mark.java
 def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """The trace of a counterexample breaks exactly the guarantee of the planted bug."""
     fake(VIOLATED)
@@ -200,6 +208,7 @@ def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path)
     assert main(["check", str(path)]) == 1
 
 
+@pytest.mark.java
 def test_constants_in_the_states_are_skipped(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """Apalache writes the constants into each state; without histories its own file is all that is written."""
     trace = read_itf(WITH_CONSTANTS.read_bytes(), name="it")
@@ -269,6 +278,7 @@ def test_a_run_without_histories_is_no_trace() -> None:
 # ----------------------------------------------------------------------------------- what Apalache is given
 
 
+@pytest.mark.slow
 def test_each_model_is_checked_by_tlc_too() -> None:
     """TLC checks the same module, with the same verdict."""
     of_tlc = {model.name: model for model in load_models(spec_directory())}
@@ -366,6 +376,7 @@ def refusals(texts: dict[str, str]) -> set[tuple[str, str]]:
     return {(why, name) for name, text in found for why, form in REFUSED.items() if re.search(form, text, re.MULTILINE)}
 
 
+@pytest.mark.java
 @pytest.mark.parametrize("name", ["APFlush", "APSiteViews"])
 def test_what_apalache_gets_has_none_of_the_known_faults_and_means_the_same(name: str, tmp_path: Path) -> None:
     """TLC finds the pinned number of states in it."""
@@ -381,6 +392,7 @@ def test_what_apalache_gets_has_none_of_the_known_faults_and_means_the_same(name
     assert (result.verdict, result.distinct) == (Verdict.HOLDS, twin.states), result.message
 
 
+@pytest.mark.java
 def test_its_launcher_gets_our_java_and_its_marked_error_is_shown(fake) -> None:
     """A later line speaks of an error, too."""
     fake('echo "wrong $(command -v java)   E@10:00:00.000"; echo "It took an error 0 s   I@10:00:00.000"; exit 120')
@@ -400,6 +412,7 @@ def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
     assert ">accepted = {&lt;&lt;" in (tmp_path / "a.svg").read_text(encoding="utf-8")
 
 
+@pytest.mark.java
 def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_path: Path) -> None:
     """Its counterexamples are drawn."""
     try:

@@ -68,6 +68,8 @@ def models(tmp_path: Path) -> Path:
     return tmp_path / "models.toml"
 
 
+@pytest.mark.java
+@pytest.mark.sockets
 def test_verdicts_are_those_of_the_ordinary_mode(models: Path) -> None:
     """A violation is named, and models that the distributed mode cannot check are checked in the ordinary mode."""
     holds, violated, over_time = run_models(load_models(models), cores=2, distributed=True)
@@ -79,6 +81,8 @@ def test_verdicts_are_those_of_the_ordinary_mode(models: Path) -> None:
     assert (holds.tlc.distinct, holds.tlc.workers) == (4, 2)
 
 
+@pytest.mark.java
+@pytest.mark.sockets
 def test_a_model_of_the_specification_has_the_states_that_are_pinned() -> None:
     """Each state is counted once, although several workers find it."""
     chosen = select(load_models(spec_directory()), ["MCCbcastLists"])
@@ -87,6 +91,8 @@ def test_a_model_of_the_specification_has_the_states_that_are_pinned() -> None:
     assert result.distributed
 
 
+@pytest.mark.java
+@pytest.mark.sockets
 def test_a_worker_that_fails_ends_the_run_and_is_reported(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """If all workers fail, the run ends with an error instead of waiting forever."""
     monkeypatch.setattr(distributed, "WORKER", "tlc2.NoWorker")
@@ -96,6 +102,8 @@ def test_a_worker_that_fails_ends_the_run_and_is_reported(models: Path, monkeypa
     assert "tlc2.NoWorker" in result.reasons[0]
 
 
+@pytest.mark.java
+@pytest.mark.sockets
 def test_the_two_modes_have_to_agree(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """If only one mode finds a violation, there is no verdict."""
     holds, violated, _ = load_models(models)
@@ -117,6 +125,8 @@ def test_a_worker_that_comes_after_the_verdict_has_not_failed() -> None:
     cluster._check_workers()
 
 
+@pytest.mark.java
+@pytest.mark.sockets
 def test_a_check_is_repeated_if_tlc_meets_its_null_pointer(models: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The verdict is that of the second run."""
     check, failures = _Cluster.check, ['Cannot read the array length because "this.states" is null']

@@ -52,6 +52,7 @@ def clock(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.java
 def test_what_is_found_is_reported_state_by_state(vsync: Spoken, clock: Path) -> None:
     """Each state has the action that led to it, with its arguments, and only what that changed."""
     assert vsync("models", "ClockStops", "--spec-directory", clock) == 0
@@ -70,6 +71,7 @@ def test_a_long_counterexample_fits_a_screen() -> None:
     assert shortened(lines[:30]) == lines[:30]
 
 
+@pytest.mark.java
 def test_what_is_found_can_be_read_and_checked(vsync: Spoken, tmp_path: Path, clock: Path) -> None:
     """`--counterexamples` writes each run; where processes see something, as a trace that the checkers know."""
     kept = tmp_path / "kept"

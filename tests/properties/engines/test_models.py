@@ -225,6 +225,7 @@ def test_a_planted_bug_must_be_found_by_the_property_named(spec: Path, tlc: TlcR
 # ------------------------------------------------------------------------------------------- what is reached
 
 
+@pytest.mark.java
 def test_a_model_fails_if_it_does_not_reach_what_it_is_for(spec: Path) -> None:
     """A model that holds must come upon a state, and a step, in which each formula named in `reaches` is false."""
     (spec / "MCCounter_Reached.tla").write_text(
@@ -240,6 +241,7 @@ def test_a_model_fails_if_it_does_not_reach_what_it_is_for(spec: Path) -> None:
     assert [reason.split()[0] for reason in result.reasons] == ["SometimesNineInv", "SometimesBackStep"]
 
 
+@pytest.mark.slow
 def test_each_model_that_holds_names_what_it_must_reach() -> None:
     """No model of the specification holds only because nothing happens in it."""
     assert [
@@ -250,6 +252,7 @@ def test_each_model_that_holds_names_what_it_must_reach() -> None:
 # ------------------------------------------------------------------------------------------------- running
 
 
+@pytest.mark.java
 def test_models_are_run_and_reported(spec: Path) -> None:
     """Each model starts and finishes once, and the results come in the order of the request."""
     events: list[ModelEvent] = []
@@ -269,6 +272,7 @@ def test_models_are_run_and_reported(spec: Path) -> None:
     assert sorted(path.suffix for path in spec.iterdir()) == [".cfg", ".cfg", ".tla", ".toml"]
 
 
+@pytest.mark.java
 def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     """A wrong pin and a bug that is not found are reported, each with its reason."""
     path = edited(spec, "states = 4 ", "states = 40 ")
@@ -283,6 +287,7 @@ def test_what_is_not_as_expected_is_reported(spec: Path) -> None:
     assert "TLC found 4 distinct states, but 40 are pinned" in printed([wrong_pin])
 
 
+@pytest.mark.java
 def test_a_long_model_runs_alone_with_all_the_cores(spec: Path) -> None:
     """Long models run one after the other, each with every core."""
     path = edited(spec, 'tier = "full"', 'tier = "full"\nseconds = 600')
@@ -292,6 +297,7 @@ def test_a_long_model_runs_alone_with_all_the_cores(spec: Path) -> None:
     assert result.as_expected
 
 
+@pytest.mark.java
 def test_a_failure_of_tlc_is_reported_with_its_model(spec: Path) -> None:
     """If TLC fails on a model, for instance for lack of memory, the model is not as expected."""
     path = edited(spec, "depth = 4", "depth = 4\nheap_mb = 1")
@@ -301,6 +307,7 @@ def test_a_failure_of_tlc_is_reported_with_its_model(spec: Path) -> None:
     assert "failed" in printed([result])
 
 
+@pytest.mark.java
 def test_without_tlc_no_model_runs(spec: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A broken installation is reported once, not for each model."""
     monkeypatch.setenv("VSYNC_TLA2TOOLS", str(spec / "models.toml"))
@@ -308,6 +315,7 @@ def test_without_tlc_no_model_runs(spec: Path, monkeypatch: pytest.MonkeyPatch) 
         run_models(load_models(spec / "models.toml"))
 
 
+@pytest.mark.java
 def test_a_listener_that_fails_ends_the_run(spec: Path) -> None:
     """An exception in `on_event` ends the run and is raised, and no process is left."""
 
@@ -383,6 +391,7 @@ def test_what_cannot_be_edited_by_line_is_left_alone(spec: Path) -> None:
 OF_VERIFY = models_to_verify(load_models(spec_directory()))
 
 
+@pytest.mark.slow
 def test_verify_has_models_of_every_protocol() -> None:
     """Of each module in `spec/` that has models, `verify` runs one that holds, and one with a planted bug."""
     protocols = {model.checks for model in load_models(spec_directory()) if not model.checks.startswith("PR")}
@@ -390,6 +399,7 @@ def test_verify_has_models_of_every_protocol() -> None:
         assert {model.checks for model in OF_VERIFY if model.verdict == verdict} == protocols
 
 
+@pytest.mark.java
 @pytest.mark.parametrize("model", OF_VERIFY, ids=lambda model: model.name)
 def test_models_of_verify_are_as_expected(model: Model) -> None:
     """TLC says of the specification what the lists of models say."""

@@ -85,6 +85,7 @@ def results(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolResult]]
     return {kind: list(islice(verdicts, len(of_kind))) for kind, of_kind in traces.items()}
 
 
+@pytest.mark.java
 def test_recorded_good_traces_are_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows every trace in traces/good with protocol events."""
     assert len(GOOD) >= 3
@@ -92,6 +93,7 @@ def test_recorded_good_traces_are_accepted(results: dict[str, list[ProtocolResul
     assert all(verdict.steps > 50 for verdict in results["good"])
 
 
+@pytest.mark.java
 def test_forbidden_traces_are_rejected_at_their_line(results: dict[str, list[ProtocolResult]]) -> None:
     """Every trace in traces/forbidden is rejected, by the module and at the line that its header names."""
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
@@ -101,16 +103,19 @@ def test_forbidden_traces_are_rejected_at_their_line(results: dict[str, list[Pro
         assert {"line": verdict.line, "module": verdict.module} == read(path)[0]["forbidden"], path.name
 
 
+@pytest.mark.java
 def test_simulated_runs_are_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows simulated runs with crashes, joins and wrong suspicions."""
     assert [verdict for verdict in results["simulated"] if not verdict.accepted] == []
 
 
+@pytest.mark.java
 def test_each_step_of_links_and_failure_detectors_is_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows all steps of links and failure detectors, with lost datagrams and slow sites."""
     assert [verdict for verdict in results["over links"] if not verdict.accepted or verdict.unchecked] == []
 
 
+@pytest.mark.java
 def test_a_changed_variable_is_found_where_it_is(
     changed: list[tuple[Lines, int]], results: dict[str, list[ProtocolResult]]
 ) -> None:
@@ -162,6 +167,7 @@ def test_steps_that_no_trace_module_knows_are_counted() -> None:
     assert check_protocol_with_tlc([[line, line]]) == [ProtocolResult(accepted=True, steps=0, unchecked=2)]
 
 
+@pytest.mark.java
 def test_a_step_that_cannot_be_evaluated_spoils_no_other_trace(tmp_path: Path) -> None:
     """A step that lacks an argument is reported of its own trace; the others are checked."""
     lines = [line for line in read(GOOD[0])[1] if line.get("action", "SiteViews!").startswith("SiteViews!")]

@@ -41,6 +41,7 @@ def five_processes() -> list[ServiceEvent]:
     return numbered(events)
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered().map(by_process)))
 def test_time_runs_downwards_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
@@ -59,6 +60,7 @@ def test_time_runs_downwards_and_nothing_overlaps(events: list[ServiceEvent]) ->
     assert all(two - one == COLUMN_WIDTH for one, two in pairwise(columns))
 
 
+@pytest.mark.slow
 @settings(max_examples=40)
 @given(st.one_of(bent(legal_of_groups()), disordered().map(by_process)))
 def test_a_delivery_is_later_than_its_multicast(events: list[ServiceEvent]) -> None:

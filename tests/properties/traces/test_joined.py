@@ -39,6 +39,7 @@ def joined(files: Sequence[Path], target: Path) -> Path:
     return target
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted((traces_directory() / "bad").rglob("*.jsonl")), ids=lambda path: path.stem)
 def test_the_logs_of_the_nodes_get_the_verdict_of_the_whole_trace(tmp_path: Path, path: Path) -> None:
     """In whichever order the files are named, they break the same guarantees as the trace that they come from."""
@@ -59,11 +60,11 @@ def test_lines_count_through_all_files(tmp_path: Path) -> None:
 
 
 def test_logs_of_one_run_are_checked_as_one_trace(vsync: Spoken, tmp_path: Path) -> None:
-    """Alone, a log reports no violation of what the others have; the answer says that they belong together."""
+    """A single log is not rejected for what only the others have, and the output suggests merging them."""
     files = [str(path) for path in logs(tmp_path, run="monday")]
     ended = vsync("check", *files)
     assert ended == 0
-    assert "are logs of one run: --merge judges them as one trace" in vsync.out
+    assert "are logs of one run: --merge checks them as one trace" in vsync.out
     ended = vsync("check", "--merge", *files)
     assert ended == 0, vsync.out
     assert "3 logs of one run: holds" in vsync.out
@@ -77,7 +78,7 @@ def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: Spoken, tmp_path: Path) 
     second.write_bytes(second.read_bytes() + b'{"event": "deli')
     ended = vsync("check", "--merge", str(packed), str(second), str(third))
     assert ended == 0, vsync.out
-    assert "stops in its middle" in vsync.out
+    assert "the last line is incomplete" in vsync.out
 
 
 def test_the_whole_trace_can_be_written(vsync: Spoken, tmp_path: Path) -> None:

@@ -1,5 +1,6 @@
 """Merging the logs of processes into one causal order."""
 
+import pytest
 from hypothesis import given, settings
 
 from support.random_histories import ANY, ANY_ORDER, by_process
@@ -7,6 +8,7 @@ from vsync.traces.format import Delivered, Multicasted, ServiceEvent, ToldSafe
 from vsync.traces.merge import merge
 
 
+@pytest.mark.slow
 @given(ANY_ORDER)
 @settings(max_examples=200, deadline=None)
 def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[ServiceEvent]) -> None:
@@ -18,6 +20,7 @@ def test_merging_keeps_each_process_in_order_and_loses_nothing(events: list[Serv
         assert lines == sorted(lines)
 
 
+@pytest.mark.slow
 @given(ANY)
 @settings(max_examples=200, deadline=None)
 def test_a_delivery_precedes_its_multicast_only_if_it_must(events: list[ServiceEvent]) -> None:
@@ -37,6 +40,7 @@ def _causal(events: list[ServiceEvent]) -> bool:
     return True
 
 
+@pytest.mark.slow
 @given(ANY)
 @settings(max_examples=200, deadline=None)
 def test_a_trace_in_causal_order_is_merged_as_a_stream(events: list[ServiceEvent]) -> None:

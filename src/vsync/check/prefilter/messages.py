@@ -3,6 +3,7 @@
 Spec: VSProperties (DeliveryIntegrity, NoDuplication, SenderIntegrity), VSGroups (FailureOrder). Paper: 2.4.
 """
 
+from array import array
 from bisect import bisect_left
 from operator import attrgetter
 
@@ -16,7 +17,7 @@ from vsync.traces.format import DEFAULT_GROUP, Installed
 def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
     """Finds messages that are invented, duplicated or attributed to the wrong sender, and cycles of failures."""
     compact = normalized.compact
-    names, receiver = [*compact.logs], [NOBODY] * len(compact.sender)
+    names, receiver = [*compact.logs], array("i", [NOBODY]) * len(compact.sender)
     deliveries = 0
     for log in compact.logs.values():
         number = log.number

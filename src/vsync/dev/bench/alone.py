@@ -90,9 +90,5 @@ def main(what: str, path: str) -> None:
     print(json.dumps(found))
 
 
-JUDGE = CHECK  # TEMPORARY
-Alone = ProcessCost  # TEMPORARY
-measured_alone = measure_in_subprocess  # TEMPORARY
-
 if __name__ == "__main__":
     main(*sys.argv[1:])

@@ -219,7 +219,3 @@ def _short_traces(traces: int, events: int) -> list[list[ServiceEvent]]:
             if len(trace) >= events or seed > 10 * traces:
                 found.append(trace[:events])
     raise AssertionError("seeds do not end")
-
-
-Judged = CheckerSpeed  # TEMPORARY
-judged = measure_checker  # TEMPORARY
