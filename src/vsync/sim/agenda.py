@@ -184,10 +184,6 @@ class Agenda:
         while not self.is_done:
             self.run_until(self.entries[0][0])
 
-    go_on = run_until  # TEMPORARY
-    hold_up = throttle  # TEMPORARY
-    let_go = unthrottle  # TEMPORARY
-
     def make(self, move: Move) -> None:
         """Make a move, and schedule its consequences."""
         self.counts[COUNTED[type(move)]] += 1

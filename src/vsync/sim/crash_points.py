@@ -35,6 +35,3 @@ def is_in_progress(site: Site, operations: Collection[str], process: Address | N
 def operations_in_progress(site: Site, process: Address | None = None) -> list[str]:
     """Return the operations that a site, or one of its processes, has in progress. Only sites flush."""
     return [operation for operation in (FLUSH, DONOR, JOINER) if is_in_progress(site, (operation,), process)]
-
-
-midst_of = operations_in_progress  # TEMPORARY

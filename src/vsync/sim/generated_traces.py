@@ -19,8 +19,8 @@ from vsync.locate import PACKAGE, traces_directory
 
 MANIFEST: Final = ".generated.json"
 """The file in `traces/` that lists the generated traces, with a digest of the code that made them."""
-SOURCES: Final = (".", "protocols", "site", "wire", "traces", "sim", "dev/recorded")
-"""The folders of the package whose code determines the generated traces."""
+UNRELATED: Final = frozenset({"check", "cli", "examples", "learn", "node", "prove", "show", "testing", "tools"})
+"""The packages whose code has no effect on the generated traces."""
 
 
 def update_generated_traces() -> Path:
@@ -47,8 +47,8 @@ def update_generated_traces() -> Path:
 
 def _digest_of_sources() -> str:
     digest = hashlib.sha256()
-    for folder in SOURCES:
-        for path in sorted((PACKAGE / folder).glob("*.py")):
+    for path in sorted(PACKAGE.rglob("*.py")):
+        if path.relative_to(PACKAGE).parts[0] not in UNRELATED:
             digest.update(path.read_bytes())
     return digest.hexdigest()
 

@@ -243,9 +243,6 @@ def describe_error(error: Exception) -> str:
     return f"{type(error).__name__}{f' ({error})' if str(error) else ''}{where}"
 
 
-in_words = describe_error  # TEMPORARY
-
-
 def _split_by_move(reader: TraceReader) -> Iterator[tuple[list[NumberedLine], bool]]:
     """Yield each move with the lines up to the next move, and whether it is the last one."""
     recorded: list[NumberedLine] = []

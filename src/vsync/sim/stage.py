@@ -147,9 +147,6 @@ def run_scenario(scenario: Scenario) -> ScenarioResult:
     )
 
 
-perform = run_scenario  # TEMPORARY
-
-
 def record_bundled_scenarios(directory: Path) -> list[Path]:
     """Run every scenario that comes with vsync, write the full traces into a directory, and return their paths."""
     scenarios = bundled_scenarios().items()

@@ -63,3 +63,14 @@ def test_an_installed_wheel_is_left_alone(checkout: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(generated_traces, "traces_directory", lambda: installed)
     assert update_generated_traces() == installed
     assert not (checkout / "runs").exists()
+
+
+@pytest.mark.parametrize(("changed", "runs"), [("protocols/groups/machine.py", "xx"), ("cli/main.py", "x")])
+def test_only_code_that_can_change_the_traces_counts(checkout: Path, changed: str, runs: str) -> None:
+    """That includes the modules of nested packages."""
+    update_generated_traces()
+    path = checkout / "src" / "vsync" / changed
+    path.parent.mkdir(parents=True)
+    path.write_text("CHANGED = True")
+    update_generated_traces()
+    assert (checkout / "runs").read_text() == runs
