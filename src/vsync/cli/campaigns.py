@@ -49,10 +49,10 @@ class Campaign:
     @property
     def exit(self) -> Exit:
         """The exit code for the campaign alone."""
-        ends = [Exit.HOLDS if self.holds else Exit.VIOLATED]
+        exits = [Exit.HOLDS if self.holds else Exit.VIOLATED]
         if self.stopped or any(each.unusable for each in self.spec):
-            ends.append(Exit.NOT_CHECKED)
-        return Exit.worst(ends)
+            exits.append(Exit.NOT_CHECKED)
+        return Exit.worst(exits)
 
     @property
     def holds(self) -> bool:
@@ -65,25 +65,25 @@ class Campaign:
         return sum(each.protocol.steps for each in self.spec if each.protocol)
 
 
-def add_campaign_arguments(command: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
-    """Declares what every campaign needs, with these defaults."""
-    command.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs (default: {runs})")
-    command.add_argument(
+def add_campaign_arguments(parser: argparse.ArgumentParser, *, runs: int, sample: int) -> None:
+    """Add the options of every campaign, with these defaults."""
+    parser.add_argument("--runs", type=positive, default=runs, metavar="N", help=f"how many runs (default: {runs})")
+    parser.add_argument(
         "--sample",
         type=at_least(0),
         default=sample,
         metavar="N",
         help=f"how many of them TLC checks, too (default: {sample})",
     )
-    command.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (default: 0)")
-    command.add_argument(
+    parser.add_argument("--seed", type=int, default=0, metavar="N", help="the seed of the first run (default: 0)")
+    parser.add_argument(
         "--keep",
         type=Path,
         default=KEEP,
         metavar="DIR",
         help=f"the directory for traces of failing runs (default: {KEEP})",
     )
-    command.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (default: all)")
+    parser.add_argument("--cores", type=positive, metavar="N", help="how many cores to use (default: all)")
 
 
 def run_and_check(
@@ -96,7 +96,7 @@ def run_and_check(
     make_run: MakeRun | None = None,
     until_failure: bool = False,
 ) -> Campaign:
-    """Runs a campaign, shows its progress, and has TLC check its samples.
+    """Run a campaign, show its progress, and have TLC check its samples.
 
     With `until_failure`, the first failing run ends it. The other options are those of `run_campaign`.
     """
@@ -144,7 +144,7 @@ def run_and_check(
 
 
 def problems(campaign: Campaign) -> Iterator[str]:
-    """Yields a sentence for each problem."""
+    """Yield a sentence for each problem."""
     if campaign.stopped:
         yield campaign.stopped
     for failed in campaign.report.failures:
@@ -158,7 +158,7 @@ def problems(campaign: Campaign) -> Iterator[str]:
 
 
 def as_json(campaign: Campaign) -> dict[str, Any]:
-    """Returns the campaign as a JSON object."""
+    """Return the campaign as a JSON object."""
     return {
         "name": campaign.name,
         "first_seed": campaign.first_seed,
@@ -178,35 +178,35 @@ def as_json(campaign: Campaign) -> dict[str, Any]:
 
 
 def runs_by_kind(report: Report) -> dict[str, int]:
-    """Returns the numbers of runs on whole nodes by cluster, workload and scenario."""
+    """Return the numbers of runs on whole nodes by cluster, workload and scenario."""
     return {name.removeprefix(KIND): runs for name, runs in sorted(report.counts.items()) if name.startswith(KIND)}
 
 
 def _why_incomplete(report: Report, requested: int, checked: int, *, interrupted: bool) -> str:
-    """Returns why a campaign is incomplete, and how far it got; "" if it is complete."""
+    """Return why a campaign is incomplete, and how far it got; "" if it is complete."""
     if report.runs == requested and not interrupted:
         return ""
     reason = "stopped by Ctrl-C" if interrupted else report.aborted or "the workers returned too few results"
     by_tlc = (
         f", and TLC has checked {checked} of their {counted(len(report.samples), 'sample')}" if report.samples else ""
     )
-    return f"{reason}: {report.runs} of {requested} runs were made{by_tlc}; nothing is known of the others"
+    return f"{reason}: {report.runs} of {requested} runs were made{by_tlc}; the others were not run"
 
 
 def _check_samples(
     samples: Sequence[Run], terminal: Terminal, cores: int, stop: threading.Event
 ) -> list[tuple[Run, SpecCheckResult]]:
-    """Checks the samples with TLC until `stop` is set, and returns them with the verdicts."""
+    """Check the samples with TLC until `stop` is set, and returns them with the verdicts."""
     paths = [sample.trace for sample in samples if sample.trace is not None]
     if not paths or stop.is_set():
         return []
     with terminal.progress("traces checked by TLC, twice each", 2 * len(paths)) as meter:
         result = dict(checked_by_spec(paths, cores=cores, on_done=meter.advance, stop=stop))
-    return [(sample, result[place]) for place, sample in enumerate(samples) if place in result]
+    return [(sample, result[index]) for index, sample in enumerate(samples) if index in result]
 
 
 def _keep_trace(run: Run, keep: Path) -> Run:
-    """Copies the trace of a run to the directory of kept traces, and returns the run."""
+    """Copy the trace of a run to the directory of kept traces, and return the run."""
     assert run.trace is not None, "a sample has a trace"
     keep.mkdir(parents=True, exist_ok=True)
     return attrs.evolve(run, trace=Path(shutil.copyfile(run.trace, keep / f"seed-{run.seed}.jsonl")))

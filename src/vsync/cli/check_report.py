@@ -43,12 +43,9 @@ def report_one(each: FileResult, columns: int) -> Iterator[RenderableType]:
         return
     all_explained = True
     if not each.check_result.accepted:
-        from vsync.cli.explain import z3_hint
-
-        tail = [*z3_hint(each.check_result)]
-        reserved = (*head, Text(), *tail, Text(), *_next_commands(each, columns, all_explained=False))
+        reserved = (*head, Text(), Text(), *_next_commands(each, columns, all_explained=False))
         explanations, all_explained = _explain(each, columns, ROWS_MAX - _height(reserved, columns))
-        yield from (Text(), *explanations, *tail)
+        yield from (Text(), *explanations)
     elif not each.check_result.counts.events:
         kinds = ", ".join(sorted(KINDS))
         yield Text(f"There are no events of the kinds that the guarantees are about: {kinds}.", style="dim")

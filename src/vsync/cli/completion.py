@@ -73,9 +73,9 @@ def _known_values(command: str, argument: str) -> Iterable[str] | None:
 
         return list(GUARANTEES)
     if (command, argument) == ("vsync scenario", "name"):
-        from vsync.cli.scenario import meant
+        from vsync.cli.scenario import select_scenarios
 
-        return sorted({word for name in meant(()) for word in (name, name.partition("/")[0])})
+        return sorted({word for name in select_scenarios(()) for word in (name, name.partition("/")[0])})
     if (command, argument) == ("vsync models", "name"):
         from vsync.engines.models import load_models
         from vsync.locate import spec_directory

@@ -14,8 +14,7 @@ Spec: VSProperties. Paper: 2.4.
 """
 
 import argparse
-from collections.abc import Iterator, Sequence
-from importlib.util import find_spec
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -47,8 +46,6 @@ EXIT_CODES = {
 FOOTER_ROWS = 3
 CHECKS_PER_NOTE = 50
 """The progress note is updated after this many runs of the checker."""
-SHORTENED_BY_Z3 = ("DeliveryIntegrity", "StrongTotalOrder")
-"""The guarantees for which z3 finds the shortest cycle of ordering constraints."""
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -85,7 +82,6 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     with terminal.progress("checking", None) as meter:
         found = explanations(record, check_result, _progress(meter, "explaining"))
     _show_explanations(found, terminal, complete=arguments.all)
-    terminal.show(*z3_hint(check_result))
     smaller = None
     if arguments.minimise:
         violation = _first_violation(check_result, arguments.file)
@@ -151,12 +147,6 @@ def render_explanation(found: Explanation) -> Group:
 
 def told(found: Explanation) -> Text:  # TEMPORARY
     return Text("\n".join(line.plain for line in explanation_lines(found)))  # TEMPORARY
-
-
-def z3_hint(result: CheckResult) -> Iterator[Text]:
-    """Yield a note if z3 is not installed, but could shorten the explanation of a violation."""
-    if any(each.guarantee in SHORTENED_BY_Z3 for each in result.violations) and find_spec("z3") is None:
-        yield Text("With z3, the explanation may be shorter: pip install z3-solver", style="dim")
 
 
 def _first_violation(check_result: CheckResult, name: str) -> Violation:

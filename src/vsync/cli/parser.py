@@ -17,8 +17,6 @@ from vsync.errors import InputError
 DEV_GROUP = "Develop vsync"
 DEFAULT_EXIT_CODES = {2: "invalid input, an error, or Ctrl-C"}
 
-HelpAll = "help"  # TEMPORARY
-
 
 class Parser(argparse.ArgumentParser):
     """A parser that raises InputError where argparse would exit, so that `--json` can report the error."""
@@ -61,7 +59,7 @@ def load_command(name: str) -> Command:
     """Import the module of a command, and build its parser."""
     module = import_module(module_of(name))
     examples = getattr(module, "EXAMPLES", ())
-    exit_codes = dict(sorted((DEFAULT_EXIT_CODES | getattr(module, "EXIT_CODES", {})).items()))
+    exit_codes = dict(sorted((DEFAULT_EXIT_CODES | module.EXIT_CODES).items()))
     parser = Parser(
         prog=f"vsync {full_name(name)}",
         description="\n\n".join(map(_fill, module.DESCRIPTION.split("\n\n"))),

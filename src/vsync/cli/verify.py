@@ -27,7 +27,7 @@ from vsync.cli.campaigns import Campaign, add_campaign_arguments
 from vsync.cli.layout import counted
 from vsync.cli.models import add_spec_directory
 from vsync.cli.outcome import Exit, Outcome
-from vsync.cli.scenario import Played
+from vsync.cli.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
 from vsync.engines.models import ModelResult, load_models, models_to_verify, results_json
 from vsync.engines.tlc import find_jar, find_java
@@ -88,22 +88,22 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.worst(ends), fields=fields)
 
 
-def _run_scenarios(terminal: Terminal) -> list[Played]:
+def _run_scenarios(terminal: Terminal) -> list[ScenarioReport]:
     """Run all scenarios, and compare each with its golden trace."""
-    files = scenario.meant(())
-    played = []
+    files = scenario.select_scenarios(())
+    reports = []
     with terminal.progress("scenarios", len(files)) as meter:
         for name, file in files.items():
-            played.append(scenario.compared(scenario.played_of(name, file, read_scenario(file))))
+            reports.append(scenario.compare_with_golden(scenario.report_on(name, file, read_scenario(file))))
             meter.advance()
-    return played
+    return reports
 
 
-def _scenario_as_json(each: Played) -> dict[str, Any]:
-    return {"name": each.name, "lines": len(each.performance.lines), "failures": list(each.failures)}
+def _scenario_as_json(each: ScenarioReport) -> dict[str, Any]:
+    return {"name": each.name, "lines": len(each.result.lines), "failures": list(each.failures)}
 
 
-def _problems(results: Sequence[ModelResult], scenarios: Sequence[Played], campaign: Campaign) -> Iterator[str]:
+def _problems(results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign) -> Iterator[str]:
     """Yield a sentence for each problem."""
     for result in results:
         for reason in result.reasons:
@@ -115,7 +115,7 @@ def _problems(results: Sequence[ModelResult], scenarios: Sequence[Played], campa
 
 
 def _report(
-    results: Sequence[ModelResult], scenarios: Sequence[Played], campaign: Campaign
+    results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign
 ) -> Iterator[RenderableType]:
     """Yield the report: a line for each module, one for the scenarios, and three for the campaign."""
     yield from model_report.of_modules(results)
@@ -130,7 +130,7 @@ def _report(
     )
 
 
-def _of_scenarios(scenarios: Sequence[Played]) -> str:
+def _of_scenarios(scenarios: Sequence[ScenarioReport]) -> str:
     failed = [each.name for each in scenarios if each.exit]
     return f"do not hold: {', '.join(failed)}" if failed else f"{len(scenarios)} hold, and match their golden traces"
 
@@ -159,7 +159,7 @@ def _of_tlc(campaign: Campaign) -> str:
 
 def _last_line(
     results: Sequence[ModelResult],
-    scenarios: Sequence[Played],
+    scenarios: Sequence[ScenarioReport],
     campaign: Campaign,
     problems: Sequence[str],
     seconds: float,

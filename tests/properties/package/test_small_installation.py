@@ -91,7 +91,7 @@ def test_it_runs_the_demos(small) -> None:
 
 @pytest.mark.slow
 def test_it_checks_and_explains_traces(small) -> None:
-    """Verdicts do not depend on z3. Where z3 would shorten an explanation, the report says how to get it."""
+    """Verdicts do not depend on z3, and an ordering cycle is explained without it."""
     traces = traces_directory()
     cycle = min((traces / "bad" / "strong_total_order").glob("*.jsonl"))
     good, bad, *cycles = small(
@@ -106,7 +106,6 @@ def test_it_checks_and_explains_traces(small) -> None:
         assert "StrongTotalOrder" in output
     for _, output in cycles[:2]:
         assert "However" in output
-        assert "pip install z3-solver" in output
 
 
 @pytest.mark.slow
