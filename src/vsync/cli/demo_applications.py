@@ -35,7 +35,7 @@ from vsync.node.local import free_addresses
 from vsync.node.metrics import HttpResponder
 from vsync.node.network import Network
 from vsync.testing import Cluster
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 RESTART_SECONDS: Final = 2
 MOTION_SECONDS = 5.0
@@ -125,7 +125,7 @@ def fab(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     floor = Floor()
 
     async def observe_crashes(node: Node, cluster: Cluster) -> None:
-        async with beside(lambda: crash_nodes(cluster, (1, 2, 3), 2, 4)):
+        async with in_background(lambda: crash_nodes(cluster, (1, 2, 3), 2, 4)):
             await floor.observe(node)
 
     async def serve_page(node: Node) -> None:
@@ -173,7 +173,7 @@ async def _run_live(terminal: Terminal, servers: int, client: Callable[[Node], A
 
     async with (
         real_cluster(servers, *EXAMPLE, *words) as (node, cluster),
-        beside(lambda: asyncio.gather(*map(supervise, range(1, servers + 1)))),
+        in_background(lambda: asyncio.gather(*map(supervise, range(1, servers + 1)))),
     ):
         return await client(node)
 

@@ -24,6 +24,7 @@ from vsync.learn.export import exported
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.pages import slides_of, steps_of
 from vsync.learn.server import Server, graded_apart
+from vsync.locate import docs_directory
 from vsync.traces.adapters.lines import lines_of
 from vsync.traces.writer import whole_file
 
@@ -78,9 +79,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
             for each in lessons
             for path in each.folder.glob("*.md")
         }
-        return _write_files(
-            arguments.copy, files | {"README.md": (LESSONS.parent / "README.md").read_bytes()}, terminal
-        )
+        readme = (docs_directory() / "reference" / "lesson-format.md").read_bytes()
+        return _write_files(arguments.copy, files | {"README.md": readme}, terminal)
     for lesson in lessons if arguments.lessons else ():
         steps_of(lesson)
     with Server(lessons, arguments.port) as server, contextlib.suppress(KeyboardInterrupt):
