@@ -27,6 +27,7 @@ MODULES: dict[str, str] = {
     "dev.paths.stage": "dev.paths.harness",
     "dev.reached": "dev.statements",
     "dev.mutants.hunt": "dev.mutants.search",
+    "dev.tools.stage": "dev.tools.scripting",
     "dev.tools.trials": "dev.tools.workloads",
     "runtime.mutations": "dev.fuzz.mutations",
     "runtime.planted": "dev.fuzz.planted",

@@ -195,5 +195,3 @@ def kinds_tables(report: Report) -> Iterator[Table]:
         yield table
 
 
-held = run_and_check  # TEMPORARY
-__all__ = ["Campaign", "add_campaign_arguments", "as_json", "problems"]  # TEMPORARY

@@ -54,7 +54,7 @@ CHECKS: Final = (GUARANTEES, SPECIFICATION, ASSERTIONS, SETTLING, STATE_MACHINE,
 
 RUNS: Final = 60
 """How many seeded runs a mutant may survive before the next check is tried."""
-SEEDS_MAX: Final = 1000
+SEEDS_MAX: Final = 3000
 """How many seeds are tried to repeat a kill that is known to be possible."""
 KILLS: Final = 10
 """The search stops after this many failing runs: more would show nothing new."""
@@ -199,7 +199,8 @@ def configuration_of(mutant: Mutant, seed: int) -> Configuration:
     drawn = base_configuration_for(seed)
     match mutant.machine:
         case "Link":
-            return attrs.evolve(drawn, links=True, storm_ms=3 * drawn.storm_ms if not drawn.links else drawn.storm_ms)
+            storm_ms = drawn.storm_ms if drawn.links else 3 * drawn.storm_ms
+            return attrs.evolve(drawn, links=True, wide_links=False, storm_ms=storm_ms)  # only narrow links fill up
         case "FailureDetector":
             return attrs.evolve(drawn, links=True, detector=True)
         case "StateTransfer":

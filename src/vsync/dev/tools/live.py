@@ -27,8 +27,6 @@ from vsync.tools.boards import Table
 
 NODES: Final = 4
 AT_ONCE: Final = 32
-__all__ = ["EXAMPLE"]  # TEMPORARY
-running = real_cluster  # TEMPORARY
 
 
 def twenty(step: int, seed: int) -> Counter[str]:
