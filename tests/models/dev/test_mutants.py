@@ -128,6 +128,7 @@ SEEN_BY: dict[str, Callable[[], None]] = {
     "never_forgets_an_end": forgets,
     "takes_blocks_as_they_come": scenario_holds("state_transfer/block_of_a_crashed_donor_is_late"),
     "the_oldest_joiner_is_not_the_first": serves_the_oldest_first,
+    "overtakes_what_waits": keeps_order,
     "hands_out_twice": keeps_order,
 }
 

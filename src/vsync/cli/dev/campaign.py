@@ -193,5 +193,3 @@ def kinds_tables(report: Report) -> Iterator[Table]:
         table.add_row(name, str(runs))
     if table.rows:
         yield table
-
-

@@ -33,8 +33,7 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.models import add_spec_directory, exit_of
-from vsync.cli.models import check_models, select_models
+from vsync.cli.models import add_spec_directory, check_models, exit_of, select_models
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal

@@ -200,7 +200,7 @@ def configuration_of(mutant: Mutant, seed: int) -> Configuration:
     match mutant.machine:
         case "Link":
             storm_ms = drawn.storm_ms if drawn.links else 3 * drawn.storm_ms
-            return attrs.evolve(drawn, links=True, wide_links=False, storm_ms=storm_ms)  # only narrow links fill up
+            return attrs.evolve(drawn, links=True, storm_ms=storm_ms)
         case "FailureDetector":
             return attrs.evolve(drawn, links=True, detector=True)
         case "StateTransfer":

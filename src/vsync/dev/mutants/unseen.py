@@ -24,6 +24,7 @@ UNSEEN: Final[dict[str, str]] = {
     "the_oldest_joiner_is_not_the_first": (
         "joiners do not wait for each other's groups, so the order costs only time; a test of one member finds it"
     ),
+    "overtakes_what_waits": "no link fills up in seeded runs; a test with a full link finds it",
     "hands_out_twice": "repeated packets do no harm in seeded runs; a test with a full link finds it",
 }
 """The reason for each mutant, by its name."""

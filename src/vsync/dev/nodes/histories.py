@@ -15,7 +15,7 @@ from vsync.node import Node, Refused
 from vsync.sim.campaign import KIND, Verdict
 from vsync.testing import histories
 from vsync.tools import force_recovery
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 STALLED_SECONDS: Final = 3
 """How long clients are watched whose service may have to wait for an operator."""
@@ -48,7 +48,7 @@ class RecordedClients:
 
         try:
             if not self._is_complete.is_set():
-                async with beside(stop):
+                async with in_background(stop):
                     await self.workload.main(node)
         except* _Stopped:
             pass

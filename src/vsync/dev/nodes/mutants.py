@@ -66,13 +66,13 @@ def calls_through_the_next_process(plant: Planting) -> None:
 @_mutant("Identifiers repeat", "mutual exclusion")
 def tokens_begin_again(plant: Planting) -> None:
     """A semaphore service that begins without a state counts its fencing tokens from 1."""
-    plant.setattr(Semaphores, "_count_on_from_watermark", _nothing)
+    plant.setattr(Semaphores, "_resume_from_watermark", _nothing)
 
 
 @_mutant("Identifiers repeat", "mutual exclusion")
 def tokens_trust_the_clock(plant: Planting) -> None:
     """Fencing tokens begin at the wall clock, and no watermark covers them."""
-    plant.setattr(Semaphores, "_cover", lambda self, token: self.service.caller.process.confirm())
+    plant.setattr(Semaphores, "_cover", lambda self, token: self.service._member.process.confirm())
 
 
 @_mutant("Identifiers repeat", "uniqueness of request ids")

@@ -24,7 +24,7 @@ from vsync.examples.twenty.relation import NAME, Query
 from vsync.node import Node
 from vsync.testing import Cluster
 from vsync.tools import Client, Item, Launcher, Unanswered
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 PAPER: Final = Query("*price >9000"), ["no", "sometimes", "sometimes", "sometimes", "yes"]
 
@@ -108,7 +108,7 @@ def fab(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
                     counts["processes crashed"] += 1
 
         await wait_for_members(node, "scheduler", 3)
-        async with beside(crash_processes, lambda: inject(cluster, (1, 2, 3), 1, 0.6)):
+        async with in_background(crash_processes, lambda: inject(cluster, (1, 2, 3), 1, 0.6)):
             await observer.observe(node)
 
     with tempfile.TemporaryDirectory(prefix="vsync-plant-") as scratch:

@@ -22,7 +22,7 @@ from vsync.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
 from vsync.examples.nodes import STEPS
 from vsync.examples.twenty import front_end, relation
 from vsync.node import Group, Message, Node, run
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 from vsync.tools.boards import Table
 
 NODES: Final = 4
@@ -62,7 +62,7 @@ class Measured:
                 if isinstance(event, Message) and event.sender == raw.me:
                     self._undelivered.popleft().set_result(None)
 
-        async with self.node.spawn() as own, own.join("raw") as raw, beside(read), self.plain, self.durable:
+        async with self.node.spawn() as own, own.join("raw") as raw, in_background(read), self.plain, self.durable:
             self._raw = raw
             await STEPS[5].main(self.node)
 
@@ -97,7 +97,7 @@ class Measured:
 
 async def rates(seconds: float, rounds: int = 1) -> dict[str, tuple[list[float], list[float]]]:
     """Calls per second at one of four nodes, by kind: a sample per round with one in flight, and with ``AT_ONCE``."""
-    async with real_cluster(NODES - 1, "-m", __name__) as (node, _), beside((measured := Measured(node)).serve):
+    async with real_cluster(NODES - 1, "-m", __name__) as (node, _), in_background((measured := Measured(node)).serve):
         async with asyncio.timeout(TIMEOUT_SECONDS):
             for name, number in (("durable", NODES), (relation.NAME, STEPS[5].nodes)):
                 await wait_for_members(node, name, number)

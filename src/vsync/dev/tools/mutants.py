@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from vsync.learn.mutants.planting import Mutant, Planting, mutant
-from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, service
+from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, states
 from vsync.tools.log import Batch, LogFile
 
 MUTANTS: dict[str, Mutant] = {}
@@ -19,7 +19,7 @@ _mutant = partial(mutant, catalogue=MUTANTS)
 @_mutant("CoordinatorCohort", "cohorts", "out of turn")
 def the_oldest_coordinates(plant: Planting) -> None:
     """The caller's site plays no part in the choice."""
-    plant.setattr(cohorts, "line_of", lambda participants, *_: list(participants))
+    plant.setattr(cohorts, "coordinator_order", lambda participants, *_: list(participants))
 
 
 @_mutant("CoordinatorCohort", "cohorts", "two results")
@@ -50,7 +50,7 @@ def last_come_first_served(plant: Planting) -> None:
 @_mutant("Semaphores", "semaphores", "hold")
 def joiners_know_of_no_holder(plant: Planting) -> None:
     """The wait queues are not part of the state."""
-    plant.setattr(service.Kept, "load", lambda self, data: None)
+    plant.setattr(states.AttributeState, "load", lambda self, data: None)
 
 
 @_mutant("Recovery", "bank", "the replicas have")

@@ -129,7 +129,7 @@ def _cohort(_: str, before: CohortMachine, after: CohortMachine, due: Any, membe
 def _call(_: str, before: CallMachine, after: CallMachine, *rest: object) -> Iterator[Step]:
     replies, members = after.replies, after.replies.members
     if after.wants == 1 and members and not replies.errors:
-        heard = {"reply": [each.sender for each in replies], "null": replies.passed, "fail": replies.failed}
+        heard = {"reply": [each.sender for each in replies], "null": replies.skipped, "fail": replies.failed}
         known = {"events": [[kind, members.index(each) + 1] for kind, of in heard.items() for each in of]}
         arguments = {
             "p": 0,

@@ -23,7 +23,7 @@ from vsync.node.bodies import decoder_of
 from vsync.node.events import StateLost
 from vsync.testing import Cluster
 from vsync.tools import Client, Request, Service
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 from vsync.tools.caller import Caller
 from vsync.tools.envelopes import Envelope, is_envelope
 from vsync.types import Address
@@ -114,7 +114,7 @@ def semaphores(seed: int) -> Counter[str]:
             for _ in range(3):
                 before = {each: counts[f"{each}"] for each in waiting}
                 try:
-                    async with beside(note_arrival):
+                    async with in_background(note_arrival):
                         await doors.acquire("door", permits=permits)
                 finally:
                     waiting[:] = [each for each in waiting if each != service.me]
@@ -170,9 +170,7 @@ def bank(seed: int, inject: InjectFaults = crash_nodes) -> Counter[str]:
                 counts["deadlocks"] += 1
                 await asyncio.sleep(0.2 * chance.random())
 
-        service.entry(
-            lambda request: {k: accounts.decode(v) for k, v in accounts.table.data.values.items()}, name="all"
-        )
+        service.entry(lambda request: accounts.snapshot(), name="all")
         await service.serve()
 
     async def script(node: Node, cluster: Cluster) -> None:

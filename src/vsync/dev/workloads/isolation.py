@@ -18,7 +18,7 @@ from vsync.dev.workloads.workload import Session, Workload, node_of
 from vsync.node import Excluded, Message, Node, NoGroup
 from vsync.testing.histories import Operation, Verdict
 from vsync.testing.histories.verdict import violated
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 ISOLATION, EVICTION = "isolation of groups", "eviction of hung processes"
 UNREAD_SECONDS: Final = 4
@@ -39,7 +39,7 @@ class Isolation(Workload):
         roles = [_sink] if session.is_among_last(1) else [_sell, _source] if session.number == 1 else [_sell]
         service = tools.Service(session.node, "isolation")
         service.entry(lambda request: True, name="ping")
-        async with beside(*(partial(_in_own_process, session, role) for role in roles)), service:
+        async with in_background(*(partial(_in_own_process, session, role) for role in roles)), service:
             while True:
                 with session.call("ask"):
                     await service.ask("ping")
@@ -97,7 +97,7 @@ async def _sell(session: Session, node: Node) -> None:
             if isinstance(event, Message) and event.sender == group.me:
                 delivered.put_nowait(None)
 
-    async with node.join("sales") as group, beside(read):
+    async with node.join("sales") as group, in_background(read):
         while True:
             await session.tick()
             with session.invoke("sell"):
@@ -122,7 +122,7 @@ async def _sink(session: Session, node: Node) -> None:
 
     async with node.join("logs") as group:
         while True:
-            async with beside(read):
+            async with in_background(read):
                 await asyncio.sleep(session.chance.uniform(1, 6))
             with contextlib.suppress(NoGroup), session.invoke("stop reading"):
                 await node.cbcast("logs source", None)

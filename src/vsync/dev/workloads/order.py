@@ -11,7 +11,7 @@ from vsync import tools
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.node import Message
 from vsync.testing.histories import Verdict, check_order
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 GROUPS: Final = ("prices", "orders")
 
@@ -51,7 +51,7 @@ class Order(Workload):
         async def multicast(name: str, body: str) -> None:
             await (node.abcast(name, body, uniform=True) if self.variant["by"] == "abcast" else node.cbcast(name, body))
 
-        async with node.join(GROUPS[0]), node.join(GROUPS[1]), beside(read):
+        async with node.join(GROUPS[0]), node.join(GROUPS[1]), in_background(read):
             await _send(session, multicast)
 
 

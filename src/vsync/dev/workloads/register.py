@@ -12,7 +12,7 @@ from vsync.dev.workloads.generations import Replica, complete
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.testing.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import by_key, violated
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 MODELS: Final = {"register": REGISTER, "counter": COUNTER}
 
@@ -54,7 +54,7 @@ class Register(Workload):
                 await session.tick()
                 await client.act(local, ("counter", "plain read", None))
 
-        async with service if is_member else contextlib.nullcontext(), beside(keep_reading):
+        async with service if is_member else contextlib.nullcontext(), in_background(keep_reading):
             try:
                 while True:
                     await session.tick()

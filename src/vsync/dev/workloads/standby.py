@@ -14,7 +14,7 @@ from vsync.dev.workloads.generations import Replica
 from vsync.dev.workloads.workload import Session, Workload
 from vsync.node import Group, Message
 from vsync.testing.histories import Verdict, check_mutual_exclusion
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 
 class Standby(Workload):
@@ -55,7 +55,7 @@ class Standby(Workload):
                 elif isinstance(event, Message) and by_delivery:
                     delivered.put_nowait(None)
 
-        async with session.node.join("standby", state=state) as group, beside(lambda: read(group)):
+        async with session.node.join("standby", state=state) as group, in_background(lambda: read(group)):
             holder = f"n0/generation {state.generation}"
             if state.generation == own:
                 self.history.record(holder, "acquire", session.name)

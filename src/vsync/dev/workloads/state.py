@@ -14,7 +14,7 @@ from vsync.node import Group, Message
 from vsync.testing import block
 from vsync.testing.histories import Operation, Verdict, check_durable
 from vsync.testing.histories.verdict import violated
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 CHUNKS: Final = 5
 AFTERMATH_SECONDS: Final = 3.0
@@ -88,7 +88,10 @@ class StateTransfer(Workload):
                         delivered.put_nowait(list(replica.value))
 
         join = session.invoke("join")
-        async with session.node.join("state", state=state, messages=str | None) as group, beside(lambda: read(group)):
+        async with (
+            session.node.join("state", state=state, messages=str | None) as group,
+            in_background(lambda: read(group)),
+        ):
             join.ok("created" if replica.generation == own else "loaded")
             while True:
                 await session.tick()
