@@ -1,20 +1,21 @@
-"""What is installed is enough: the commands of the pages run in any folder, without a checkout."""
+"""An installation is enough: the commands of the README and of the help texts run without a checkout."""
 
 import json
 import os
-import re
 import shlex
 import shutil
 import subprocess
 import sys
 import tomllib
-from importlib import import_module
 from pathlib import Path
 
 import pytest
 
-from properties.docs.test_pages import PAGES, ROOT, commands
-from vsync.cli.commands import EVERYDAY, module_of
+from support.pages import Page
+from support.paths import ROOT
+from vsync.cli.parser import all_commands
+
+pytestmark = pytest.mark.slow
 
 RUN = """
 import json, sys
@@ -26,29 +27,16 @@ for words in json.loads(sys.argv[1]):
     assert code == violated, code
 """
 """Runs commands; only those that are about traces with violations may find any."""
-SLOW = {
-    "evict",
-    "force-recovery",
-    "verify",
-    "models",
-    "dev",
-    "status",
-    "node",
-    "go-on",
-    "learn",
-    "--live",
-    "--spec",
-    "--storm-ms",
-    "--minimise",
-}
-"""Words of commands that take longer than a test may, or need a node that runs."""
+SLOW = {"dev", "demo", "verify", "models", "learn", "--spec", "--minimise"}
+NEED_A_NODE = {"node", "status", "evict", "force-quorum", "force-recovery"}
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),
     ("dev", "mutants", "--list", "--full"),
     ("dev", "prove", "--list"),
     ("models", "--list"),
+    ("learn", "--copy", "course"),
 )
-"""Commands that use the specification, the proofs and the state machines of the tests."""
+"""Commands that use the specification, the proofs, the state machines of the tests and the manual."""
 
 
 @pytest.fixture(scope="module")
@@ -62,40 +50,32 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return place
 
 
-def run_installed(installed: Path, folder: Path, *typed: tuple[str, ...]) -> None:
-    """Runs commands in a folder, and holds that each says what it has to."""
-    words = [sys.executable, "-P", "-c", RUN, json.dumps(typed)]
+def run_installed(installed: Path, folder: Path, *commands: tuple[str, ...]) -> None:
+    """Run commands in a folder, and check their exit codes."""
+    words = [sys.executable, "-P", "-c", RUN, json.dumps(commands)]
     environment = os.environ | {"PYTHONPATH": str(installed)}
     done = subprocess.run(words, cwd=folder, env=environment, capture_output=True, encoding="utf-8", check=False)
     assert done.returncode == 0, done.stderr
 
 
 def documented() -> list[tuple[str, ...]]:
-    """The commands that pages and help texts have people type, without the slow ones; first those that write traces."""
-    typed = [words for page in PAGES for words, complete in commands(page.read_text(encoding="utf-8")) if complete]
-    for name in EVERYDAY:
-        typed += [shlex.split(each)[1:] for each in getattr(import_module(module_of(name)), "EXAMPLES", ())]
-    quick = dict.fromkeys(tuple(words) for words in typed if not SLOW & {*words})
+    """Return the quick commands of the README and of the help texts, beginning with those that write traces."""
+    commands = list(Page(ROOT / "README.md").vsync_commands())
+    commands += [shlex.split(example.partition(" > ")[0])[1:] for each in all_commands() for example in each.examples]
+    quick = dict.fromkeys(tuple(words) for words in commands if not (SLOW | NEED_A_NODE) & {*words})
     return sorted(quick, key=lambda words: words[0] != "simulate")
 
 
-def test_the_commands_of_pages_and_help_texts_run(installed: Path, tmp_path: Path) -> None:
-    """They run where `vsync examples` has written its files, beside what the pages have people write themselves."""
-    run_installed(installed, tmp_path, ("examples", "."))
-    trace = tmp_path / "traces" / "good" / "service" / "virtual_synchrony.jsonl"
-    for own in ("logs/alpha.jsonl", ".hypothesis/vsync/CounterMachine.jsonl", "found/MCVirtualSynchrony_AnySet.jsonl"):
-        (tmp_path / own).parent.mkdir(parents=True)
-        shutil.copy(trace, tmp_path / own)
-    shutil.copy(tmp_path / "traces" / "scenarios" / "flush" / "join_during_a_flush.story", tmp_path / "my.story")
-    (module,) = re.findall(
-        r"```python\n(# cluster\.py\n.*?)```", (ROOT / "traces" / "README.md").read_text("utf-8"), re.S
-    )
-    (tmp_path / "cluster.py").write_text(module, encoding="utf-8")
-    typed = documented()
-    assert len(typed) > 15
-    run_installed(installed, tmp_path, *typed)
+def test_the_commands_of_the_readme_and_help_texts_run(installed: Path, tmp_path: Path) -> None:
+    """They run in a folder that `vsync examples` has written."""
+    (tmp_path / "logs").mkdir()
+    shutil.copy(ROOT / "traces/good/service/virtual_synchrony.jsonl", tmp_path / "logs/alpha.jsonl")
+    shutil.copy(ROOT / "traces/scenarios/flush/join_during_a_flush.story", tmp_path / "my.story")
+    commands = documented()
+    assert len(commands) > 10
+    run_installed(installed, tmp_path, ("examples", "."), *commands)
 
 
 def test_nothing_needs_the_checkout(installed: Path, tmp_path: Path) -> None:
-    """The specification and the state machines of the tests come with the package."""
+    """The specification, the state machines of the tests and the manual come with the package."""
     run_installed(installed, tmp_path, *WITHOUT_CHECKOUT)

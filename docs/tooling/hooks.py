@@ -1,0 +1,66 @@
+"""MkDocs hooks that add to the site the API documentation, and the source files that the pages link to."""
+
+from __future__ import annotations
+
+import inspect
+import json
+import os
+import re
+from importlib import import_module
+from pathlib import Path
+
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import File, Files, InclusionLevel
+from mkdocs.structure.pages import Page
+
+from vsync.public import has_public_constructor, public_members
+
+DOCS = Path(__file__).resolve().parents[1]
+ROOT = DOCS.parent
+SOURCE_LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+\.(?:tla|py|go|json|toml|yml|sh))\)")
+API_ROW = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
+
+
+def on_files(files: Files, config: MkDocsConfig) -> Files:
+    """Add a page for each source file that the manual links to."""
+    pages = [DOCS / page.src_uri for page in files.documentation_pages()]
+    linked = {(page.parent / link).resolve() for page in pages for link in SOURCE_LINK.findall(page.read_text("utf-8"))}
+    for path in sorted(linked):
+        name = path.relative_to(ROOT).as_posix()
+        code = f"`````{path.suffix[1:]}\n{path.read_text('utf-8')}`````"
+        content = f"---\nsearch:\n  exclude: true\nhide: [navigation, toc]\n---\n# {name}\n\n{code}\n"
+        files.append(File.generated(config, _page_of(path), content=content, inclusion=InclusionLevel.NOT_IN_NAV))
+    return files
+
+
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    """Point links to source files at their pages, and document each name in the table of an API page."""
+    if page.file.src_uri.startswith("source/"):
+        return markdown
+    folder = (DOCS / page.file.src_uri).parent
+
+    def relink(link: re.Match[str]) -> str:
+        return f"]({Path(os.path.relpath(DOCS / _page_of((folder / link[1]).resolve()), folder)).as_posix()})"
+
+    markdown = SOURCE_LINK.sub(relink, markdown)
+    if page.file.src_uri.startswith("reference/api/"):
+        directives = [_directive(module, name) for module, name in API_ROW.findall(markdown)]
+        markdown = "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", markdown), *directives])
+    return markdown
+
+
+def _page_of(path: Path) -> str:
+    return f"source/{path.relative_to(ROOT).as_posix()}.md"
+
+
+def _directive(module: str, name: str) -> str:
+    """Return the instruction for mkdocstrings to document one name, with only its public members."""
+    value, options = getattr(import_module(module), name), {}
+    if inspect.isclass(value):
+        members = public_members(value)
+        options = {
+            "filters": [f"^({'|'.join(members)})$"],
+            "inherited_members": True,
+            "merge_init_into_class": has_public_constructor(value),
+        }
+    return f"::: {module}.{name}\n    options: {json.dumps(options)}"

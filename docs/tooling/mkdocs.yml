@@ -1,0 +1,160 @@
+site_name: vsync
+site_description: Virtual synchrony in Python and TLA+
+docs_dir: ..
+site_dir: ../../build/site
+use_directory_urls: false
+exclude_docs: |
+  /tooling/*
+  !/tooling/style.css
+
+theme:
+  name: material
+  font: false
+  icon:
+    logo: material/lan
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: blue grey
+      accent: indigo
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: blue grey
+      accent: indigo
+  features:
+    - content.code.copy
+    - navigation.footer
+    - navigation.tabs
+    - search.highlight
+    - toc.follow
+
+extra:
+  generator: false
+extra_css: [tooling/style.css]
+hooks: [hooks.py]
+
+plugins:
+  - search
+  - mkdocstrings:
+      handlers:
+        python:
+          paths: [../../src]
+          options:
+            docstring_options: {warn_unknown_params: false, warn_missing_types: false}  # it cannot see attrs fields
+            docstring_section_style: list
+            heading_level: 2
+            members_order: source
+            merge_init_into_class: true
+            separate_signature: true
+            show_bases: true
+            show_if_no_docstring: true
+            show_labels: false
+            show_root_full_path: false
+            show_root_heading: true
+            show_signature_annotations: true
+            show_source: false
+            line_length: 80
+
+markdown_extensions:
+  - tables
+  - toc:
+      permalink: true
+      toc_depth: 3
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}  # the anchors that GitHub makes
+  - pymdownx.highlight
+  - pymdownx.superfences
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+nav:
+  - Start:
+      - index.md
+      - start/install.md
+      - start/replicated-service.md
+      - start/fault-testing.md
+      - start/check-a-log.md
+      - start/replay.md
+      - start/model-checking.md
+      - start/teaching.md
+  - Concepts:
+      - concepts/model.md
+      - concepts/guarantees.md
+      - concepts/consistency.md
+      - concepts/partitions.md
+      - concepts/liveness.md
+      - concepts/comparison.md
+      - concepts/specification.md
+      - concepts/verification.md
+      - concepts/glossary.md
+  - Guides:
+      - guides/groups.md
+      - guides/state-transfer.md
+      - guides/tools.md
+      - guides/rpc.md
+      - guides/coordinator-cohort.md
+      - guides/replicated-data.md
+      - guides/recovery.md
+      - guides/locks.md
+      - guides/transactions.md
+      - guides/boards-and-news.md
+      - guides/access-control.md
+      - guides/migration.md
+      - guides/launcher.md
+      - guides/clocks.md
+      - guides/simulation.md
+      - guides/histories.md
+      - guides/callback-applications.md
+      - guides/checking-traces.md
+      - guides/other-systems.md
+      - guides/protocol-simulator.md
+      - guides/models.md
+  - Operations:
+      - operations/deploy.md
+      - operations/daemon.md
+      - operations/tls.md
+      - operations/monitoring.md
+      - operations/restart.md
+      - operations/upgrade.md
+      - operations/change-nodes.md
+      - operations/backups.md
+      - operations/lost-quorum.md
+      - operations/lost-logs.md
+      - operations/evict.md
+      - operations/debugging.md
+      - operations/troubleshooting.md
+      - operations/limits.md
+  - Reference:
+      - reference/api/nodes.md
+      - reference/api/tools.md
+      - reference/api/testing.md
+      - reference/api/traces.md
+      - reference/api/callbacks.md
+      - reference/commands.md
+      - reference/settings.md
+      - reference/trace-format.md
+      - reference/history-format.md
+      - reference/scenario-format.md
+      - reference/lesson-format.md
+      - reference/daemon-protocol.md
+      - reference/wire-format.md
+      - reference/models.md
+      - reference/paper.md
+  - Performance: performance.md
+  - Compatibility: compatibility.md
+  - Contributing:
+      - contributing/index.md
+      - contributing/architecture.md
+      - contributing/message-path.md
+      - contributing/tests.md
+      - contributing/add-a-packet-field.md
+      - contributing/add-a-guarantee.md
+      - contributing/dev-tools.md
+      - contributing/campaigns.md
+      - contributing/real-faults.md
+      - contributing/mutants.md
+      - contributing/benchmarks.md
+      - contributing/manual.md

@@ -1,0 +1,102 @@
+"""The tables and figures that are written by hand agree with the code."""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import get_args
+
+import pytest
+
+from support.pages import DOCS, page
+from support.paths import ROOT
+from vsync.cli import main
+from vsync.dev.nodes.premises import VIEW_SECONDS
+from vsync.locate import spec_file
+from vsync.node import calls
+from vsync.node.metrics import open_metrics
+from vsync.sim.scenario import FACTS, STEPS
+from vsync.symbol_table import SYSTEM_FIELDS
+from vsync.testing import simulate
+from vsync.wire.codec import decode, encode
+
+
+def test_the_daemon_protocol_has_each_call_and_notice() -> None:
+    """The page lists their keys, too, and nothing else."""
+    rows = dict(re.findall(r"^\| `(\w+)` \|([^|]*)\|", page("reference/daemon-protocol.md").text, re.MULTILINE))
+    assert {name: {"id", *re.findall(r"`(\w+)`", keys)} for name, keys in rows.items()} == {
+        each.__struct_config__.tag: {"id", *each.__struct_encode_fields__}
+        for each in get_args(calls.Call | calls.Notice)
+    }
+
+
+def test_the_wire_format_has_the_system_fields_and_valid_examples() -> None:
+    """The bytes of each example are the encoding of a packet of the class that it names."""
+    text = page("reference/wire-format.md").text
+    fields = re.findall(r"^\| `(\$\w+)` \| ([a-z]+) ", text, re.MULTILINE)
+    assert fields == [(name, str(kind)) for name, kind in SYSTEM_FIELDS.items()]
+    examples = re.findall(r"^\| `(\w+)\(.*`([0-9a-f ]+)` \|$", text, re.MULTILINE)
+    assert len(examples) == 3
+    for name, digits in examples:
+        packet = decode(bytes.fromhex(digits))
+        assert (type(packet).__name__, encode(packet).hex(" ")) == (name, digits)
+
+
+def test_the_scenario_format_has_each_step_and_fact() -> None:
+    """It lists exactly the forms that the parser knows."""
+    tables = page("reference/scenario-format.md").text.partition("## Steps")[2]
+    assert set(re.findall(r"^\| `([^`]+)` \|", tables, re.MULTILINE)) == {
+        form.replace("|", "\\|") for form in (*STEPS, *FACTS)
+    }
+
+
+def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
+    """The status is that of a simulated node."""
+
+    async def status_of(node):
+        return node.status()
+
+    status, text = simulate(status_of, nodes=1).results[1], page("operations/monitoring.md").text
+    assert [name for name in status if f"`{name}`" not in text] == []
+    assert set(re.findall(r"vsync_\w+", text)) <= set(re.findall(r"vsync_\w+", open_metrics(status)))
+
+
+def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:
+    """The names, the tests and the modules of the specification exist."""
+    row = r"^\| ([GTS]\d+) \|[^|]+\| `(.+)` \| `(\w+)` \| (\w*) ?\|$"
+    rows = re.findall(row, page("reference/paper.md").text, re.MULTILINE)
+    tests = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "tests").rglob("test_*.py"))
+    assert [row[0] for row in rows] == [f"{of}{k + 1}" for of, n in (("G", 6), ("T", 13), ("S", 6)) for k in range(n)]
+    assert [test for _, _, test, _ in rows if f"def {test}(" not in tests] == []
+    for _, names, _, module in rows:
+        assert all(resolve_name(n if n.startswith("vsync.") else f"vsync.tools.{n}") for n in names.split("`, `"))
+        assert not module or spec_file(f"{module}.tla").exists()
+
+
+def test_the_time_for_a_new_view_is_that_of_the_campaign() -> None:
+    """The campaign checks the bound that the page promises."""
+    assert f"| A new view | {VIEW_SECONDS} seconds" in page("concepts/liveness.md").text
+
+
+@pytest.mark.slow
+def test_troubleshooting_quotes_real_messages() -> None:
+    """Each part of a message between its placeholders occurs in the source."""
+    files = [
+        path for package in ("node", "tools", "cli", "engines") for path in (ROOT / "src/vsync" / package).rglob("*.py")
+    ]
+    source = re.sub(r'"\n\s+f?"', "", "".join(path.read_text(encoding="utf-8") for path in files))
+    messages = re.findall(r"^\| `([^`]+)` \|", page("operations/troubleshooting.md").text, re.MULTILINE)
+    assert len(messages) > 30
+    parts = [part.strip(" ,:;'") for message in messages for part in re.split(r"\b[A-Z]{4,}\b|\.\.\.", message)]
+    missing = [part for part in parts if part not in source and part != os.strerror(errno.ECONNREFUSED).lower()]
+    assert not missing, missing
+
+
+def test_the_picture_is_that_of_its_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """If not, draw it again with `vsync show`."""
+    monkeypatch.chdir(ROOT / "traces" / "good" / "service")
+    assert main(["show", "virtual_synchrony.jsonl", "-o", str(tmp_path / "again.svg")]) == 0
+    assert (tmp_path / "again.svg").read_bytes() == (DOCS / "images" / "virtual-synchrony.svg").read_bytes()

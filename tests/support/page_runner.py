@@ -1,0 +1,140 @@
+"""Runs the code blocks of a page as a reader would. `docs/contributing/manual.md` describes the rules."""
+
+from __future__ import annotations
+
+import configparser
+import contextlib
+import os
+import re
+import select
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+from support.pages import Block, Page
+from support.paths import ROOT
+from vsync.cli.parser import load_command
+from vsync.locate import examples_directory
+from vsync.node.local import free_addresses
+
+COMMAND_SECONDS_MAX = 120
+
+
+class Shell:
+    """One bash, whose variables and background jobs last from command to command."""
+
+    def __init__(self, folder: Path, transcript: Path) -> None:
+        path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+        self._transcript = transcript
+        transcript.touch()
+        self._bash = subprocess.Popen(
+            ["bash"],
+            cwd=folder,
+            env=inherited | {"PATH": path, "COLUMNS": "80", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            bufsize=0,
+            start_new_session=True,
+        )
+        self._count = 0
+
+    def run(self, line: str) -> tuple[int, str]:
+        """Run a command line, and return its exit code and its standard output."""
+        self._count += 1
+        output = self._transcript.with_suffix(f".{self._count}")
+        redirections = f"</dev/null >{shlex.quote(str(output))} 2>>{shlex.quote(str(self._transcript))}"
+        self._bash.stdin.write(f"{{ {line}\n}} {redirections}; echo $?\n".encode())
+        finished, _, _ = select.select([self._bash.stdout], [], [], COMMAND_SECONDS_MAX)
+        assert finished, f"{line!r} does not end:\n{self.errors()}"
+        return int(self._bash.stdout.readline()), output.read_text(encoding="utf-8")
+
+    def errors(self) -> str:
+        """Return the end of what all commands have written to standard error."""
+        return self._transcript.read_text(encoding="utf-8")[-4000:]
+
+    def close(self) -> None:
+        """Kill the shell and all that it has started."""
+        with self._bash, contextlib.suppress(ProcessLookupError):
+            os.killpg(self._bash.pid, signal.SIGKILL)
+
+
+class PageRunner:
+    """Runs a page in the current directory."""
+
+    def __init__(self, page: Page, shell: Shell) -> None:
+        self.page, self.shell = page, shell
+        self.names: dict[str, Any] = {"__name__": "page"}
+        self._ports = sorted(int(address.rpartition(":")[2]) for address in free_addresses(9))
+
+    def run(self) -> None:
+        """Run all blocks. Raises AssertionError if one fails, or is of a kind that cannot be tested."""
+        for folder in ("traces", "spec"):
+            Path(folder).symlink_to(ROOT / folder)
+        shutil.copy(examples_directory() / "cars.py", ".")
+        for name in re.findall(r"<!-- files from: (\S+) -->", self.page.text):
+            for block in Page(self.page.path.parent / name).blocks:
+                if block.title:
+                    self._write(block)
+        for index, block in enumerate(self.page.blocks):
+            self._run(block, self.page.blocks[index + 1 :])
+
+    def _run(self, block: Block, later: list[Block]) -> None:
+        kind, _, argument = block.comment.partition(": ")
+        if kind == "excerpt":
+            assert block.text in (ROOT / argument).read_text(encoding="utf-8"), f"{argument} lacks:\n{block.text}"
+        elif kind == "diagram":
+            assert block.language == "text"
+        elif kind == "not run":
+            assert argument, "give the reason"
+        elif block.title and block.language == "diff":
+            assert later, f"nothing tests the change of {block.title}"
+            self._patch(block)
+        elif block.title:
+            used = any(Path(block.title).stem in each.text for each in later)
+            assert used, f"no later block uses {block.title}"
+            self._write(block)
+        elif block.language == "python":
+            exec(compile(self._with_free_ports(block.text), str(self.page), "exec"), self.names)
+        elif block.language in ("sh", "console"):
+            for line, expected in block.commands():
+                self._run_command(line, expected)
+        elif block.language == "ini":
+            unit = configparser.ConfigParser()
+            unit.read_string(block.text)
+            _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
+            load_command(command).parser.parse(arguments)
+        else:
+            raise AssertionError(f"this block is not tested; see docs/contributing/manual.md:\n{block.text}")
+
+    def _run_command(self, line: str, expected: str | None) -> None:
+        code, output = self.shell.run(self._with_free_ports(line))
+        stated = re.search(r"#.*exit code (\d)", line)
+        assert code == (int(stated[1]) if stated else 0), f"{line!r} exits with {code}:\n{output}{self.shell.errors()}"
+        if expected is not None:
+            assert matches(self._with_free_ports(expected), output), f"{line!r} prints:\n{output}"
+
+    def _write(self, block: Block) -> None:
+        Path(block.title).parent.mkdir(parents=True, exist_ok=True)
+        Path(block.title).write_text(self._with_free_ports(block.text), encoding="utf-8")
+
+    def _patch(self, block: Block) -> None:
+        path, lines = Path(block.title), block.text.splitlines()
+        old, new = ("".join(f"{line[1:]}\n" for line in lines if line[:1] != sign) for sign in "+-")
+        text = path.read_text(encoding="utf-8")
+        assert text.count(old) == 1, f"{path} does not have exactly one:\n{old}"
+        path.write_text(text.replace(old, new), encoding="utf-8")
+
+    def _with_free_ports(self, text: str) -> str:
+        return re.sub(r"(?<=127\.0\.0\.1:)700([1-9])", lambda port: str(self._ports[int(port[1]) - 1]), text)
+
+
+def matches(expected: str, output: str) -> bool:
+    """Return whether a command's output is as a page shows it. `...` stands for any text, and spacing is ignored."""
+    pattern = ".*".join(re.escape(" ".join(part.split())) for part in expected.split("..."))
+    return bool(re.fullmatch(pattern, " ".join(output.split())))

@@ -1,0 +1,84 @@
+"""Reads the pages of the manual: their code blocks, links and commands."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from support.paths import ROOT
+
+DOCS = ROOT / "docs"
+FENCE = re.compile(r'^(?:<!-- ([^\n]*) -->\n)?```(\w*)(?: title="([^"]+)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
+GENERATED = re.compile(r"<!-- generated: .*?<!-- end -->", re.DOTALL)
+
+
+@dataclass(frozen=True)
+class Block:
+    """A fenced code block. `comment` is the HTML comment on the line before it, and `title` the name of its file."""
+
+    comment: str
+    language: str
+    title: str
+    text: str
+
+    def commands(self) -> Iterator[tuple[str, str | None]]:
+        """Yield the command lines of a shell block; those of a `console` block come with their output."""
+        text = self.text.replace("\\\n", " ")
+        if self.language == "sh":
+            yield from ((line, None) for line in text.splitlines() if line.strip())
+        elif self.language == "console":
+            assert text.startswith("$ "), "a console block begins with a command"
+            yield from re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", text, re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class Page:
+    """A Markdown file."""
+
+    path: Path
+
+    def __str__(self) -> str:
+        return Path(os.path.relpath(self.path, ROOT)).as_posix()
+
+    @cached_property
+    def text(self) -> str:
+        return self.path.read_text(encoding="utf-8")
+
+    @cached_property
+    def prose(self) -> str:
+        """The text without its code blocks."""
+        return FENCE.sub("", self.text)
+
+    @cached_property
+    def blocks(self) -> list[Block]:
+        """The code blocks that are not generated."""
+        return [Block(*found) for found in FENCE.findall(GENERATED.sub("", self.text))]
+
+    @cached_property
+    def anchors(self) -> set[str]:
+        """The headings, as GitHub and the site name them in links."""
+        headings = re.findall(r"^#+ (.*)$", self.prose, re.MULTILINE)
+        return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+    def vsync_commands(self) -> Iterator[list[str]]:
+        """Yield the arguments of each `vsync` command in a code block, generated or not."""
+        for block in (Block(*found) for found in FENCE.findall(self.text)):
+            for line, _ in block.commands():
+                for part in re.split(r"&&|[|;&]|\d?> ", line.partition(" #")[0]):
+                    if (command := part.strip().removeprefix("until ")).startswith("vsync "):
+                        yield shlex.split(command)[1:]
+
+
+def page(name: str) -> Page:
+    """Return a page of the manual, by its path in `docs`."""
+    return Page(DOCS / name)
+
+
+def manual() -> list[Page]:
+    """Return the README and all pages in `docs`."""
+    return [Page(ROOT / "README.md"), *map(Page, sorted(DOCS.rglob("*.md")))]
