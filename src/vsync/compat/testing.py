@@ -6,6 +6,7 @@ _CALLBACK_MODULES = ("application", "cars", "faults", "fixtures", "group", "mach
 _CALLBACK_NAMES = ("Address", "Application", "Call", "SimulatedGroup", "SymbolTable", "View")
 
 MODULES: dict[str, str] = {f"testing.{name}": f"testing.callbacks.{name}" for name in _CALLBACK_MODULES}
+MODULES |= {"learn.group": "learn.world", "learn.runs": "learn.schedules", "learn.stage": "learn.run"}
 
 NAMES: dict[str, dict[str, object]] = {
     "testing.callbacks.faults": {"stories": "scenarios"},

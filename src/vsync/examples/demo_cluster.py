@@ -13,7 +13,7 @@ from vsync.node.local import LocalCluster
 from vsync.node.running import Main
 from vsync.node.settings import Settings
 from vsync.testing import Cluster, simulate
-from vsync.tools.beside import beside
+from vsync.tools.background import in_background
 
 EXAMPLE: Final = ("-m", "vsync.examples.nodes")
 """The arguments of Python that start one node of the larger examples."""
@@ -59,6 +59,6 @@ async def real_cluster(servers: int, *arguments: str) -> AsyncIterator[tuple[Nod
             await cluster.start(*range(1, servers + 1))
             nodes = tuple(cluster.addresses.values())
             async with Node(Settings(address=nodes[-1], cluster=nodes, directory=scratch)) as node:
-                async with asyncio.timeout(TIMEOUT_SECONDS), beside(cluster.line):
+                async with asyncio.timeout(TIMEOUT_SECONDS), in_background(cluster.line):
                     await node.ready()
                 yield node, cluster

@@ -1,1 +1,4 @@
-"""Lessons in which a student drives the real protocols, and the judges grade the runs. `README.md` is the manual."""
+"""Lessons in which a student drives the real protocols, and the checker grades the runs.
+
+`docs/start/teaching.md` is the manual, and `docs/reference/lesson-format.md` describes the files.
+"""

@@ -1,13 +1,13 @@
 """The one interface between the page and the protocols: a request as JSON, and its answer.
 
-Two carriers call ``answer``: the server of `vsync learn`, and Pyodide in a worker of the page. No request depends on an
+Two backends call ``answer``: the server of `vsync learn`, and Pyodide in a worker of the page. No request depends on an
 earlier one.
 
     {"do": "play", "setting": {...}, "protocol": "right", "moves": [...]}  ->  a frame
     {"do": "shorten", ...the same}                                         ->  the frame of fewer moves that fail
     {"do": "grade", "exercise": "causal", "code": "..."}                   ->  as ``graded``
 
-What cannot be answered gives {"error": "..."}. Moves that cannot be made are passed over.
+What cannot be answered gives {"error": "..."}. Moves that cannot be made are skipped.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.learn.frames import frame_of
 from vsync.learn.mistakes import planted, protocol
-from vsync.learn.runs import broken_in, play, played, shortest
-from vsync.learn.stage import Setting, Stage
+from vsync.learn.run import LessonRun, Setting
+from vsync.learn.schedules import play, played, shrunk, violated_in
 
 MOVES_MAX: Final = 300
 
@@ -28,23 +28,23 @@ MOVES_MAX: Final = 300
 def answer(request: str) -> str:
     """The answer to a request."""
     try:
-        return json.dumps(_answered(json.loads(request)))
+        return json.dumps(_respond(json.loads(request)))
     except InputError as error:
         return json.dumps({"error": str(error)})
-    except Exception as error:  # a broken protocol may trip over itself
+    except Exception as error:  # a broken protocol may raise anything
         return json.dumps(
-            {"error": f"The run cannot go on with this move ({type(error).__name__}: {error}). Try another."}
+            {"error": f"The run cannot continue with this move ({type(error).__name__}: {error}). Try another."}
         )
 
 
 def frame_after(setting: Setting, name: str, moves: list[str]) -> dict[str, Any]:
     """The frame after these moves with the protocol of this name."""
-    stage = Stage(setting, recording=True)
+    run = LessonRun(setting, recording=True)
     with planted(protocol(name)):
-        return frame_of(play(stage, moves))
+        return frame_of(play(run, moves))
 
 
-def _answered(request: object) -> dict[str, Any]:
+def _respond(request: object) -> dict[str, Any]:
     match request:
         case {"do": "grade", "exercise": str(name), "code": str(code)}:
             from vsync.learn.grading import graded  # a page starts sooner without it
@@ -52,12 +52,12 @@ def _answered(request: object) -> dict[str, Any]:
             return graded(name, code)
         case {"do": "play" | "shorten" as do, "setting": dict(given), "protocol": str(name), "moves": list(moves)}:
             if len(moves) > MOVES_MAX:
-                raise InputError(f"expected at most {MOVES_MAX} moves; {len(moves)} came: go back, or reset")
+                raise InputError(f"a run may have at most {MOVES_MAX} moves: go back, or reset")
             setting, patch = Setting(**given), protocol(name)
-            if do == "shorten" and (broken := {*broken_in(played(setting, patch, moves))}):
-                moves = shortest(moves, lambda some: broken <= {*broken_in(played(setting, patch, some))})
+            if do == "shorten" and (broken := {*violated_in(played(setting, patch, moves))}):
+                moves = shrunk(moves, lambda some: broken <= {*violated_in(played(setting, patch, some))})
             return frame_after(setting, name, moves)
-    raise InputError("expected a request to play, to shorten or to grade; something else came")
+    raise InputError("unknown request: it must be to play, to shorten or to grade")
 
 
 if __name__ == "__main__":

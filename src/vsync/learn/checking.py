@@ -8,40 +8,32 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from vsync.learn.lesson import Lab, Lesson, sections_of
-from vsync.learn.mistakes import protocol, right
-from vsync.learn.pages import staged, steps_of
-from vsync.learn.runs import broken_in, drawn, played
+from vsync.learn.grading import SEEDS_MAX, winning_run
+from vsync.learn.lesson import Lesson, sections_of
+from vsync.learn.mistakes import right
+from vsync.learn.pages import steps_of, written_run
+from vsync.learn.schedules import played, random_run, violated_in
 
-SEEDS_MAX: Final = 20_000
 RIGHT_RUNS: Final = 200
 
 
 def faults_of(lesson: Lesson, runs: int = RIGHT_RUNS) -> Iterator[str]:
-    """What is wrong with the lab of a lesson.  Errors: ``InputError`` for a step that cannot be played."""
+    """Yield what is wrong with the lab of a lesson. Raises ``InputError`` for a step that cannot be played."""
     steps_of(lesson)
     lab, teacher = lesson.lab, lesson.folder / "teacher.md"
-    if (seed := winning_seed(lab)) is None:
+    if (won := winning_run(lab)) is None:
         yield f"no search of {SEEDS_MAX:,} runs lets {lab.mutant} violate just {lab.guarantee}"
         return
-    schedules = [drawn(lab.setting, protocol(lab.mutant), seed, lab.start).made]
+    schedules = [won.made]
     for section in sections_of(teacher) if teacher.exists() else ():
         for key, expected in (("win", [lab.guarantee]), ("lose", [])):
-            if moves := section.placed(key):
-                stage, _ = staged(lab.setting, lab.mutant, [*((section.place, move) for move in lab.start), *moves])
-                schedules.append(stage.made)
-                if broken_in(stage) != expected:
-                    yield f"{moves[0][0]}: expected these moves to {key}; they violate {broken_in(stage) or 'nothing'}"
-    stages = (played(lab.setting, right, schedule) for schedule in schedules)
-    for stage in (*stages, *(drawn(lab.setting, right, each, lab.start) for each in range(runs))):
-        if stage.violations:
-            yield f"the right protocol violates {broken_in(stage)[0]} after: {', '.join(stage.made)}"
+            if moves := section.located(key):
+                run, _ = written_run(lab.setting, lab.mutant, [*((section.place, move) for move in lab.start), *moves])
+                schedules.append(run.made)
+                if violated_in(run) != expected:
+                    yield f"{moves[0][0]}: these moves should {key}, but they violate {violated_in(run) or 'nothing'}"
+    runs_to_check = (played(lab.setting, right, schedule) for schedule in schedules)
+    for run in (*runs_to_check, *(random_run(lab.setting, right, each, lab.start) for each in range(runs))):
+        if run.violations:
+            yield f"the right protocol violates {violated_in(run)[0]} after: {', '.join(run.made)}"
             return
-
-
-def winning_seed(lab: Lab) -> int | None:
-    """The first seed, from that of the lab on, with which a search breaks its guarantee and no other."""
-    for seed in range(lab.seed, lab.seed + SEEDS_MAX):
-        if broken_in(drawn(lab.setting, protocol(lab.mutant), seed, lab.start)) == [lab.guarantee]:
-            return seed
-    return None

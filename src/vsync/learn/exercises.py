@@ -1,4 +1,4 @@
-"""Exercises in code: a student's function takes the place of a decision of the real machines, or that of a judge.
+"""Exercises in code: a student's function takes the place of a decision of the real machines, or that of a checker.
 
 Each has a file in `tasks/` to fill in. `grading` runs them.
 
@@ -16,13 +16,13 @@ from typing import Any, Final
 import attrs
 from msgspec.structs import replace
 
-from vsync.dev.mutants.planting import Planting
 from vsync.effects import Send
 from vsync.learn.facts import causes_in, views_of
-from vsync.learn.group import name_of
 from vsync.learn.mistakes import remember_each_delivery
-from vsync.learn.runs import broken_in
-from vsync.learn.stage import Setting, Stage
+from vsync.learn.mutants.planting import Planting
+from vsync.learn.run import LessonRun, Setting
+from vsync.learn.schedules import violated_in
+from vsync.learn.world import name_of
 from vsync.messages import Flush, Message
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -36,10 +36,10 @@ Function = Callable[..., Any]
 
 @attrs.frozen(kw_only=True)
 class Exercise:
-    """A function to write. It is tried on the schedules that win the ``labs``, and on so many ``runs`` of a setting.
+    """A function to write. It is tried on the schedules that win the ``labs``, and on random ``runs`` of a setting.
 
-    Either it is planted in the protocols, and must keep the guarantees but those ``spared``. Or it judges runs, and
-    ``errs`` says how it is wrong about one; then it may miss so many mutants.
+    Either it is planted in the protocols, and must keep all guarantees but those that are ``exempt``. Or it checks
+    runs, and ``find_error`` says how it is wrong about one; then it ``may_miss`` some mutants.
     """
 
     name: str
@@ -49,8 +49,8 @@ class Exercise:
     schedules: tuple[str, ...] = ()
     runs: int = 200
     plant: Callable[[Function, Planting], None] | None = None
-    spared: tuple[str, ...] = ()
-    errs: Callable[[Function, Stage], str] | None = None
+    exempt: tuple[str, ...] = ()
+    find_error: Callable[[Function, LessonRun], str] | None = None
     may_miss: int = 0
 
     @property
@@ -95,7 +95,7 @@ def _total(next_to_deliver: Function, plant: Planting) -> None:
         waiting = [each for each in waiting if each[0]]
         name = next_to_deliver(waiting) if waiting else None
         if name is not None and name not in [*held]:
-            raise ValueError(f"expected the name of a waiting message, or None; {name!r} came")
+            raise ValueError(f"{name!r} is not a waiting message: return the name of one, or None")
         return held[name] if name and self.deliverable(held[name]) else None
 
     plant.setattr(AbcastMachine, "next_by_number", chosen)
@@ -133,8 +133,8 @@ def _install(may_install: Function, plant: Planting) -> None:
     plant.setattr(FlushMachine, "has_readies", decides)
 
 
-def _clocks(happened_before: Function, stage: Stage) -> str:
-    causes, senders = causes_in(stage), {e["message"]: e["process"] for e in stage.events if e["event"] == "multicast"}
+def _clocks(happened_before: Function, run: LessonRun) -> str:
+    causes, senders = causes_in(run), {e["message"]: e["process"] for e in run.events if e["event"] == "multicast"}
     stamps = {m: dict.fromkeys("ABC", 0) | Counter(senders[each] for each in {m, *causes[m]}) for m in causes}
     for one, other in product(causes, causes):
         if (said := bool(happened_before(dict(stamps[one]), dict(stamps[other])))) != (one in causes[other]):
@@ -144,41 +144,41 @@ def _clocks(happened_before: Function, stage: Stage) -> str:
     return ""
 
 
-def _views(agree: Function, stage: Stage) -> str:
-    pairs = combinations(views_of(stage).values(), 2)
-    return _unlike_the_judge(all(agree(a, b) and agree(b, a) for a, b in pairs), stage)
+def _views(agree: Function, run: LessonRun) -> str:
+    pairs = combinations(views_of(run).values(), 2)
+    return _disagreement(all(agree(a, b) and agree(b, a) for a, b in pairs), run)
 
 
-def _guarantees(holds: Function, stage: Stage) -> str:
-    return _unlike_the_judge(bool(holds([*map(dict, stage.events)])), stage)
+def _guarantees(holds: Function, run: LessonRun) -> str:
+    return _disagreement(bool(holds([*map(dict, run.events)])), run)
 
 
-def _unlike_the_judge(accepts: bool, stage: Stage) -> str:
-    if accepts and stage.violations:
-        return f"It accepts a run that violates {broken_in(stage)[0]}."
-    return "" if accepts or stage.violations else "It rejects a run in which all guarantees hold."
+def _disagreement(accepts: bool, run: LessonRun) -> str:
+    if accepts and run.violations:
+        return f"It accepts a run that violates {violated_in(run)[0]}."
+    return "" if accepts or run.violations else "It rejects a run in which all guarantees hold."
 
 
 _TALK: Final = Setting(allows=("overtake",), sends=("* multicasts *",))
 _ORDER: Final = Setting(allows=(), sends=("* abcasts *",), one_order=True)
 _CRASHES: Final = Setting(sites=4, allows=("crash",), sends=("* multicasts *",))
-_DOUBTS: Final = Setting(sites=4, allows=("suspect", "crash"), sends=())
+_SUSPICIONS: Final = Setting(sites=4, allows=("suspect", "crash"), sends=())
 _CHANGES: Final = Setting(allows=("crash", "join", "leave"), sends=("* multicasts *",))
 _HALVES: Final = ", ".join(
     [f"hold {p}>{q}" for pair in product("AB", "CD") for p, q in (pair, pair[::-1])]
     + ["A suspects C", "A suspects D", "C suspects A", "C suspects B", "settle"]
 )
-"""Two halves, which chance seldom makes."""
+"""An even split, which random runs seldom produce."""
 EXERCISES: Final = {each.name: each for each in (
-    Exercise(name="clocks", function="happened_before", setting=_TALK, labs=(), errs=_clocks),
-    Exercise(name="fifo", function="deliverable", setting=_TALK, labs=(3,), plant=_fifo, spared=("Causal",)),
+    Exercise(name="clocks", function="happened_before", setting=_TALK, labs=(), find_error=_clocks),
+    Exercise(name="fifo", function="deliverable", setting=_TALK, labs=(3,), plant=_fifo, exempt=("Causal",)),
     Exercise(name="causal", function="deliverable", setting=_TALK, labs=(2, 3, 4), plant=_causal, runs=1000),
     Exercise(name="total", function="next_to_deliver", setting=_ORDER, labs=(5,), plant=_total),
-    Exercise(name="majority", function="enough", setting=_DOUBTS,
+    Exercise(name="majority", function="enough", setting=_SUSPICIONS,
              labs=(6,), plant=_majority, schedules=(_HALVES,)),
-    Exercise(name="views", function="agree", setting=_CHANGES, labs=(6, 7), errs=_views),
+    Exercise(name="views", function="agree", setting=_CHANGES, labs=(6, 7), find_error=_views),
     Exercise(name="forward", function="passes_on", setting=_CRASHES, labs=(1, 9, 11), plant=_forward),
     Exercise(name="install", function="may_install", setting=_CRASHES, labs=(8, 9), plant=_install),
-    Exercise(name="guarantees", function="holds", setting=_CHANGES, labs=(*range(1, 11),), errs=_guarantees,
+    Exercise(name="guarantees", function="holds", setting=_CHANGES, labs=(*range(1, 11),), find_error=_guarantees,
              may_miss=1),
 )}  # fmt: skip

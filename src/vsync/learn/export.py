@@ -14,6 +14,7 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any, Final
 
+from vsync import __version__
 from vsync.errors import InputError
 from vsync.learn.lesson import Lesson
 from vsync.learn.pages import files_of
@@ -38,7 +39,7 @@ MSGSPEC: Final = {
 
 
 def exported(lessons: Sequence[Lesson], pyodide: Path | None) -> dict[str, bytes]:
-    """All files by their names. With a copy of Pyodide, they need no other server.  Errors: ``InputError``."""
+    """Return all files by name. With a copy of Pyodide, they need no other server; a bad copy raises ``InputError``."""
     files = _wheels() | (_copied(pyodide) if pyodide else {})
     hashes = {name: hashlib.sha256(data).hexdigest() for name, data in files.items()}
     core = "pyodide/" if pyodide else f"{PUBLIC}npm/pyodide@{PYODIDE}/"
@@ -46,8 +47,8 @@ def exported(lessons: Sequence[Lesson], pyodide: Path | None) -> dict[str, bytes
         hashes |= {core + name: digest for name, digest in CORE.items()}
         hashes[f"{PUBLIC}pyodide/v{PYODIDE}/full/{_msgspec(min(MSGSPEC))}"] = MSGSPEC[min(MSGSPEC)]
     pins = {name: f"sha256-{base64.b64encode(bytes.fromhex(digest)).decode()}" for name, digest in hashes.items()}
-    carrier: dict[str, Any] = {"pyodide": core, "pins": pins}
-    return files | {name: make() for name, make in files_of(lessons, carrier).items()}
+    backend: dict[str, Any] = {"pyodide": core, "pins": pins}
+    return files | {name: make() for name, make in files_of(lessons, backend).items()}
 
 
 def _msgspec(version: str) -> str:
@@ -58,7 +59,7 @@ def _copied(folder: Path) -> dict[str, bytes]:
     folder = next(folder.glob("node_modules/pyodide"), folder)
     files = {name: (folder / name).read_bytes() for name in CORE if (folder / name).is_file()}
     if files.keys() != CORE.keys() or b'"abi_version":"2026_0"' not in files["pyodide-lock.json"].replace(b" ", b""):
-        raise InputError(f"{folder}: expected Pyodide 314, but it is not there: npm install pyodide@{PYODIDE}")
+        raise InputError(f"{folder}: Pyodide 314 is not in this folder: run npm install pyodide@{PYODIDE}")
     if wheel := max(folder.glob(_msgspec("*")), default=None):
         files[wheel.name] = wheel.read_bytes()
     else:
@@ -73,13 +74,13 @@ def _downloaded(version: str, folder: Path) -> bytes:
         subprocess.run([sys.executable, "-P", "-m", *words.split(), scratch], capture_output=True, check=False)
         data = b"".join(path.read_bytes() for path in Path(scratch).glob(_msgspec(version)))
     if hashlib.sha256(data).hexdigest() != MSGSPEC[version]:
-        raise InputError(f"expected {_msgspec(version)}, but pip does not get it: with a network, run {words} {folder}")
+        raise InputError(f"pip cannot download {_msgspec(version)}: with a network, run {words} {folder}")
     return data
 
 
 def _wheels() -> dict[str, bytes]:
     """This package without its data and without solutions; and attrs as it is installed, with its licence."""
-    package, version = Path(__file__).parents[1], metadata.version(DISTRIBUTION)
+    package, version = Path(__file__).parents[1], __version__
     paths = [*package.rglob("*.py"), *package.glob("learn/lessons/*/lesson.md"), *package.glob("learn/tasks/*")]
     own = {path.relative_to(package.parent).as_posix(): path.read_bytes() for path in paths}
     own = {name: data for name, data in own.items() if not name.startswith("vsync/_data/")}
@@ -89,7 +90,7 @@ def _wheels() -> dict[str, bytes]:
     own[f"{name}.dist-info/RECORD"] = "".join(f"{each},,\n" for each in sorted(own)).encode()
     attrs = {path.as_posix(): path.read_binary() for path in metadata.files("attrs") or () if path.suffix != ".pyc"}
     if "attr/__init__.py" not in attrs:
-        raise InputError("expected a list of the files of attrs, but it is installed without one: install it with pip")
+        raise InputError("attrs is installed without a list of its files: reinstall it with pip")
     wheels = {name: own, f"attrs-{metadata.version('attrs')}": attrs}
     return {f"{name}-py3-none-any.whl": _zipped(files) for name, files in wheels.items()}
 

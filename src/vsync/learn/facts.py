@@ -9,8 +9,8 @@ import io
 from typing import Final
 
 from vsync.errors import InputError
-from vsync.learn.runs import broken_in
-from vsync.learn.stage import Stage
+from vsync.learn.run import LessonRun
+from vsync.learn.schedules import violated_in
 from vsync.traces.format import Header, Multicasted, ServiceEvent, TraceReader
 from vsync.traces.record import Record
 from vsync.traces.writer import encoded, header_fields
@@ -21,59 +21,59 @@ FACTS: Final = (
 )  # fmt: skip
 
 
-def trace_of(stage: Stage) -> bytes:
+def trace_of(run: LessonRun) -> bytes:
     """The run as a file for `vsync check`."""
-    header = Header(source="vsync learn", configuration={"moves": stage.made})
-    return b"".join(map(encoded, [header_fields(header), *stage.events]))
+    header = Header(source="vsync learn", configuration={"moves": run.made})
+    return b"".join(map(encoded, [header_fields(header), *run.events]))
 
 
-def record_of(stage: Stage) -> Record:
+def record_of(run: LessonRun) -> Record:
     """The run, to be explained and drawn."""
-    return Record(e for e in TraceReader(io.BytesIO(trace_of(stage)), "the run") if isinstance(e, ServiceEvent))
+    return Record(e for e in TraceReader(io.BytesIO(trace_of(run)), "the run") if isinstance(e, ServiceEvent))
 
 
-def delivered_by(stage: Stage, process: str) -> list[str]:
+def delivered_by(run: LessonRun, process: str) -> list[str]:
     """The messages that a process has delivered, in order."""
-    return [e["message"] for e in stage.events if e["event"] == "deliver" and e["process"] == process]
+    return [e["message"] for e in run.events if e["event"] == "deliver" and e["process"] == process]
 
 
-def views_of(stage: Stage) -> dict[str, list[tuple[int, list[str]]]]:
+def views_of(run: LessonRun) -> dict[str, list[tuple[int, list[str]]]]:
     """The views that each process has installed: their numbers and members."""
     views: dict[str, list[tuple[int, list[str]]]] = {}
-    for event in stage.events:
+    for event in run.events:
         if event["event"] == "install":
             views.setdefault(event["process"], []).append((event["view"]["id"], [*event["view"]["members"]]))
     return views
 
 
-def causes_in(stage: Stage) -> dict[str, set[str]]:
+def causes_in(run: LessonRun) -> dict[str, set[str]]:
     """For each message, those whose multicasts have happened before its own."""
-    record = record_of(stage)
+    record = record_of(run)
     sent = {event.line: event.message for event in record.events if isinstance(event, Multicasted)}
     return {name: {sent[k] for k in record.cone([line]) if k in sent} - {name} for line, name in sent.items()}
 
 
-def answer_to(fact: str, stage: Stage) -> set[str]:
-    """The processes, messages or guarantees that a fact names.  Errors: ``InputError``."""
-    views, causes = views_of(stage), causes_in(stage)
+def answer_to(fact: str, run: LessonRun) -> set[str]:
+    """Return the processes, messages or guarantees that a fact names. Raises ``InputError`` if it is unknown."""
+    views, causes = views_of(run), causes_in(run)
     match fact.split():
         case ["who", "delivers", message] if message in causes:
-            return {name for name in views if message in delivered_by(stage, name)}
+            return {name for name in views if message in delivered_by(run, name)}
         case ["who", "lacks", message] if message in causes:
-            return {name for name in stage.members() if message not in delivered_by(stage, name)}
+            return {name for name in run.members() if message not in delivered_by(run, name)}
         case ["who", "runs"]:
-            return {*stage.members()}
+            return {*run.members()}
         case ["who", "is", "in", "view", number] if number.isdecimal():
-            return {name for name in stage.members() if views[name][-1][0] == int(number)}
+            return {name for name in run.members() if views[name][-1][0] == int(number)}
         case ["delivered" | "first" as which, "by" | "at", process] if process in views:
-            return {*delivered_by(stage, process)[: 1 if which == "first" else None]}
+            return {*delivered_by(run, process)[: 1 if which == "first" else None]}
         case ["given", "to", process] if process in views:
-            state = next((e["state"] for e in stage.events if e["event"] == "state" and e["process"] == process), "")
+            state = next((e["state"] for e in run.events if e["event"] == "state" and e["process"] == process), "")
             return {*state.strip("{}").replace(",", "").split()}
         case ["causes", "of", message] if message in causes:
             return causes[message]
         case ["concurrent", "with", message] if message in causes:
             return {other for other in causes if message not in causes[other]} - causes[message] - {message}
         case ["violated"]:
-            return {*broken_in(stage)}
-    raise InputError(f"expected a fact about this run; {fact!r} came: choose from {'; '.join(FACTS)}")
+            return {*violated_in(run)}
+    raise InputError(f"{fact!r} is not a fact about this run: choose from {'; '.join(FACTS)}")

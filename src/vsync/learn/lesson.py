@@ -1,4 +1,7 @@
-"""Lessons as teachers write them: prose under headings, with lines like `> do: crash A`. `README.md` has the format."""
+"""Lessons as teachers write them: prose under headings, with lines like `> do: crash A`.
+
+`docs/reference/lesson-format.md` describes the format.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ import attrs
 from vsync.check.guarantees import GUARANTEES
 from vsync.errors import InputError
 from vsync.learn.mistakes import protocol
-from vsync.learn.stage import KINDS, SENDS, Setting
+from vsync.learn.run import KINDS, SENDS, Setting
 from vsync.traces.adapters.lines import lines_of
 
 LESSONS: Final = Path(__file__).parent / "lessons"
@@ -29,7 +32,7 @@ NEEDS: Final = {
 
 @attrs.define
 class Section:
-    """A heading, its prose, and the values of its keys, each with its place."""
+    """A heading, its prose, and the values of its keys, each with its file and line."""
 
     title: str
     place: str
@@ -42,10 +45,10 @@ class Section:
 
     def items(self, key: str) -> list[str]:
         """The parts of it between commas."""
-        return [item for _, item in self.placed(key)]
+        return [item for _, item in self.located(key)]
 
-    def placed(self, key: str) -> list[tuple[str, str]]:
-        """The same, each with its place."""
+    def located(self, key: str) -> list[tuple[str, str]]:
+        """The items of a key, each with its file and line."""
         return [
             (at, " ".join(item.split()))
             for at, value in self.keys.get(key, ())
@@ -55,19 +58,19 @@ class Section:
 
     def at(self, key: str) -> contextlib.AbstractContextManager[None]:
         """Lets an error name the line of this key."""
-        return refused_at(self.keys[key][0][0] if key in self.keys else self.place)
+        return errors_at(self.keys[key][0][0] if key in self.keys else self.place)
 
-    def number(self, key: str, usual: int, among: range) -> int:
+    def number(self, key: str, default: int, among: range) -> int:
         """The value as a number."""
         with self.at(key):
-            if not (text := self.text(key) or str(usual)).isdecimal() or int(text) not in among:
-                raise InputError(f"expected a number from {among[0]} to {among[-1]}; {text!r} came")
+            if not (text := self.text(key) or str(default)).isdecimal() or int(text) not in among:
+                raise InputError(f"{text!r} is not a number from {among[0]} to {among[-1]}")
         return int(text)
 
 
 @attrs.frozen
 class Lab:
-    """A contest: break this guarantee with this mutant. A search does so from the ``seed``."""
+    """A task: violate this guarantee with this mutant. The search for a winning run starts at ``seed``."""
 
     setting: Setting
     mutant: str
@@ -86,12 +89,12 @@ class Lesson:
 
     @classmethod
     def of(cls, folder: Path) -> Lesson:
-        """Read a lesson.  Errors: ``InputError``, with the line that is wrong."""
+        """Read a lesson. Raises ``InputError`` with the line that is wrong."""
         head, *steps = sections_of(folder / "lesson.md")
         labs = [step for step in steps if "lab" in step.keys]
-        with refused_at(labs[-1].place if labs else head.place):
+        with errors_at(labs[-1].place if labs else head.place):
             if len(labs) != 1:
-                raise InputError(f"expected one step with `> lab:`; {len(labs)} came")
+                raise InputError(f"{len(labs)} steps have `> lab:`, but a lesson needs exactly one")
         return cls(folder, head, steps)
 
     @property
@@ -105,14 +108,14 @@ class Lesson:
         """Its lab."""
         step = next(step for step in self.steps if "lab" in step.keys)
         for key, known in (("lab", GUARANTEES), ("allow", KINDS)):
-            for place, word in step.placed(key):
-                with refused_at(place):
+            for place, word in step.located(key):
+                with errors_at(place):
                     if word not in known:
-                        raise InputError(f"expected one of {', '.join(known)}; {word!r} came")
-        for place, send in step.placed("send"):
-            with refused_at(place):
+                        raise InputError(f"unknown value {word!r} of `{key}`: choose from {', '.join(known)}")
+        for place, send in step.located("send"):
+            with errors_at(place):
                 if not re.fullmatch(rf"([A-E]'*\d?|\*) ({'|'.join(SENDS)}) (\w+|\*)", send):
-                    raise InputError(f"expected something like 'A multicasts hello'; {send!r} came")
+                    raise InputError(f"{send!r} is not a multicast: write something like 'A multicasts hello'")
         with step.at("protocol"):
             protocol(step.text("protocol"))
         one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
@@ -127,7 +130,7 @@ def lessons_in(folder: Path = LESSONS) -> list[Lesson]:
     found = sorted([*folder.glob("lesson.md"), *folder.glob("*/lesson.md")])
     if not found:
         raise InputError(
-            f"{folder}: expected folders with a lesson.md, but there are none: vsync learn --copy DIR writes some"
+            f"{folder}: no lesson.md is in this folder or its subfolders: vsync learn --copy DIR writes some"
         )
     return [Lesson.of(path.parent.absolute()) for path in found]
 
@@ -136,33 +139,33 @@ def sections_of(path: Path) -> list[Section]:
     """The sections of a file; the first is that of its title."""
     sections: list[Section] = []
     for place, line in lines_of(str(path)):
-        with refused_at(place):
+        with errors_at(place):
             if re.match(r"##\s" if sections else r"#\s", line):
                 sections.append(Section(line.lstrip("#").strip(), place))
             elif not sections:
                 if line.strip():
-                    raise InputError("expected a title first: begin with `# `")
+                    raise InputError("the title is missing: begin with `# `")
             elif line.startswith(">"):
                 key, _, value = (part.strip() for part in line[1:].partition(":"))
                 if key.lower() not in KEYS or not value:
                     raise InputError(
-                        f"expected `> key: value`, with one of {', '.join(KEYS)}; {line.strip()[:40]!r} came"
+                        f"cannot read {line.strip()[:40]!r}: write `> key: value`, with one of {', '.join(KEYS)}"
                     )
                 sections[-1].keys.setdefault(key.lower(), []).append((place, value))
             else:
                 sections[-1].prose += line.rstrip() + "\n"
     if not sections:
-        raise InputError(f"{path}: expected a title and steps, but the file is empty")
+        raise InputError(f"{path}: the file is empty: give it a title and steps")
     for section in sections:
         for key in section.keys:
             with section.at(key):
                 if missing := [other for other in NEEDS.get(key, ()) if other not in section.keys]:
-                    raise InputError(f"expected `> {missing[0]}:` in the same step as `> {key}:`: add it")
+                    raise InputError(f"`> {key}:` needs `> {missing[0]}:` in the same step")
     return sections
 
 
 @contextlib.contextmanager
-def refused_at(place: str) -> Iterator[None]:
+def errors_at(place: str) -> Iterator[None]:
     """Lets an error name a file and a line."""
     try:
         yield

@@ -1,4 +1,4 @@
-"""The broken protocols of the lessons: the mutants of `vsync dev mutants`, and some mistakes that beginners make."""
+"""The broken protocols of the lessons: those in `mutants`, and some mistakes that beginners make."""
 
 from __future__ import annotations
 
@@ -9,15 +9,19 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any, Final
 
-from vsync.dev.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
-from vsync.dev.mutants.planting import MUTANTS, Patch, Planting
+from vsync.dev.mutants import site_views, state_transfer  # noqa: F401
+from vsync.effects import TakeState
 from vsync.errors import InputError
-from vsync.learn.group import LessonWorld
+from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups  # noqa: F401
+from vsync.learn.mutants.planting import MUTANTS, Patch, Planting
+from vsync.learn.world import LessonWorld
 from vsync.messages import Message
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import agreement
 from vsync.sim import moves
+from vsync.sim.application import Blocks
+from vsync.sim.processes import Processes
 from vsync.types import Address, MessageId
 
 RIGHT: Final = "right"
@@ -82,20 +86,19 @@ def installs_at_once(plant: Planting) -> None:
 
 def takes_the_state_too_early(plant: Planting) -> None:
     """A joiner gets the state of the moment in which it asked, not that of its first view."""
-    asked, take, early = LessonWorld._asked, LessonWorld._take_state, {}
+    make, snapshot, early = LessonWorld.make, Processes.snapshot, {}
 
-    def asking(self: LessonWorld, site: Any, move: Any) -> Any:
+    def making(self: LessonWorld, move: moves.Move, **named: Any) -> Any:
         if isinstance(move, moves.JoinGroup):
             early.update(copy.deepcopy(self.states))
-        return asked(self, site, move)
+        return make(self, move, **named)
 
-    def taking(self: LessonWorld, effect: Any) -> None:
-        take(self, effect)
-        if state := early.get((effect.process, effect.group)):
-            self._cut[-1] = effect, state.blocks()
+    def stale(self: Processes, effect: TakeState) -> Blocks:
+        blocks, state = snapshot(self, effect), early.get((effect.process, effect.group))
+        return state.blocks() if state else blocks
 
-    plant.setattr(LessonWorld, "_asked", asking)
-    plant.setattr(LessonWorld, "_take_state", taking)
+    plant.setattr(LessonWorld, "make", making)
+    plant.setattr(Processes, "snapshot", stale)
 
 
 def right(plant: Planting) -> None:
@@ -113,17 +116,17 @@ _OWN = (
 
 
 def protocol(name: str) -> Patch:
-    """The patch for a protocol; its docstring says what is wrong with it.  Errors: ``InputError``."""
+    """Return the patch for a protocol, whose docstring says what is wrong. Raises ``InputError`` if it is unknown."""
     known = {name: mutant.patch for name, mutant in MUTANTS.items()} | {patch.__name__: patch for patch in _OWN}
     if name not in known:
         near = " or ".join(get_close_matches(name, known, 2, 0))
-        raise InputError(f"expected {RIGHT}, or the name of a mutant; {name!r} came: did you mean {near}?")
+        raise InputError(f"unknown protocol {name!r}: use {RIGHT}, or the name of a mutant. Did you mean {near}?")
     return known[name]
 
 
 @contextlib.contextmanager
 def planted(patch: Patch) -> Iterator[None]:
-    """Let the machines be changed while the block lasts, for one run."""
+    """Apply a patch to the state machines for the duration of the block, for one run."""
     planting = Planting()
     try:
         patch(planting)

@@ -23,24 +23,24 @@ from vsync.errors import InputError
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of, picture_of
-from vsync.learn.lesson import Lesson, Section, refused_at
+from vsync.learn.lesson import Lesson, Section, errors_at
 from vsync.learn.mistakes import IN_PLAIN_WORDS, RIGHT, planted, protocol
-from vsync.learn.stage import Setting, Stage
+from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_directory
 from vsync.show.markup import escape
 from vsync.show.svg import STYLE, as_file
 
 PAGE: Final = Path(__file__).parent / "page"
-Placed = list[tuple[str, str]]
+Located = list[tuple[str, str]]
 
 
-def files_of(lessons: Sequence[Lesson], carrier: dict[str, Any]) -> dict[str, Callable[[], bytes]]:
-    """The name of each file, and what makes it. Data comes as scripts, for a page on disk may fetch nothing."""
+def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Callable[[], bytes]]:
+    """The name of each file, and what makes it. Data comes as scripts, because a page on disk may fetch nothing."""
     course = {
         "lessons": [
             {"title": each.head.title, "minutes": each.head.number("minutes", 15, range(1, 600))} for each in lessons
         ],
-        "carrier": carrier,
+        "backend": backend,
     }
     data: dict[str, Callable[[], object]] = {"course": lambda: course, "actions": _actions, "free": _free_play}
     data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
@@ -51,19 +51,22 @@ def files_of(lessons: Sequence[Lesson], carrier: dict[str, Any]) -> dict[str, Ca
 
 
 def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
-    """The steps with their frames and answers.  Errors: ``InputError``, with the line that is wrong."""
+    """The steps with their frames and answers. Raises ``InputError`` with the line that is wrong."""
     steps = []
     for section, setting, name, before, after in _walk(lesson):
         step: dict[str, Any] = {"title": section.title, "prose": _html(section.prose), "protocol": name}
-        step |= {"mistake": IN_PLAIN_WORDS.get(name, protocol(name).__doc__), "frame": staged(setting, name, before)[1]}
+        step |= {
+            "mistake": IN_PLAIN_WORDS.get(name, protocol(name).__doc__),
+            "frame": written_run(setting, name, before)[1],
+        }
         step["setting"] = attrs.asdict(setting)
         if "ask" in section.keys:
-            stage, step["then"] = staged(setting, name, after)
+            run, step["then"] = written_run(setting, name, after)
             with section.at("fact"):
-                answer = answer_to(section.text("fact"), stage)
+                answer = answer_to(section.text("fact"), run)
             with section.at("choices"):
                 if missing := sorted(answer - {*section.items("choices")}):
-                    raise InputError(f"expected the right answer among the choices: add {missing[0]}")
+                    raise InputError(f"the right answer is not among the choices: add {missing[0]}")
             step |= {key: _html(section.text(key)) for key in ("ask", "why")}
             step |= {"choices": section.items("choices"), "answer": sorted(answer)}
             step["is_one"] = len(answer) == 1 and section.text("fact").startswith("first")
@@ -73,7 +76,7 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
         for key, known in (("action", ACTIONS), ("exercise", EXERCISES)):
             with section.at(key):
                 if (value := section.text(key)) and value not in known:
-                    raise InputError(f"expected one of {', '.join(known)}; {value!r} came")
+                    raise InputError(f"unknown {key} {value!r}: choose from {', '.join(known)}")
             step[key] = value
         steps.append(step | ({"task": EXERCISES[value].task} if value else {}))
     return steps
@@ -85,40 +88,40 @@ def slides_of(lesson: Lesson) -> Iterator[tuple[str, str]]:
     for number, (section, setting, name, before, after) in enumerate(_walk(lesson), start=1):
         for part, moves in (("", before), ("-answer", after)):
             if moves != shown:
-                record, diagram, found = picture_of(staged(setting, name, shown := moves)[0])
+                record, diagram, found = picture_of(written_run(setting, name, shown := moves)[0])
                 yield (
                     f"{lesson.folder.name}-{number:02}{part}.svg",
                     as_file(diagram, record, section.title, next(iter(found), None)),
                 )
 
 
-def staged(setting: Setting, name: str, moves: Placed) -> tuple[Stage, dict[str, Any]]:
+def written_run(setting: Setting, name: str, moves: Located) -> tuple[LessonRun, dict[str, Any]]:
     """The run of moves that a teacher has written, and its frame. One that cannot be made is refused with its line."""
-    stage = Stage(setting, recording=True)
+    run = LessonRun(setting, recording=True)
     with planted(protocol(name)):
         for place, move in moves:
-            with refused_at(place):
-                stage.make(move)
-        return stage, frame_of(stage)
+            with errors_at(place):
+                run.make(move)
+        return run, frame_of(run)
 
 
-def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Placed, Placed]]:
+def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Located]]:
     """Each step with its setting, its protocol, and the moves before and after its question."""
-    name, moves = RIGHT, Placed()
+    name, moves = RIGHT, Located()
     for section in lesson.steps:
         if "protocol" in section.keys:
             name, moves = section.text("protocol"), []
             with section.at("protocol"):
                 protocol(name)
-        before = moves + section.placed("do")
-        moves = before + section.placed("then")
+        before = moves + section.located("do")
+        moves = before + section.located("then")
         yield section, lesson.lab.setting if "lab" in section.keys else lesson.setting, name, before, moves
 
 
 def _free_play() -> dict[str, Any]:
     prose = "Here you have the right protocol, and all moves. Nothing happens by itself."
     step = {"title": "Free play", "prose": _html(prose), "protocol": RIGHT, "setting": attrs.asdict(Setting())}
-    return step | {"frame": staged(Setting(), RIGHT, [])[1]}
+    return step | {"frame": written_run(Setting(), RIGHT, [])[1]}
 
 
 def _actions() -> dict[str, tuple[str, str]]:

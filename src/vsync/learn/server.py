@@ -28,21 +28,24 @@ REQUEST_BYTES_MAX: Final = 1 << 18
 TYPES: Final = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
 
 
-def graded_apart(request: str) -> str:
-    """The answer of a process of its own, which is ended if the code does not end."""
+def grade_in_subprocess(request: str) -> str:
+    """Answer a grading request in a subprocess, which is killed if the code does not finish."""
     command = [sys.executable, "-P", "-m", "vsync.learn.answers"]
     try:
         done = subprocess.run(command, input=request.encode(), capture_output=True, timeout=GRADING_SECONDS)
         return json.dumps(json.loads(done.stdout.splitlines()[-1]))
     except subprocess.TimeoutExpired:
-        sentence = f"It has not ended after {GRADING_SECONDS} s. Is there an endless loop?"
+        sentence = f"Your code has not finished after {GRADING_SECONDS} s. Is there an endless loop?"
     except (IndexError, ValueError):
-        sentence = "It has ended the Python that ran it."
+        sentence = "Your code ended the Python process that ran it."
     return json.dumps({"verdict": "not judged", "sentence": sentence, "frame": None, "printed": ""})
 
 
+graded_apart = grade_in_subprocess  # TEMPORARY
+
+
 class Server(ThreadingTCPServer):
-    """The lessons at an ``address``.  Errors: ``InputError`` if the port cannot be had."""
+    """Serves the lessons at its ``address``. Raises ``InputError`` if the port is not available."""
 
     daemon_threads = True
     request_queue_size = 32
@@ -55,7 +58,7 @@ class Server(ThreadingTCPServer):
         try:
             super().__init__(("127.0.0.1", port), _Handler)
         except (OSError, OverflowError) as problem:
-            raise InputError(f"expected a free port, but {port} is not: {problem}: leave out --port") from None
+            raise InputError(f"cannot listen on port {port} ({problem}): leave out --port") from None
         self.hosts = [f"{host}:{self.server_address[1]}" for host in ("127.0.0.1", "localhost")]
         self.address = f"http://{self.hosts[0]}{self.root}"
 
@@ -65,7 +68,7 @@ class _Handler(BaseHTTPRequestHandler):
     timeout = 30
 
     def do_GET(self) -> None:
-        if (name := self._asked()) in self.server.files:
+        if (name := self._requested_file()) in self.server.files:
             with self.server.playing:
                 body = self.server.files[name]()
             self._send(body, TYPES[name.rpartition(".")[2]])
@@ -73,7 +76,7 @@ class _Handler(BaseHTTPRequestHandler):
             self.send_error(HTTPStatus.NOT_FOUND)
 
     def do_POST(self) -> None:
-        if not (name := self._asked()):
+        if not (name := self._requested_file()):
             return
         size = self.headers.get("Content-Length", "")
         try:
@@ -84,19 +87,19 @@ class _Handler(BaseHTTPRequestHandler):
         except (ValueError, LookupError, TypeError, RecursionError):
             return self.send_error(HTTPStatus.BAD_REQUEST)
         with contextlib.nullcontext() if is_code else self.server.playing:
-            said = (graded_apart if is_code else answer)(json.dumps(request))
-        self._send(said.encode(), "application/json")
+            body = (grade_in_subprocess if is_code else answer)(json.dumps(request))
+        self._send(body.encode(), "application/json")
 
     def log_message(self, *_: Any) -> None:
         pass
 
-    def _asked(self) -> str:
+    def _requested_file(self) -> str:
         """The name of the file; or nothing, if the request has been refused."""
         host, root, path = self.headers.get("Host"), self.server.root, self.path.partition("?")[0]
         is_own = host in self.server.hosts and self.headers.get("Origin") in (None, f"http://{host}")
         if is_own and secrets.compare_digest(path[: len(root)].encode(), root.encode()):
             return path[len(root) :] or "index.html"
-        self.send_error(HTTPStatus.FORBIDDEN, explain="Open the whole address that vsync learn has printed")
+        self.send_error(HTTPStatus.FORBIDDEN, explain="Open the whole address that vsync learn printed")
         return ""
 
     def _send(self, body: bytes, kind: str) -> None:

@@ -11,14 +11,14 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from properties.learn.test_lessons import ALL, SOLUTIONS
+from support.lessons import ALL, SOLUTIONS
 from vsync.check.checker import check_file
 from vsync.learn.lesson import sections_of
 from vsync.learn.server import Server
 
 BROWSER = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 PYODIDE, SCREENSHOTS = os.environ.get("VSYNC_PYODIDE"), os.environ.get("VSYNC_SCREENSHOTS")
-pytestmark = pytest.mark.skipif(not BROWSER, reason="no Chromium is installed, so the pages are not tried")
+pytestmark = [pytest.mark.browser, pytest.mark.sockets]
 expect.set_options(timeout=90_000)
 
 
@@ -126,7 +126,7 @@ class Student:
         self.page.set_input_files("input[type=file]", saved.value.path())
         self.sees("B2 installs")
         self.goes_to("1.8?moves=settle,A multicasts update,arrive A>B,crash A,lose A>C,settle", "Lab")
-        self.makes("Make it small", "Side by side")
+        self.makes("Shrink the run", "Side by side")
         self.sees("with 4 moves")
         self.sees("nothing is violated", "#stage")
         self.press("#dark")
@@ -135,7 +135,7 @@ class Student:
         self.looks("large")
         self.goes_to("3.6", "Exercise")
         self.makes("Grade")
-        self.sees("Wrong. The judge says: violated: FIFO")
+        self.sees("Wrong. It violates FIFO")
         self.page.fill("textarea", SOLUTIONS["fifo"])
         self.makes("Grade")
         self.sees("Solved.")

@@ -57,7 +57,7 @@ function remembered(key, value) {
 
 // Does one job after the other, so that no quick click is lost, and tells what goes wrong.
 let jobs = Promise.resolve(), jobsLeft = 0;
-function inTurn(job) {
+function enqueue(job) {
   const busy = change => { document.querySelector("main").ariaBusy = (jobsLeft += change) > 0; };
   busy(+1);
   jobs = jobs.then(() => notice("")).then(job).catch(error => notice(error.message)).then(() => busy(-1));

@@ -1,4 +1,4 @@
-// A run that the student steers: its moves, back and forth, forks, and the contest with the judge.
+// A run that the student steers: its moves, back and forth, forks, and the goal of a lab.
 "use strict";
 
 const protocolText = (name, step) => (name === "right" ? "The right protocol." : `A broken protocol. ${step.mistake}`);
@@ -8,9 +8,9 @@ const HELP = [
   "One step: some packet arrives. Let it run: all do, and crashes are noticed.",
   "Hold a link: the way from one process to another becomes slow. In the picture, pull a packet back.",
   "Back and Forward undo and redo a move. Fork keeps the run, so that you can come back to it.",
-  "Side by side makes your moves with both protocols. Make it small leaves out the moves that do not matter.",
+  "Side by side makes your moves with both protocols. Shrink the run leaves out the moves that do not matter.",
   "multicasts keeps causal order (lesson 4), and abcasts total order (lesson 5). gbcasts is ordered with all other messages.",
-  "crash stops a computer, and kill one process. join starts a new member on a computer. timers lets all timers go off.",
+  "crash stops a computer, and kill one process. join starts a new member on a computer. timers lets all timers fire.",
 ];
 
 class Run {
@@ -29,9 +29,9 @@ class Run {
     return this.protocol === "right" ? this.step.protocol : "right";
   }
 
-  // Goes to the run that `wanted` describes when its turn has come.
+  // Goes to the run that `wanted` describes after the earlier jobs.
   go(wanted) {
-    inTurn(async () => {
+    enqueue(async () => {
       const { moves = this.frame.moves, protocol = this.protocol, compares = !!this.other, ahead = [], job } = wanted();
       const before = this.frame, frame = await this.asked(protocol, moves, job);
       Object.assign(this, { frame, protocol, ahead });
@@ -41,7 +41,7 @@ class Run {
       history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
       this.show();
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
-      const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} under way`];
+      const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
     });
   }
@@ -58,7 +58,7 @@ class Run {
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
     fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside }));
     if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
-    fill(controls, this.protocols(), this.timeline(), this.offers(), this.contest(), folded("What the buttons do", list("ul", HELP)), this.record());
+    fill(controls, this.protocols(), this.timeline(), this.offers(), this.labStatus(), folded("What the buttons do", list("ul", HELP)), this.record());
     if (focused) {
       const named = name => [...controls.querySelectorAll("button:enabled")].find(each => each.name === name);
       (named(focused) ?? named("settle")).focus({ preventScroll: true });
@@ -104,21 +104,21 @@ class Run {
     return [
       buttons("Send", like(/casts /)),
       buttons("Failures and changes", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /)),
-      part("Under way", packets.map(packet), row(offered("settle", "Let it run"), offered("step", "One step"))),
+      part("In flight", packets.map(packet), row(offered("settle", "Let it run"), offered("step", "One step"))),
       part("Hold a link: “Let it run” leaves its packets where they are", row(like(/^(hold|release) /).map(link))),
     ];
   }
 
-  contest() {
+  labStatus() {
     const { lab, right } = this.step, count = this.frame.moves.length;
-    const shorten = button("Make it small", () => this.go(() => ({ job: "shorten" })));
+    const shorten = button("Shrink the run", () => this.go(() => ({ job: "shorten" })));
     if (!lab) return this.frame.violations.length && row(shorten);
     if (this.isWon) {
       const again = button("Now try the right protocol", () => this.go(() => ({ protocol: "right" })), { className: "main" });
-      return box("good", `You win, with ${count} moves. The judge says: violated: ${lab}.`, row(again, shorten));
+      return box("good", `You win, with ${count} moves: ${lab} is violated.`, row(again, shorten));
     }
-    if (this.protocol === "right") return box("plain", "Try as you like: no moves will do it.", prose(right));
-    return box("plain", "Not won yet.", ` The judge has to say: violated: ${lab}.`,
+    if (this.protocol === "right") return box("plain", "No sequence of moves breaks this protocol.", prose(right));
+    return box("plain", "Not won yet.", ` Goal: make the checker report that ${lab} is violated.`,
       count && !this.frame.packets.length && " If “Let it run” changes nothing, go back or reset, and try another order.");
   }
 
@@ -142,6 +142,6 @@ async function openRun(file) {
     const { place, protocol, moves } = JSON.parse((await file.text()).split("\n")[0]).configuration;
     location.hash = addressOf(place.trim(), protocol, moves);
   } catch {
-    notice(`Expected a run that was saved on these pages; ${file.name} is none. vsync show draws other traces.`);
+    notice(`${file.name} is not a run that was saved on these pages. vsync show draws other traces.`);
   }
 }

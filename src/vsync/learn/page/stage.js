@@ -83,14 +83,14 @@ function actions(frame) {
 // All of a frame. `beside` is another run with its title, to compare.
 function frameShown(frame, title, { make, beside } = {}) {
   const side = (each, heading, moving) => element("div.side", {},
-    box(each.violations.length ? "bad" : "plain", `The judge: ${verdictText(each)}`, element("div", {}, heading)),
+    box(each.violations.length ? "bad" : "plain", `Checker: ${verdictText(each)}`, element("div", {}, heading)),
     picture(each, moving), processes(each));
   return [
     element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
     frame.violations.map(explanation),
     folded("Clocks", element("table", {}, cells("th", ["where", "Lamport's", "vector"]), frame.clocks.map(each => cells("td", each)))),
     folded("Events, by their lines in the log", list("ol", frame.events, { start: 2 }),
-      paragraph(`Under way: ${frame.packets.map(packetText).join("; ") || "nothing"}.`)),
+      paragraph(`In flight: ${frame.packets.map(packetText).join("; ") || "nothing"}.`)),
     folded("Variables of the specification", frame.processes.filter(each => each.variables).map(variables)),
     frame.actions.length && actions(frame),
   ];

@@ -40,15 +40,15 @@ function exercise(step, place) {
     if (isGrading) return;
     isGrading = true;
     fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
-    const said = await ask({ do: "grade", exercise: step.exercise, code: editor.value }).catch(error => ({ sentence: error.message }));
-    const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[said.verdict] ?? ["bad", "Not judged. "];
-    fill(result, box(mood, title, said.sentence, said.frame && paragraph(`The smallest run that shows it: ${movesText(said.frame.moves)}.`)),
-      said.printed && element("pre", {}, said.printed), said.frame && frameShown(said.frame, "The run that your code gets wrong."));
-    if (said.verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
+    const grading = await ask({ do: "grade", exercise: step.exercise, code: editor.value }).catch(error => ({ sentence: error.message }));
+    const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[grading.verdict] ?? ["bad", "Not graded. "];
+    fill(result, box(mood, title, grading.sentence, grading.frame && paragraph(`The smallest run that shows it: ${movesText(grading.frame.moves)}.`)),
+      grading.printed && element("pre", {}, grading.printed), grading.frame && frameShown(grading.frame, "The run that your code gets wrong."));
+    if (grading.verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
     isGrading = false;
   };
-  const anew = () => { if (confirm("Throw your code away?")) remembered(key, (editor.value = step.task)); };
-  return [editor, row(button("Grade", grade, { className: "main" }), button("Begin anew", anew)), result];
+  const startOver = () => { if (confirm("Throw your code away?")) remembered(key, (editor.value = step.task)); };
+  return [editor, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), result];
 }
 
 function steer(step, place, recorded) {

@@ -87,7 +87,7 @@ class SimulatedGroup(Generic[A]):
         self._contacts: dict[Address, tuple[Address, ...]] = {}
         initial = tuple(self._next_site(number) for number in range(1, sites + 1))
         on_made(self)
-        self._make(moves.Found(sites=initial))
+        self._make(moves.Bootstrap(sites=initial))
         for site in initial:
             self.join(site)
         self.settle()

@@ -41,7 +41,7 @@ class Notes:
         return (" ".join(sorted(self.texts)).encode(),)
 
     def digest(self) -> str:
-        """The texts themselves, for they are few."""
+        """The texts themselves, since they are few."""
         return f"{{{', '.join(sorted(self.texts))}}}"
 
 
@@ -54,13 +54,13 @@ class _Notebooks(Applications):
 
 
 class LessonWorld(World):
-    """A world in which only the judges say that something is wrong."""
+    """A world in which only the checkers report violations: it does not assert a primary component itself."""
 
     @classmethod
-    def founded(cls, sites: int, *, recording: bool) -> LessonWorld:
-        """So many sites with the group, and with nothing under way."""
+    def bootstrapped(cls, sites: int, *, recording: bool) -> LessonWorld:
+        """Return a world of this many sites with the group, and no packet in flight."""
         world = cls(recording=recording, applications=_Notebooks())
-        world.make(moves.Found(sites=tuple(Address.of_site(number + 1) for number in range(sites))))
+        world.make(moves.Bootstrap(sites=tuple(Address.of_site(number + 1) for number in range(sites))))
         for site in sorted(world.sites):
             world.make(moves.StartProcess(process=site.process(1)))
             world.make(moves.JoinGroup(process=site.process(1), name=GROUP, with_state=True))

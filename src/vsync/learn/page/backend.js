@@ -8,40 +8,40 @@ const ON_DISK = "Opened from disk, the lessons can only be read. To make moves, 
 class Pyodide {
   constructor() {
     this.worker = new Worker("worker.js", { type: "module" });
-    this.ready = this.told(DATA.course.carrier);
+    this.ready = this.request(DATA.course.backend);
     this.ready.then(() => { this.isReady = true; }, () => {});
   }
 
-  told(message, seconds) {
+  request(message, seconds) {
     let timer;
     return new Promise((done, fail) => {
       const end = why => { this.hasEnded = true; this.worker.terminate(); fail(new Error(why)); };
       this.worker.onmessage = ({ data }) => (data.failure ? end(data.failure) : done(data.answer));
       this.worker.onerror = () => end("Python cannot start in this browser.");
-      if (seconds) timer = setTimeout(end, 1000 * seconds, `It has not ended after ${seconds} s. Is there an endless loop?`);
+      if (seconds) timer = setTimeout(end, 1000 * seconds, `Your code has not finished after ${seconds} s. Is there an endless loop?`);
       this.worker.postMessage(message);
     }).finally(() => clearTimeout(timer));
   }
 }
 
-let player = DATA.course.carrier.pyodide && !isOnDisk ? new Pyodide() : null;
+let player = DATA.course.backend.pyodide && !isOnDisk ? new Pyodide() : null;
 
 async function byPyodide(request) {
-  if (request.do === "grade") {  // in a Python of its own: a student's code may spoil it, or never end
+  if (request.do === "grade") {  // in a Python of its own: a student's code may corrupt it, or never end
     const grader = new Pyodide();
     await grader.ready;
-    return grader.told(JSON.stringify(request), GRADING_SECONDS).finally(() => grader.worker.terminate());
+    return grader.request(JSON.stringify(request), GRADING_SECONDS).finally(() => grader.worker.terminate());
   }
   if (player.hasEnded) player = new Pyodide();
   if (!player.isReady) notice("Python is starting in your browser…");
   await player.ready;
   notice("");
-  return player.told(JSON.stringify(request));
+  return player.request(JSON.stringify(request));
 }
 
 async function byServer(request) {
   const response = await fetch("ask", { method: "POST", body: JSON.stringify(request) }).catch(() => null);
-  if (!response?.ok) throw new Error("No answer has come. Does vsync learn still run?");
+  if (!response?.ok) throw new Error("The server does not answer. Is vsync learn still running?");
   return response.text();
 }
 

@@ -1,4 +1,4 @@
-"""The stage: real sites with one group, driven by moves in words, and judged event by event.
+"""A run in a lesson: real sites with one group, driven by moves in words, and checked event by event.
 
 Sites are called A, B, C; one that has started again is A'. The first process of a site bears its name, the next is A2.
 The group is there when the run begins, and that view counts as view 1.
@@ -19,7 +19,7 @@ import attrs
 from vsync.check.live import LiveChecker
 from vsync.check.properties import Violation
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.learn.group import GROUP, LessonWorld, name_of
+from vsync.learn.world import GROUP, LessonWorld, name_of
 from vsync.sim import moves
 from vsync.sim.network import Channel
 from vsync.sim.world import SITES, Line
@@ -31,7 +31,7 @@ KINDS: Final = ("overtake", "crash", "kill", "suspect", "join", "leave", "restar
 SENDS: Final = {"multicasts": "cbcast", "abcasts": "abcast", "gbcasts": "gbcast"}
 PROCESSES_MAX: Final = 6
 PACKETS_MAX: Final = 600
-"""So many packets may arrive in one move. Sites that suspect each other for good may never come to rest."""
+"""How many packets may arrive in one move. Sites that suspect each other for good may never settle."""
 
 
 @attrs.frozen(kw_only=True)
@@ -39,7 +39,7 @@ class Setting:
     """How many sites there are, which kinds of moves are allowed, and which multicasts.
 
     Each of the ``sends`` is a move like "A multicasts hello", and can be made once; "* multicasts *" allows any.
-    With ``one_order``, the order of ABCASTs is judged at once, which is right as long as nobody fails.
+    With ``one_order``, the order of ABCASTs is checked at once, which is right as long as nobody fails.
     """
 
     sites: int = attrs.field(default=3, validator=attrs.validators.in_(range(2, 6)))
@@ -48,12 +48,12 @@ class Setting:
     one_order: bool = False
 
 
-class Stage:
+class LessonRun:
     """One run. ``events`` is its trace; with ``recording``, ``actions`` has the steps of protocols in the last move."""
 
     def __init__(self, setting: Setting, *, recording: bool = False) -> None:
         self.setting = setting
-        self.world: LessonWorld = pickle.loads(_founded(setting.sites, recording))
+        self.world: LessonWorld = pickle.loads(_pickled_world(setting.sites, recording))
         self.world.on_line = self._observe
         self.named = {name_of(site): site for site in self.world.sites}
         self.held: set[Channel] = set()
@@ -61,7 +61,7 @@ class Stage:
         self.events: list[Line] = []
         self.actions: list[Line] = []
         self.violations: list[Violation] = []
-        self.judge = LiveChecker(Header())
+        self.checker = LiveChecker(Header())
         self._texts: dict[str, str] = {}
         self._sent: list[str] = []
         self._started = self.world.processes()
@@ -109,11 +109,9 @@ class Stage:
         return move in self.offers()
 
     def make(self, move: str) -> None:
-        """Make a move.  Errors: ``InputError`` if it cannot be made now."""
+        """Make a move. Raises ``InputError`` if it is not possible now."""
         if not self.allows(move):
-            raise InputError(
-                f"expected a move that can be made now; {move!r} came: choose from {', '.join(self.offers())}"
-            )
+            raise InputError(f"the move {move!r} is not possible now: choose from {', '.join(self.offers())}")
         self.made.append(move)
         self.actions = []
         match move.replace(">", " ").split():
@@ -126,11 +124,11 @@ class Stage:
                 kind = moves.Suspect if verb == "suspects" else moves.Trust
                 self.world.make(kind(site=self.named[who], suspected=self.named[other]))
             case [verb, source, to, *place]:
-                self._steer(verb, (self.named[source], self.named[to]), int(place[0]) if place else 1)
+                self._move_packet(verb, (self.named[source], self.named[to]), int(place[0]) if place else 1)
             case [verb, who]:
-                self._befall(verb, who)
+                self._change(verb, who)
             case ["step"]:
-                self._steer("arrive", self._free()[0])
+                self._move_packet("arrive", self._free()[0])
             case ["timers"]:
                 for owner, timer in sorted(self.world.timers):
                     self.world.make(moves.Fire(owner=owner, timer=timer))
@@ -153,7 +151,7 @@ class Stage:
             channel for channel, packets in self.world.network.channels.items() if packets and channel not in self.held
         ]
 
-    def _steer(self, verb: str, channel: Channel, place: int = 1) -> None:
+    def _move_packet(self, verb: str, channel: Channel, place: int = 1) -> None:
         if verb == "arrive":
             packets = self.world.network.channels[channel]
             packets.appendleft(packets[place - 1])
@@ -165,7 +163,7 @@ class Stage:
         else:
             self.held ^= {channel}
 
-    def _befall(self, verb: str, who: str) -> None:
+    def _change(self, verb: str, who: str) -> None:
         world = self.world
         if verb == "kill":
             world.make(moves.CrashProcess(process=self.members()[who]))
@@ -187,7 +185,7 @@ class Stage:
         world = self.world
         for _ in range(PACKETS_MAX):
             if free := self._free():
-                self._steer("arrive", free[0])
+                self._move_packet("arrive", free[0])
                 continue
             views = [(site, world.sites[site].views) for site in world.operational()]
             unnoticed = [
@@ -217,7 +215,7 @@ class Stage:
             case {"event": "state"}:
                 event |= {"view": line["view"] - before, "state": line["state"]}
         self.events.append(event)
-        self.violations += self.judge.observe(event)
+        self.violations += self.checker.observe(event)
 
 
 def link(channel: Channel) -> str:
@@ -226,5 +224,5 @@ def link(channel: Channel) -> str:
 
 
 @cache
-def _founded(sites: int, recording: bool) -> bytes:
-    return pickle.dumps(LessonWorld.founded(sites, recording=recording))
+def _pickled_world(sites: int, recording: bool) -> bytes:
+    return pickle.dumps(LessonWorld.bootstrapped(sites, recording=recording))

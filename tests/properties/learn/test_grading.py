@@ -1,0 +1,58 @@
+"""The grading of exercises accepts the solutions, and finds typical mistakes."""
+
+from pathlib import Path
+
+import pytest
+
+from support.lessons import SOLUTIONS
+from vsync.learn import server
+from vsync.learn.exercises import EXERCISES
+from vsync.learn.grading import graded
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", EXERCISES)
+def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
+    wrong = graded(name, EXERCISES[name].task)
+    assert wrong["verdict"] == "violated", wrong
+    assert wrong["sentence"]
+    assert 0 < len(wrong["frame"]["moves"]) < 12
+    assert graded(name, SOLUTIONS[name])["sentence"].endswith(" runs.")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "correct", "wrong", "message"), [
+    ("clocks", "a != b and", "", "opposite"),
+    ("fifo", " + 1", "", "never delivers"),
+    ("causal", "== delivered[sender] + 1", "> 0", "FIFO"),
+    ("causal", "<=", "==", "never delivers"),
+    ("total", "min(waiting)", "min(waiting, key=lambda each: each[0])", "TotalOrder"),
+    ("majority", ">", ">=", "PrimaryComponentMembership"),
+    ("majority", "2 * votes >", "votes ==", "never installs"),
+    ("views", "[v for", "[v[0] for", "accepts"),
+    ("install", "<=", "<", "never"),
+])  # fmt: skip
+def test_a_typical_mistake_is_found(name, correct, wrong, message):
+    assert message in graded(name, SOLUTIONS[name].replace(correct, wrong))["sentence"]
+
+
+def test_code_that_raises_is_reported_with_its_line():
+    grade = graded("fifo", "def deliverable(number, delivered):\n    return deliverd")
+    assert (grade["verdict"], grade["sentence"].startswith("Line 2: NameError")) == ("not judged", True)
+
+
+@pytest.mark.slow
+def test_an_exercise_as_a_file(vsync, monkeypatch):
+    """It is written, and then graded with the usual exit codes."""
+    assert [vsync("learn", "exercise", "fifo") for _ in range(2)] == [0, 1]
+    Path("fifo.py").write_text(SOLUTIONS["fifo"], encoding="utf-8-sig", newline="\r\n")
+    assert vsync("learn", "exercise", "fifo") == 0
+    monkeypatch.setattr(server, "GRADING_SECONDS", 1)
+    Path("fifo.py").write_text("while True: pass")
+    assert vsync("learn", "exercise", "fifo") == 2
+    assert "endless loop" in vsync.out

@@ -1,0 +1,44 @@
+"""A teacher's files: errors in lessons, copies, slides and the export."""
+
+import io
+import zipfile
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from vsync.learn.lesson import LESSONS
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.parametrize(("correct", "wrong"), [
+    ("do: arrive A>B", "do: arrive B>A"), ("> minutes", "> minuets"), ("lab: Virtual", "lab: Real"),
+    ("protocol: forwards_nothing", "protocol: none"), ("choices: B, C", "choices: A, B"), ("who lacks", "who wants"),
+    ("Flush!Forward", "Flush!Backward"), ("allow: crash", "allow: fire"), ("send: A multicasts", "send: A says"),
+])  # fmt: skip
+def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
+    text = (LESSONS / "01-groups" / "lesson.md").read_text(encoding="utf-8")
+    Path("lesson.md").write_text(text.replace(correct, wrong, 1), encoding="utf-8")
+    assert vsync("learn", "--lessons", ".", "--check") == 2
+    assert f"lesson.md: line {len(text[: text.index(correct) + 1].splitlines())}: " in vsync.err
+
+
+@pytest.mark.slow
+def test_a_teacher_copies_changes_and_exports(vsync):
+    """A changed copy is not overwritten, and no solution is exported."""
+    assert vsync("learn", "--copy", "course") == 0
+    Path("course/03-fifo/teacher.md").write_text("# Mine\n> win: settle\n")
+    assert vsync("learn", "--copy", "course") == 2
+    assert vsync("learn", "--lessons", "course/03-fifo", "--check") == 1
+    assert vsync("learn", "--lessons", "course/03-fifo", "--slides", "slides") == 0
+    assert len([*map(ElementTree.parse, Path("slides").iterdir())]) > 3
+    assert vsync("learn", "--export", "site") == 0
+    names = zipfile.ZipFile(io.BytesIO(next(Path("site").glob("virtual*.whl")).read_bytes())).namelist()
+    assert "vsync/learn/answers.py" in names
+    assert not [name for name in names if "teacher" in name]
+    assert vsync("learn", "--export", "other", "--pyodide", "course") == 2
+    assert not Path("other").exists()
