@@ -28,10 +28,6 @@ APPLICATIONS: Final = {
         "EngineError EngineStopped EngineTimeout InputError LocalProtocolError RemoteProtocolError VsyncError"
     ),
     "vsync.tools": ALL,
-    "vsync.tools.cohorts": "Participants",
-    "vsync.tools.entries": "Routine",
-    "vsync.tools.monitors": "Action",
-    "vsync.tools.replies": "Wants",
     "vsync.testing": ALL,
     "vsync.testing.callbacks": ALL,
     "vsync.testing.callbacks.cars": "AloofCars Cars HastyCars",
@@ -41,7 +37,6 @@ APPLICATIONS: Final = {
     ),
     "vsync.testing.callbacks.fixtures": "MakesGroup simulated_group",
     "vsync.testing.callbacks.machine": "ApplicationMachine",
-    "vsync.testing.histories.history": "Outcome",
     "vsync.check": ALL,
     "vsync.check.checker": "GuaranteeViolated TraceChecker check_events check_file",
     "vsync.check.results": "FirstEvents",
@@ -63,12 +58,11 @@ PROTOCOLS: Final = {
     "vsync.symbol_table": "Field FieldType ItemType Scalar SymbolTable Value",
     "vsync.actions": "ActionTaken",
     "vsync.effects": (
-        "AwaitWelcome BeginEpoch CallFlush Cease CompleteFlush CorrectCache Deliver DeliverPayload DeliverTogether "
-        "EndLink FailureDetectorEffect ForProcess GiveState GroupViewInstalled GroupsEffect InstallSiteView "
-        "InstallView Kill LackDestinations Leave LinkEffect MulticastToSites NeverJoined Notify OpenBulk "
-        "ProcessEffect Reconfigure RecordMulticast RecordSiteView RecordTogether Refuse ResumeSending Send "
-        "SendDatagram SendToSite SetTimer SetTimerFor SiteEffect SiteViewsEffect StateLost Suspect TakeState "
-        "ToProcess TransferEffect Trust Welcomed"
+        "AwaitWelcome BeginEpoch CallFlush Cease CompleteFlush CorrectCache Deliver DeliverPayload EndLink "
+        "FailureDetectorEffect ForProcess GiveState GroupViewInstalled GroupsEffect InstallSiteView InstallView Kill "
+        "LackDestinations Leave LinkEffect MulticastToSites NeverJoined Notify OpenBulk ProcessEffect Reconfigure "
+        "RecordMulticast RecordSiteView Refuse ResumeSending Send SendDatagram SendToSite SetTimer SetTimerFor "
+        "SiteEffect SiteViewsEffect StateLost Suspect TakeState ToProcess TransferEffect Trust Welcomed"
     ),
     "vsync.messages": (
         "Change Configure Content Delivered DirectoryShown EnrolProcess GroupChange GroupChanges JoinAsked LeaveGroup "
@@ -124,10 +118,7 @@ INTERNAL: Final = {
     "vsync.sim.scenario.NumberedStep": ALL,
     "vsync.sim.scenario.Scenario": ALL,
     "vsync.testing.Cluster": "__init__ sites",
-    "vsync.tools.Replicated": "load_chunks save_chunks transferable",
-    "vsync.tools.Client": "way_to",
     "vsync.tools.Request": "__init__",
-    "vsync.tools.Service": "add_entry caller transferable watch way_to",
     "vsync.tools.Transaction": "__init__",
     "vsync.node.Settings": "check_site digest lease_ms machine_of nodes number trusts_refusals",
 }

@@ -138,8 +138,6 @@ class Live:
     def supervisor(self, number: int):
         return (self.daemons[number].site if self.sockets else self.nodes[number]._access).supervisor
 
-    lives = supervisor  # TRANSITIONAL
-
     async def start(self, *numbers: int, **own) -> list[vsync.Node]:
         numbers = numbers or range(1, len(self.addresses) + 1)
         for number in numbers:
@@ -207,9 +205,6 @@ def cluster_test(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), rememb
         return test
 
     return make
-
-
-story = cluster_test  # TRANSITIONAL
 
 
 def counting(logs: dict[int, Log], kind: str = "abcast"):

@@ -363,8 +363,6 @@ class NoticeListener(Protocol):
 
     def notify(self, notice: Notice) -> None: ...
 
-    def told(self, notice: Notice) -> None: ...  # TRANSITIONAL
-
     def congested(self) -> Collection[Address]:
         """Return the destinations of this process whose senders have to wait."""
 

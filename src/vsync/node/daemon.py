@@ -114,8 +114,6 @@ class ClientConnection:
             self.connection.send_soon(self.site.about())
         self.connection.send_soon(notice)
 
-    told = notify  # TRANSITIONAL
-
     def congested(self) -> Collection[Address]:
         """Return the destinations that the process has named; all of them if it names none or its socket is full."""
         if self.connection.writable.is_set() and (not self._reading.behind or self._reading.congested is not None):
@@ -199,6 +197,3 @@ class ClientConnection:
 
 def _size_of(call: calls.Call) -> int:
     return CALL_BYTES + (len(call.bodies) if type(call) is calls.Multicast else 0)
-
-
-Guest = ClientConnection  # TEMPORARY

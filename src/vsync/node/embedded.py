@@ -31,7 +31,6 @@ class Embedded:
     def __init__(self, settings: Settings, network: Network | None = None) -> None:
         self.settings = settings
         self.supervisor = SiteSupervisor(settings, network or Network(settings.keys), self.status)
-        self.lives = self.supervisor  # TRANSITIONAL
         self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
 

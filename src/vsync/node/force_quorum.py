@@ -40,8 +40,6 @@ class QuorumLoss:
             await asyncio.sleep(RETRY_SECONDS)
         return False
 
-    write_off = force_quorum  # TRANSITIONAL
-
 
 async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
     """Ask a node which sites it has lost.
@@ -63,6 +61,3 @@ async def find_quorum_loss(address: str, network: Network) -> QuorumLoss:
             "repair the network between the nodes, or stop that node first"
         )
     return QuorumLoss(left, lost)
-
-
-loss_at = find_quorum_loss  # TEMPORARY

@@ -488,9 +488,6 @@ class Node:
             raise Excluded(f"earlier multicasts may be lost, because {lost}")
         return process
 
-    process = _sending_process  # TRANSITIONAL
-    begin_anew = acknowledge_exclusion  # TEMPORARY
-
     async def _finish(self, process: Process) -> None:
         """Wait until the multicasts have arrived, unless the process fails or the majority is lost."""
         with contextlib.suppress(Excluded):

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 
 from vsync.errors import InputError
 from vsync.node.frames import Frame, Status
-from vsync.node.metrics import COUNTERS, HttpResponder
+from vsync.node.metrics import COUNTERS
 from vsync.node.network import Connection, Network, describe_error
 from vsync.node.supervisor import SiteSupervisor
 
@@ -98,6 +98,3 @@ async def answer_of(address: str, network: Network, question: F) -> F:
     if not answer:
         raise InputError(f"cannot reach a node at {address}: {reason}")
     return answer[0]
-
-
-Answering = HttpResponder  # TRANSITIONAL

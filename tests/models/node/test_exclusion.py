@@ -84,7 +84,7 @@ async def test_every_call_of_an_excluded_process_raises_excluded(live: Live):
         ):
             with pytest.raises(vsync.Excluded):
                 await call()
-        assert not new_store.table.data.values
+        assert not new_store._table.data.values
 
 
 @cluster_test(worlds=("virtual",))
@@ -99,7 +99,7 @@ async def test_a_transaction_does_not_commit_through_a_later_membership(live: Li
         with pytest.raises(vsync.Refused, match="member"):
             await commit.aclose()
         await asyncio.sleep(1)
-        assert not new.table.data.values
+        assert not new._table.data.values
 
 
 @pytest.mark.slow

@@ -119,12 +119,13 @@ def member_entries(name: str, cls: type, *, with_variables: bool) -> Iterator[En
     hidden, members, variables = public.internal_members(cls), {}, set()
     for base in reversed(cls.__mro__):
         if origin := origin_of(base.__module__, base.__name__):
-            members |= definitions_in(origin[0], source_of(origin[0])[0][origin[1]].statements[0].body)
+            members |= (own := definitions_in(origin[0], source_of(origin[0])[0][origin[1]].statements[0].body))
+            if "__init__" in own and with_variables:
+                nodes = ast.walk(own["__init__"].statements[0])
+                stored = [each for each in nodes if isinstance(each, ast.Attribute) and isinstance(each.ctx, ast.Store)]
+                variables |= {each.attr for each in stored if ast.unparse(each.value) == "self"}
     for member, definition in members.items():
         first = definition.statements[0]
-        if member == "__init__" and with_variables:
-            stored = [each for each in ast.walk(first) if isinstance(getattr(each, "ctx", None), ast.Store)]
-            variables = {each.attr for each in stored if ast.unparse(each).startswith("self.")}
         if member in hidden or (member.startswith("_") and member not in PROTOCOL_METHODS):
             continue
         if isinstance(first, FUNCTIONS):

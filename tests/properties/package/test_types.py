@@ -1,7 +1,5 @@
 """mypy and pyright accept the README's application, infer the types of bodies, and reject typical mistakes."""
 
-import json
-import os
 import re
 import subprocess
 import sys
@@ -10,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import vsync
+from support.type_checkers import mypy_errors, pyright_errors, surprises
 
-SOURCE = Path(vsync.__file__).parents[1]
 README = Path(__file__).parents[3] / "README.md"
 
 PROGRAM = """\
@@ -41,6 +39,9 @@ async def inferred(node: vsync.Node, bare: vsync.Group, message: vsync.Message) 
         await union.abcast("one")
         await union.abcast(b"one")  # error
     assert_type(await node.receive(bytes), vsync.Message[bytes] | vsync.Unreadable)
+    async with node.monitor("cars") as members, node.monitor() as sites:
+        assert_type((await anext(members)).process, vsync.Address)
+        assert_type((await anext(sites)).site, vsync.Address)
 
 
 async def answer(node: vsync.Node) -> int:
@@ -54,25 +55,6 @@ print(vsync.Nod)  # error
 """
 
 
-def run_checker(folder: Path, *arguments: str) -> str:
-    environment = os.environ | {"PYTHONPATH": str(SOURCE)}
-    command = [sys.executable, "-m", *arguments, "cars.py", "program.py"]
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-    assert done.returncode == 1, done.stdout + done.stderr
-    return done.stdout
-
-
-def mypy_errors(folder: Path) -> set[tuple[str, int]]:
-    output = run_checker(folder, "mypy", "--strict", "--cache-dir", os.devnull)
-    return {(name, int(line)) for name, line in re.findall(r"(?m)^(\S+):(\d+): error", output)}
-
-
-def pyright_errors(folder: Path) -> set[tuple[str, int]]:
-    (folder / "pyrightconfig.json").write_text(json.dumps({"extraPaths": [str(SOURCE)]}))
-    output = json.loads(run_checker(folder, "pyright", "--outputjson", "--pythonpath", sys.executable))
-    return {(Path(each["file"]).name, each["range"]["start"]["line"] + 1) for each in output["generalDiagnostics"]}
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
@@ -80,8 +62,7 @@ def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> 
     blocks = re.findall(r"(?s)```python\n(.*?)```", README.read_text(encoding="utf-8"))
     (tmp_path / "cars.py").write_text(next(block for block in blocks if "vsync.run(main" in block), encoding="utf-8")
     (tmp_path / "program.py").write_text(PROGRAM, encoding="utf-8")
-    marked = [number for number, line in enumerate(PROGRAM.splitlines(), 1) if line.endswith("# error")]
-    assert errors(tmp_path) == {("program.py", number) for number in marked}
+    assert surprises(tmp_path, errors(tmp_path)) == {}
 
 
 def test_generic_classes_work_at_run_time() -> None:

@@ -207,11 +207,5 @@ class Group(Generic[T]):
         if self._membership.is_leaving:
             raise Refused(f"this process has left {self.name!r}: join the group again")
 
-    came = property(lambda self: self._event_count)  # TRANSITIONAL
-
-    @property  # TRANSITIONAL
-    def process(self) -> Process:
-        return self._process
-
 
 keep_old_names(__name__)

@@ -112,8 +112,6 @@ class _RecordingLine:
         self._record(notice)
         self._listener.notify(notice)
 
-    told = notify  # TRANSITIONAL
-
     def submit(self, call: calls.Call, *, at_once: bool = False) -> None:
         self._record(redacted(call))
         self.line.submit(call, at_once=at_once)
@@ -133,6 +131,3 @@ class _RecordingLine:
 
     def watch_lease(self, is_watched: bool) -> None:
         self.line.watch_lease(is_watched)
-
-
-as_noted = redacted  # TEMPORARY

@@ -79,8 +79,6 @@ class Membership(Stream[Event]):
             case calls.Left():
                 self.end()
 
-    is_anew = property(lambda self: self.brought_state)  # TRANSITIONAL
-
     def end(self, failure: str = "") -> None:
         if failure:
             self.abandon()

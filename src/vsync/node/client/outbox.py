@@ -121,6 +121,3 @@ class Outbox:
         self._will_send = False
         self.send(at_once=True)
         self._last_was_single, self._sent_in_iteration = self._sent_in_iteration == 1, 0
-
-
-PARCEL = BATCH_ID  # TEMPORARY

@@ -286,10 +286,6 @@ class Process:
         """Return the number of unread events."""
         return sum(each.behind for each in self._streams())
 
-    told = notify  # TRANSITIONAL
-    must_run = raise_if_ended  # TRANSITIONAL
-    room = wait_for_capacity  # TRANSITIONAL
-
     # -- Helpers --------------------------------------------------------------------------------
 
     def _distribute(self, notice: calls.Messages) -> None:
@@ -403,6 +399,3 @@ def validated_route(to: tuple[Address, ...], kind: Primitive) -> Route:
     if not all(type(each) is Address and each.names_something for each in to):
         validated(calls.Multicast(to, kind, b""))
     return tuple(dict.fromkeys(to)), kind
-
-
-fitting_route = validated_route  # TEMPORARY

@@ -312,7 +312,3 @@ class Receiver:
             self.is_waiting = False
         if self._has_failed:
             raise TransferFailed
-
-
-at_once = run_synchronously  # TRANSITIONAL
-fed = feed_chunks  # TRANSITIONAL
