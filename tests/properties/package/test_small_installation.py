@@ -55,7 +55,7 @@ def small(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 
 
 def test_it_differs_from_the_plain_installation_only_by_java_and_z3() -> None:
-    """Both have the same requirements, command, build hook and files, except for `vsync dev`'s tests."""
+    """Both distributions have the same command and the same other requirements."""
     plain, small = project(ROOT), project(SMALL)
     kept = [each for each in plain["project"]["dependencies"] if each.partition(">")[0] not in LEFT_OUT]
     assert small["project"]["dependencies"] == kept
@@ -64,20 +64,21 @@ def test_it_differs_from_the_plain_installation_only_by_java_and_z3() -> None:
         assert small["project"][key] == plain["project"][key]
     assert small["project"]["optional-dependencies"]["testing"] == plain["project"]["optional-dependencies"]["testing"]
 
-    def contents(folder: Path) -> tuple[object, ...]:
-        hatch = project(folder)["tool"]["hatch"]
-        wheel = hatch["build"]["targets"]["wheel"]
-        sources = {path: Path(path).name for path in wheel.get("packages", ())} | wheel["force-include"]
-        files = {to: (folder / path).resolve() for path, to in sources.items() if "/tests/" not in to}
-        hook = wheel["hooks"]["custom"]
-        return (
-            files,
-            (folder / hook["path"]).resolve(),
-            hook["dependencies"],
-            (folder / hatch["version"]["path"]).resolve(),
-        )
 
-    assert contents(SMALL) == contents(ROOT)
+def test_it_has_all_files_except_tests_and_generated_traces() -> None:
+    """Each file that it ships is at the same place as in the plain installation."""
+
+    def shipped(folder: Path) -> dict[str, Path]:
+        wheel = project(folder)["tool"]["hatch"]["build"]["targets"]["wheel"]
+        sources = {path: Path(path).name for path in wheel.get("packages", ())} | wheel["force-include"]
+        return {target: (folder / path).resolve() for path, target in sources.items()}
+
+    traces = ROOT / "traces"
+    samples = [*traces.glob("[!._]*"), traces / "good" / "service", traces / "good" / "just_legal"]
+    samples = [path for path in samples if path.name not in ("forbidden", "good", "hatch_build.py")]
+    expected = {target: path for target, path in shipped(ROOT).items() if path != traces and "/tests/" not in target}
+    expected |= {f"vsync/_data/{path.relative_to(ROOT).as_posix()}": path for path in samples}
+    assert shipped(SMALL) == expected
 
 
 @pytest.mark.slow
