@@ -42,7 +42,7 @@ def simulated_cluster(
 
 
 async def crash_nodes(cluster: Cluster, numbers: Sequence[int], times: int, max_interval: float) -> None:
-    """Crash and restart one or more of these nodes, so many times, at random intervals."""
+    """Crash and restart one or more of these nodes repeatedly, at random intervals."""
     for _ in range(times):
         await asyncio.sleep(max_interval * cluster.chance.random())
         victims = cluster.chance.sample(numbers, cluster.chance.choice((1, 1, 2, len(numbers))))

@@ -25,7 +25,7 @@ LOCAL_DELAY_SECONDS: Final = 5e-5
 BUFFER_BYTES: Final = 1 << 19
 """How many bytes the kernels hold for one direction of a connection."""
 SEGMENT_BYTES: Final = 1 << 13
-"""Connections that share a limited bandwidth take turns, with so many bytes each."""
+"""Connections that share a limited bandwidth take turns, with this many bytes each."""
 KEEPALIVE_PROBES: Final = 3
 EPOCH: Final = 10**15
 """The wall clock at the start of a simulation: so one that is set back stays positive."""

@@ -150,8 +150,6 @@ class Caller:
                 for _, _, done in self._calls.values():
                     done.set()
 
-    takes = intercept  # TRANSITIONAL
-
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]
         watch.members.remove(member)

@@ -38,7 +38,7 @@ async def watching(
         failed: Called when a process or site fails.
 
     Raises:
-        NoGroup: There is no such group.
+        Refused: There is no such group.
         Excluded: This process has failed.
     """
     actions = {SiteFailed: failed, ProcessFailed: failed, ProcessLeft: left}

@@ -52,8 +52,6 @@ class Replies(list[Reply[T]]):
         self.failed: list[Address] = []
         self.errors: dict[Address, str] = {}
 
-    passed = property(lambda self: self.skipped)  # TRANSITIONAL
-
     @property
     def bodies(self) -> list[T]:
         """The replies without their senders."""

@@ -18,13 +18,10 @@ from vsync.tools.caller import Caller
 from vsync.tools.client import SIGNAL, Client
 from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
 from vsync.tools.member import Member
-from vsync.tools.states import AttributeState
 from vsync.types import Address
 
 H = TypeVar("H", bound=Handler)
 V = TypeVar("V", bound=Callable[[View], object])
-
-Kept = AttributeState  # TEMPORARY
 
 
 class Service(Client):

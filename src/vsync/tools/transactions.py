@@ -104,9 +104,6 @@ class Store(Generic[T]):
             with contextlib.suppress(Refused, Excluded):
                 self._send_end((path, commits))
 
-    table = property(lambda self: self._table)  # TRANSITIONAL
-    decode = property(lambda self: self._decode)  # TRANSITIONAL
-
     async def snapshot(self) -> dict[str, T]:
         """Read all committed values from this member's replica, without locks or multicasts.
 

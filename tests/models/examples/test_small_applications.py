@@ -11,6 +11,7 @@ from vsync.examples import bank, chat, locks, seats
 from vsync.testing import ReplicasDiffer, search, simulate
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mistake", "error", "message", "faults"),
     [

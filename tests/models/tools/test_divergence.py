@@ -147,7 +147,7 @@ def test_an_update_that_has_raised_does_not_succeed_in_a_replay(has_checkpoint):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_current_never_returns_a_copy_in_doubt(seed):
+def test_current_never_returns_a_replica_in_doubt(seed):
     """A second doubt arises while it waits for the first."""
 
     async def script(item, items, cluster):
@@ -187,6 +187,7 @@ def test_a_donor_in_doubt_does_not_wait_for_a_member_that_has_rejoined(seed):
     assert starts == {1: 1, 2: 1, 3: 2}
 
 
+@pytest.mark.slow
 def test_different_results_are_reported(caplog):
     """Nobody can tell which copy is right."""
 

@@ -75,6 +75,7 @@ def test_only_one_of_the_last_to_fail_restarts_the_group(order: list) -> None:
     simulate(lambda node: node.ready(), nodes=4, faults=faults, directories=True)
 
 
+@pytest.mark.slow
 @cluster_test(remember=True, worlds=("virtual",))
 async def test_a_joiner_writes_nothing_before_an_older_member_has_logged_it(live: Live) -> None:
     """Else both could take themselves for the last one."""

@@ -15,6 +15,7 @@ def in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("correct", "wrong"), [
     ("do: arrive A>B", "do: arrive B>A"), ("> minutes", "> minuets"), ("lab: Virtual", "lab: Real"),
     ("protocol: forwards_nothing", "protocol: none"), ("choices: B, C", "choices: A, B"), ("who lacks", "who wants"),

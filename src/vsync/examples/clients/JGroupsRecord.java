@@ -24,7 +24,7 @@ public class JGroupsRecord implements Receiver {
     }
 
     public static void main(String[] word) throws Exception {
-        if (word.length != 4) throw new IllegalArgumentException("expected STACK.xml NAME SECONDS MILLISECONDS_APART");
+        if (word.length != 4) throw new IllegalArgumentException("usage: JGroupsRecord STACK.xml NAME SECONDS MILLISECONDS_APART");
         try (var channel = new JChannel(word[0]).name(word[1]).setReceiver(new JGroupsRecord())) {
             note("me " + word[1]);
             channel.connect("vsync");

@@ -47,9 +47,9 @@ int main(int count, char **word) {
     double end = now() + atof(word[1]), due = 0;
     setlinebuf(stdout);
     while (cpg_initialize(&handle, &callbacks) != CS_OK)
-        if (usleep(100000), now() > end) return fail("expected Corosync to answer: start it, and run this as root");
+        if (usleep(100000), now() > end) return fail("Corosync does not answer: start it, and run this as root");
     while (cpg_local_get(handle, &node) != CS_OK || cpg_join(handle, &group) != CS_OK)
-        if (usleep(100000), now() > end) return fail("expected to join the group, but Corosync is not ready");
+        if (usleep(100000), now() > end) return fail("cannot join the group: Corosync is not ready");
     cpg_fd_get(handle, &input.fd);
     note("me %u/%u\n", node, getpid());
     for (int sent = 0, noted = 0; now() < end;) {

@@ -1,4 +1,4 @@
-<!-- A stack for JGroupsRecord, with short time-outs: java -Dhost=HOST -Dhosts='HOST[7800],OTHER[7800]' ... -->
+<!-- A stack for JGroupsRecord, with short timeouts: java -Dhost=HOST -Dhosts='HOST[7800],OTHER[7800]' ... -->
 <config xmlns="urn:org:jgroups">
     <TCP bind_addr="${host:127.0.0.1}" bind_port="7800" sock_conn_timeout="300" diag.enabled="false"/>
     <TCPPING initial_hosts="${hosts:127.0.0.1[7800]}" port_range="2"/>

@@ -4,7 +4,7 @@ The search is that of Wing and Gong (1993), with Lowe's (2017) cache of visited 
 one operation at a time; the candidates are those that no remaining operation precedes. Keys are searched separately,
 because linearizability is a local property.
 
-Operations with an unknown outcome stay candidates for ever, and would make the search exponential in their number. So
+Operations with an unknown outcome stay candidates forever, and would make the search exponential in their number. So
 they are tried last, in ever longer runs; and a configuration is dropped if another one has reached the same state with
 only some of its unknown operations.
 """

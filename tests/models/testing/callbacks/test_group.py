@@ -148,7 +148,7 @@ def test_a_message_comes_with_what_its_site_knows_of_it() -> None:
     assert {each.name: each.value for each in received if each.is_system} == {
         SENDER: one, SESSION: 2, PRIMITIVE: "abcast", TO: (group.address,)
     }  # fmt: skip
-    with pytest.raises(LocalProtocolError, match=r"only sites set system fields, .* without_system_fields"):
+    with pytest.raises(LocalProtocolError, match=r"only sites set system fields: call without_system_fields"):
         group.call(two, Call(payload=received))
     written = [line["payload"] for line in group.lines if line["event"] == "multicast"]
     assert written == ["hello", {"for:address": str(three), "price:float": 1.5}]
@@ -212,7 +212,7 @@ def test_a_dict_and_bytes_are_payloads() -> None:
 
 
 @pytest.mark.slow
-def test_members_that_answer_each_other_for_ever_are_told_so() -> None:
+def test_members_that_answer_each_other_forever_are_reported() -> None:
     class Echo(Counter):
         def delivered(self, sender, message):
             return None if sender == self.process else Call("again")
