@@ -1,35 +1,37 @@
 -------------------------------- MODULE Abcast --------------------------------
 (****************************************************************************)
-(* ABCAST: multicasts that are delivered in the same order everywhere, also *)
-(* if they go to different lists that have destinations in common.          *)
+(* ABCAST: multicasts that are delivered in the same order everywhere, even *)
+(* if they go to different destination lists that overlap.                  *)
 (*                                                                          *)
-(* Two phases.  Each destination proposes a number, greater than all that   *)
-(* it has seen; the sender takes the greatest and tells the destinations.   *)
-(* A destination delivers in the order of the numbers; one that has no      *)
-(* number yet holds up those behind the number proposed for it.             *)
+(* There are two phases. Each destination proposes a sequence number        *)
+(* greater than any that it has seen. The sender picks the greatest and     *)
+(* announces it. A destination delivers in the order of the numbers, and a  *)
+(* message without a final number blocks those behind the number proposed   *)
+(* for it.                                                                  *)
 (*                                                                          *)
-(* A uniform ABCAST has a third phase: it is delivered when its sender has  *)
-(* heard that all destinations know its number, and have delivered what it  *)
-(* waits for there.  So if anyone delivers it, even one that crashes or is  *)
-(* excluded at once, then all do, in the same order.                        *)
+(* A uniform ABCAST has a third phase: it is delivered only when its sender *)
+(* has heard that all destinations know its number and have delivered its   *)
+(* predecessors. So if any process delivers it, even one that then crashes  *)
+(* or is excluded, all do, in the same order.                               *)
 (*                                                                          *)
 (* If the sender fails at any point, the flush of the next view completes   *)
-(* what it began.  A message has its number with it, and so has each that   *)
-(* waits for it; so what anyone knew of numbers all survivors know after    *)
-(* the flush.  They deliver what has a number by its number, and after that *)
-(* what has none by the clock of its sender: nobody has delivered it.       *)
+(* its multicast. A message carries its number, and so does each message    *)
+(* that waits for it, so after the flush all survivors know every number    *)
+(* that any of them knew. They deliver the numbered messages by number, and *)
+(* then the others, which nobody has delivered, by their senders' clocks.   *)
 (*                                                                          *)
-(* ABCAST keeps to causality as CBCAST does, and the two are delivered in   *)
-(* causal order among each other.  The order of the numbers has to agree    *)
-(* with that.  The clocks see to it, and that a process multicasts to none  *)
-(* but the destinations of its own ABCASTs until these have their numbers:  *)
-(* so nobody hears of what waits for them before, and what has a number     *)
-(* waits for nothing that has none.                                         *)
+(* ABCAST respects causality as CBCAST does, also between the two kinds, so *)
+(* the order of the numbers must agree with causal order. Two things ensure *)
+(* that: the clocks, and the rule that a process multicasts only to the     *)
+(* destinations of its own ABCASTs until those have their numbers. No other *)
+(* process then learns of a message that depends on an unnumbered one, and  *)
+(* a numbered message never waits for an unnumbered one.                    *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.1; Birman and Joseph, Reliable *)
 (* Communication in the Presence of Failures, 1987 (Skeen's two-phase       *)
 (* protocol); Lamport 1978 for the clocks.                                  *)
 (* Builds on: CbcastLists, Flush.                                           *)
+(* Python: src/vsync/protocols/abcast.py                                    *)
 (****************************************************************************)
 EXTENDS CbcastLists
 
@@ -40,8 +42,8 @@ VARIABLES
     proposals,     \* for a message of its own: who proposes which number for
                    \* it; for another: which number it has proposed itself
     \* @type: PROCESS -> Set(<<MESSAGEID, PROCESS>>);
-    noted,         \* of which of its uniform messages who has noted the number;
-                   \* of others: which it has noted itself
+    noted,         \* for its own uniform messages: who has noted the number;
+                   \* for others: which of them it has noted itself
     \* @type: PROCESS -> Set(MESSAGEID);
     released       \* the uniform messages that it may deliver
 
@@ -49,7 +51,7 @@ numbering == <<clock, proposals, noted, released>>
 
 Proposal(id, by, number) == [id |-> id, by |-> by, number |-> number]
 
-(* What travels: about one message, a number.                               *)
+(* A packet about the number of one message.                                *)
 About(type, k, id, number) == Packet(type, k, {}, <<id, number>>)
 
 (****************************************************************************)
@@ -67,8 +69,8 @@ Number(p, id) ==
 Proposed(p, id, q) ==
     Max({0} \cup {x.number : x \in {y \in proposals[p] : y.id = id /\ y.by = q}})
 
-(* What p has still to deliver in order.  (A flush may have brought what p  *)
-(* holds with its number once more without it.)                             *)
+(* The messages that p still has to deliver in order. (A flush may have     *)
+(* brought an unnumbered copy of a message that p holds with its number.)   *)
 Queue(p) ==
     {m \in received[p] :
         /\ Present(p, m)
@@ -77,28 +79,30 @@ Queue(p) ==
         /\ ~ HasDelivered(time[p], m.id)
         /\ \A x \in received[p] : x.id = m.id => x.time.number <= m.time.number}
 
-(* The place of a message with this number.                                 *)
+(* The position in the total order of a message with this number.           *)
 Place(p, phase, number, m) ==
     <<phase, number, Rank(CurrentView(p), m.id[1]), m.id[2]>>
 
 Precedes(a, b) ==
     \E i \in DOMAIN a : a[i] < b[i] /\ \A j \in DOMAIN a : j < i => a[j] = b[j]
 
-(* In normal times: by the number, or by what p has proposed.  One for      *)
-(* which p has proposed nothing will get a number beyond all that p knows.  *)
+(* Outside a flush, a message is ordered by its number or by p's proposal.  *)
+(* One for which p has proposed nothing will get a number greater than any  *)
+(* that p knows.                                                            *)
 OwnPlace(p, m) ==
     IF Number(p, m.id) > 0          THEN Place(p, 1, Number(p, m.id), m)
     ELSE IF Proposed(p, m.id, p) > 0 THEN Place(p, 1, Proposed(p, m.id, p), m)
     ELSE Place(p, 2, 0, m)
 
-(* When a flush is complete: first those with a number.                     *)
+(* After a complete flush, the messages with a number come first.           *)
 FinalPlace(p, m) ==
     IF Number(p, m.id) > 0 THEN Place(p, 1, Number(p, m.id), m)
                            ELSE Place(p, 2, m.time.clock, m)
 
-(* What p may deliver in order now: what it holds with its number, so that  *)
-(* its flush will tell that.  (To know it by what waits for the message is  *)
-(* not enough: that may be forgotten before.)                               *)
+(* The message that p may deliver in order now. p must hold it with its     *)
+(* number, so that its flush will report the number. (Knowing the number    *)
+(* from a message that waits for it is not enough, because that message may *)
+(* be forgotten first.)                                                     *)
 NextByNumber(p) ==
     {m \in Queue(p) :
         /\ m.time.number > 0
@@ -116,8 +120,8 @@ ReadyInOrder(p) ==
     IF ~ Frozen(p) THEN NextByNumber(p)
     ELSE IF Blocked(p) /\ MayInstall(p) /\ Ready(p) = {} THEN NextOfRest(p) ELSE {}
 
-(* p may multicast to these: all of them are to deliver first those of its  *)
-(* ABCASTs that have no number yet.                                         *)
+(* p may multicast to these destinations: each of them is also a            *)
+(* destination of all of p's ABCASTs that have no number yet.               *)
 MayBegin(p, to) ==
     \A m \in received[p] :
         m.id[1] = p /\ Ordered(m) /\ Present(p, m) /\ Number(p, m.id) = 0 => to \subseteq m.to
@@ -135,8 +139,8 @@ MayOrder(p, m) ==
             x.id[1] = p /\ Ordered(x) /\ Present(p, x) /\ x.id[2] < m.id[2]
                 => Number(p, x.id) > 0
 
-(* p knows the number of a uniform message, and nothing that this waits for *)
-(* can be lost to p any more.                                               *)
+(* p knows the number of a uniform message, and can no longer miss any of   *)
+(* its predecessors.                                                        *)
 MayNote(p, m) ==
     /\ m \in Queue(p)
     /\ m.id[1] # p
@@ -145,7 +149,7 @@ MayNote(p, m) ==
     /\ Deliverable(p, m, time[p])
     /\ <<m.id, p>> \notin noted[p]
 
-(* What p knows of the number of a message matters while p holds it.        *)
+(* p needs the number of a message only while it holds the message.         *)
 Matters(id, held) == id \in held
 
 (* All destinations have noted the number of a uniform message.             *)
@@ -180,7 +184,7 @@ MulticastInOrder(p, n, to, kind) ==
                         ELSE proposals
     /\ UNCHANGED <<noted, released>>
 
-(* A CBCAST takes the clock along, too.                                     *)
+(* A CBCAST carries the sender's clock too.                                 *)
 MulticastAtOnce(p, n, to) ==
     /\ ~ Frozen(p)
     /\ MayBegin(p, to)
@@ -304,7 +308,7 @@ ForgetNumbers(p) ==
         /\ released'  = [released EXCEPT ![p] = {id \in @ : Matters(id, held)}]
     /\ UNCHANGED clock
 
-(* What else is done below leaves the numbers alone.                        *)
+(* The other actions of the lower layers leave the numbers unchanged.       *)
 Below(p) ==
     \/ ForgetNumbers(p)
     \/ /\ \/ FlushReact(p)
@@ -325,8 +329,9 @@ AbcastReact(p) ==
 (* Who may send what                                                        *)
 (****************************************************************************)
 
-(* q may say this to p of the number of a message: its destinations propose *)
-(* one to its sender, and note it; the sender gives it, and releases it.    *)
+(* q may send p this packet about the number of a message: destinations     *)
+(* propose a number to the sender and note the final one; the sender        *)
+(* assigns the number and releases the message.                             *)
 GenuineNumber(p, q, packet) ==
     CASE packet.type \in {"proposal", "noted"} ->
             /\ packet.time[1][1] = p
@@ -334,7 +339,7 @@ GenuineNumber(p, q, packet) ==
       [] packet.type \in {"order", "release"} -> packet.time[1][1] = q
       [] OTHER -> TRUE
 
-(* Genuine Senders, of numbers too.                                         *)
+(* Genuine Senders, including the packets about numbers.                    *)
 GenuineNumberInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : GenuineNumber(p, q, net[q][p][i])
 =============================================================================

@@ -3,20 +3,22 @@
 (* CBCAST: a multicast that is delivered after everything that may have     *)
 (* caused it, and otherwise at once.                                        *)
 (*                                                                          *)
-(* Each message carries a vector of counts, one for each member of the view *)
-(* by rank: how many multicasts of that member its sender had delivered,    *)
-(* and for the sender itself, its own number.  A receiver waits until it    *)
-(* has delivered as many.  Between views it waits for nothing: Flush has    *)
-(* brought to all survivors all that any of them had, and what still lacks  *)
-(* a cause after that lacks it everywhere, so that nobody delivers it.      *)
+(* Each message carries a vector timestamp with one count for each member   *)
+(* of the view, by rank: how many multicasts of that member the sender had  *)
+(* delivered, and for the sender itself, the number of this multicast. A    *)
+(* receiver waits until it has delivered as many. At a view change it waits *)
+(* for nothing: Flush has given all survivors every message that any of     *)
+(* them had, so a message that still lacks a cause lacks it everywhere, and *)
+(* nobody delivers it.                                                      *)
 (*                                                                          *)
-(* Members tell each other from time to time what they have delivered.      *)
-(* What all have delivered is stable; it is forgotten, and the sender knows *)
+(* Members periodically tell each other what they have delivered. A message *)
+(* that all have delivered is stable: it is forgotten, and its sender knows *)
 (* that it is safe (the primitive `flush` waits for this).                  *)
 (*                                                                          *)
-(* Unlike Birman, Schiper and Stephenson 1991, section 5.1, what was        *)
-(* delivered is told by packets of its own and not on the back of later     *)
-(* multicasts, so that a silent member does not keep others from forgetting.*)
+(* Unlike Birman, Schiper and Stephenson 1991, section 5.1,                 *)
+(* acknowledgements are separate packets and are not piggybacked on later   *)
+(* multicasts, so that a silent member does not keep others from forgetting *)
+(* messages.                                                                *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.1 and 3.4; Birman, Schiper,   *)
 (* Stephenson, Lightweight Causal and Atomic Group Multicast, 1991.         *)
@@ -102,8 +104,8 @@ Deliver(p, m) ==
     /\ UNCHANGED heard
 
 (* p has delivered all that can be delivered, and installs the next view.   *)
-(* What it still holds of the old view has lost a cause with those who      *)
-(* crashed; nobody delivers it.                                             *)
+(* Any message of the old view that it still holds has lost a cause in a    *)
+(* crash, and nobody delivers it.                                           *)
 Install(p) ==
     /\ Ready(p) = {}
     /\ Advance(p)
@@ -121,7 +123,7 @@ Acknowledge(p) ==
               AcknowledgementPacket(current[p], time[p]))
     /\ UNCHANGED <<world, flushing, history, time>>
 
-(* One of a view that p is not in says nothing that p can use.              *)
+(* An acknowledgement from a view that p is not in is of no use to p.       *)
 ReceiveAcknowledgement(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "acknowledgement")
@@ -138,7 +140,7 @@ Forget(p) ==
         /\ received' = [received EXCEPT ![p] = @ \ stable]
     /\ UNCHANGED <<world, known, current, flushes, readies, history, net, ordering>>
 
-(* What Flush does below leaves the order alone.                            *)
+(* The actions of Flush leave the variables of this module unchanged.       *)
 FlushReact(p) == React(p) /\ UNCHANGED ordering
 
 CbcastReact(p) ==
@@ -149,17 +151,18 @@ CbcastReact(p) ==
     \/ Forget(p)
 
 (****************************************************************************)
-(* What `flush` and forgetting rest on: what a process holds for stable has *)
-(* been delivered by each member of its view, unless it crashed.            *)
+(* `flush` and forgetting rely on this: a message that a process considers  *)
+(* stable has been delivered by each member of its view that has not        *)
+(* crashed.                                                                 *)
 (****************************************************************************)
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in Members(views[m.view]) :
             \E i \in Places(q, "deliver") : history[q][i].message = m.id
 
-(* A process that goes on holds all that anyone who goes on with it may     *)
-(* still need: of what p has delivered in its view, each member has it, or  *)
-(* p holds it.                                                              *)
+(* A process holds every message that another survivor may still need: each *)
+(* message that p has delivered in its view is known to every member, or is *)
+(* held by p.                                                               *)
 ForgottenInv ==
     \A p \in Process \ crashed : \A i \in Places(p, "deliver") :
         \/ history[p][i].view.id # current[p]

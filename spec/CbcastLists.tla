@@ -1,45 +1,46 @@
 ----------------------------- MODULE CbcastLists -----------------------------
 (****************************************************************************)
-(* CBCAST to destination lists: each multicast goes to some of the members  *)
-(* of the view, another one to others; causality is kept across them all.   *)
-(* A process group is such a list, so this is CBCAST over overlapping       *)
-(* groups, too.                                                             *)
+(* CBCAST to destination lists: each multicast goes to its own subset of    *)
+(* the view, and causal order holds across all of them. A process group is  *)
+(* such a list, so this is also CBCAST over overlapping groups.             *)
 (*                                                                          *)
-(* A message names what it has to wait for, and where: `after` has for each *)
-(* of its direct predecessors those destinations that do not wait for it    *)
-(* already on account of another one.  A destination delivers a message     *)
-(* when it has delivered all that the message waits for there.              *)
+(* A message names what it has to wait for, and where: for each direct      *)
+(* predecessor, `after` lists the destinations that do not already wait for *)
+(* it through another predecessor. A destination delivers a message when it *)
+(* has delivered everything that the message waits for there.               *)
 (*                                                                          *)
-(* A chain of causality may be lost with those who crash: m is caused by x, *)
-(* m reaches someone who is no destination of x, x reaches nobody.  If all  *)
-(* destinations of m are destinations of x, then none of them delivers m;   *)
-(* but otherwise some have done so already.  Therefore a multicast carries  *)
-(* what is not stable yet to those who would not get it otherwise (Birman   *)
-(* and Joseph 1987, section 3.1, let every CBCAST carry its predecessors).  *)
-(* It carries all of that which its sender holds, also what the sender has  *)
-(* still to deliver: a message that came without its cause would hold up    *)
-(* one survivor for ever, while another, for whom the cause is not,         *)
-(* delivers it (MCCbcastLists_CarriesDelivered).                            *)
+(* A crash can break a causal chain: x causes m, m reaches a process that   *)
+(* is not a destination of x, and x reaches nobody. If all destinations of  *)
+(* m are destinations of x, none of them delivers m, but otherwise some     *)
+(* have done so already. A multicast therefore piggybacks unstable messages *)
+(* for the processes that would not get them otherwise (Birman and Joseph   *)
+(* 1987, section 3.1, let every CBCAST carry its predecessors). It carries  *)
+(* all such messages that its sender holds, including undelivered ones: a   *)
+(* message that arrived without its cause would block one survivor forever, *)
+(* while another, which is not a destination of the cause, delivers it      *)
+(* (MCCbcastLists_CarriesDelivered).                                        *)
 (*                                                                          *)
-(* What it costs: `after` names only messages that the sender holds, for    *)
-(* they are not stable (NamedInv in MCCbcastLists).  So it has no more      *)
-(* entries than that, fewer if some stand before others, and none after a   *)
-(* change of view.  What is carried is held, too.  It may come to the same  *)
-(* destination more than once: to remember who was given what would take a  *)
-(* set for each two members, and spare less than a tenth of the bytes.      *)
+(* The cost: `after` names only unstable messages, which the sender holds   *)
+(* (NamedInv in MCCbcastLists). It has at most that many entries, fewer if  *)
+(* some precede others, and none after a view change. Piggybacked messages  *)
+(* are held too. One may reach the same destination more than once:         *)
+(* tracking who has what would need a set for each pair of members, and     *)
+(* would save less than a tenth of the bytes.                               *)
 (*                                                                          *)
 (* In a small view, each member tells all others what it has delivered. In  *)
-(* a large one that would be most of all packets. There, it tells only the  *)
-(* sender; and that a message is stable goes the ways that its copies went. *)
-(* So the cost of a multicast depends on who holds it, not on the view.     *)
+(* a large view those acknowledgements would be most of the traffic, so a   *)
+(* member tells only the sender, and the news that a message is stable      *)
+(* follows the paths of its copies. The cost of a multicast then depends on *)
+(* how many members hold it, not on the size of the view.                   *)
 (*                                                                          *)
-(* Unlike Prakash, Raynal and Singhal 1997, the identity of a message is    *)
-(* not one number for each pair of processes, and failures are allowed for. *)
+(* Unlike Prakash, Raynal and Singhal 1997, a message is not identified by  *)
+(* one number for each pair of processes, and failures are tolerated.       *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.1 and 3.2; Prakash, Raynal,   *)
 (* Singhal, An adaptive causal ordering algorithm suited to mobile          *)
 (* computing environments, 1997 (causal barriers).                          *)
 (* Builds on: Flush.                                                        *)
+(* Python: src/vsync/protocols/cbcast_lists.py                              *)
 (****************************************************************************)
 EXTENDS Flush
 
@@ -55,47 +56,48 @@ VARIABLES
     \* @type: PROCESS -> Int;
     epoch,         \* how many epochs of its view are over
     \* @type: PROCESS -> Bool;
-    closing        \* whether it is closing the present one
+    closing        \* whether it is closing the current one
 
 ordering == <<time, context, heard, lent, epoch, closing>>
 
-(* A view with more members is large. (Models put less in its place.)       *)
+(* A view with more members is large. (Models override this with less.)     *)
 Few == 8
 
-(* Numbers go up through all views; 0 is before the first.                  *)
+(* Numbers increase across views; 0 comes before the first multicast.       *)
 Nothing == [q \in Process |-> 0]
 
 (* These numbers without those of processes that are gone.                  *)
 Cleared(numbers, gone) == [q \in Process |-> IF q \in gone THEN 0 ELSE numbers[q]]
 
-(* A message carries, beside what it waits for, what is needed above: its   *)
-(* kind; the clock of its sender, and its number in the total order, 0 as   *)
-(* long as it has none (Abcast); the epoch in which it was multicast, of    *)
-(* which there is only one in a view as long as nobody closes it (Gbcast).  *)
+(* Besides its predecessors, a message carries what the upper layers need:  *)
+(* its kind; its sender's clock and its number in the total order, which is *)
+(* 0 until it has one (Abcast); and the epoch in which it was multicast. A  *)
+(* view has a single epoch unless a member closes it (Gbcast).              *)
 Stamp(p, kind, clock) ==
     [kind |-> kind, after |-> context[p], clock |-> clock, number |-> 0, epoch |-> epoch[p]]
 
-(* A message that others wait for, and where they still have to.            *)
+(* A message that others wait for, and the destinations at which they must. *)
 Predecessor(m) == [id |-> m.id, to |-> m.to, number |-> m.time.number]
 
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* C behind a message to these destinations: there, it is the message that  *)
-(* is waited for.                                                           *)
+(* The entries of C behind a message to these destinations: there, it is    *)
+(* enough to wait for that message.                                         *)
 Covered(C, to) == {[y EXCEPT !.to = @ \ to] : y \in C}
 
-(* What is left of C then.                                                  *)
+(* The entries of C that remain.                                            *)
 Beyond(C, to) == {x \in Covered(C, to) : x.to # {}}
 
-(* What comes of C when m has been added to it.                             *)
+(* C after m has been added to it.                                          *)
 Behind(C, m) == Beyond(C, m.to) \cup {Predecessor(m)}
 
-(* What m says about itself and its causes to who delivers it.              *)
+(* What a process that delivers m learns about m and its causes.            *)
 ToldBy(m) == Covered(m.time.after, m.to) \cup {Predecessor(m)}
 
-(* Both, where either may know that a destination is covered.               *)
+(* The merge of two contexts, either of which may know that a destination   *)
+(* is covered.                                                              *)
 Merged(C, D) ==
     LET both(x, same) == [id     |-> x.id,
                           to     |-> {q \in x.to : \A y \in same : q \in y.to},
@@ -115,7 +117,8 @@ Deliverable(p, m, delivered) ==
 (* m belongs to the view and the epoch of p.                                *)
 Present(p, m) == m.view = current[p] /\ m.time.epoch = epoch[p]
 
-(* p may begin nothing now, and has told the others all that it knows.      *)
+(* p may not begin a multicast now, and has told the others all that it     *)
+(* knows.                                                                   *)
 Frozen(p) == Blocked(p) \/ closing[p]
 
 (* What p may deliver now.                                                  *)
@@ -139,12 +142,12 @@ Pending(p, C, delivered) ==
     {x \in {[y EXCEPT !.to = IF HasDelivered(delivered, y.id) THEN @ \ {p} ELSE @] :
                 y \in C} : x.to # {}}
 
-(* What p does not hold any more is stable: though others may still name    *)
-(* it, nobody has to wait for it.                                           *)
+(* A message that p no longer holds is stable. Others may still name it,    *)
+(* but nobody has to wait for it.                                           *)
 Unforgotten(p, C) == {x \in C : \E m \in received[p] : m.id = x.id}
 
-(* The members that p leaves behind when it installs view k.  They multicast *)
-(* nothing more, and p forgets how much of them anyone has delivered.       *)
+(* The members that are gone when p installs view k. They multicast nothing *)
+(* more, so p forgets the delivery counts for them.                         *)
 Departed(p, k) == Members(CurrentView(p)) \ Members(views[k])
 
 (* p waits for none of its own multicasts.                                  *)
@@ -155,8 +158,8 @@ Flushed(p) ==
     /\ ~ Blocked(p)
     /\ \A m \in received[p] : m.id[1] = p => Stable(p, m)
 
-(* What p sends along with a multicast to these: whatever is not stable, if *)
-(* some of it is not for all of them.                                       *)
+(* What p piggybacks on a multicast to these destinations: all unstable     *)
+(* messages, if some of them are not addressed to all of these.             *)
 Carried(p, to) ==
     LET unstable == {m \in received[p] : m.view = current[p] /\ ~ Stable(p, m)}
     IN  IF \E m \in unstable : ~ (to \subseteq m.to) THEN unstable ELSE {}
@@ -166,21 +169,22 @@ AcknowledgementPacket(k, delivered) ==
 
 Large(p) == Cardinality(Members(CurrentView(p))) > Few
 
-(* Who gets a copy from p with m, and learns from p when it is stable. The  *)
-(* sender and the destinations of a carried message learn it anyway.        *)
+(* The processes that get a copy from p along with m, and later learn from  *)
+(* p that it is stable. The sender and the destinations of a piggybacked    *)
+(* message learn that anyway.                                               *)
 Lending(p, m) ==
     {<<m.id, q>> : q \in m.to \ {p}} \cup
     UNION {{<<x.id, q>> : q \in m.to \ (x.to \cup {p, x.id[1]})} : x \in Carried(p, m.to)}
 
-(* The messages that p has lent to q, and has forgotten since.              *)
+(* The messages that p has piggybacked to q, and has since forgotten.       *)
 Recalled(p, q) ==
     {x[1] : x \in {y \in lent[p] : y[2] = q /\ \A m \in received[p] : m.id # y[1]}}
 
 (* To q: the last multicast of q that was delivered; and what is stable.    *)
 StabilityPacket(k, n, ids) == Packet("stability", k, {}, <<n, ids>>)
 
-(* What is known of a `time` after an acknowledgement: others may have told *)
-(* more recent things before it came.                                       *)
+(* A `time` after an acknowledgement. Other members may have reported more  *)
+(* recent counts before it arrived.                                         *)
 Latest(these, those) == [q \in Process |-> Max({these[q], those[q]})]
 
 (****************************************************************************)
@@ -195,7 +199,8 @@ CbcastInit ==
     /\ epoch   = [p \in Process |-> 0]
     /\ closing = [p \in Process |-> FALSE]
 
-(* p multicasts m; it sees this, and if `atOnce` its own delivery.          *)
+(* p multicasts m. Its history gets the multicast and, if `atOnce`, its own *)
+(* delivery.                                                                *)
 Begin(p, m, atOnce) ==
     /\ m.to \subseteq Members(CurrentView(p))
     /\ Disseminate(p, m, Carried(p, m.to),
@@ -212,8 +217,8 @@ Multicast(p, n, to) ==
     /\ p \in to => Settled(p)
     /\ Begin(p, Message(<<p, n>>, current[p], to, Stamp(p, "cbcast", 0)), p \in to)
 
-(* p delivers a message that has nothing more to wait for.  (It may know    *)
-(* more about m than is written on what it holds.)                          *)
+(* p delivers a message that has nothing more to wait for. (p may know more *)
+(* about m than its own copy says.)                                         *)
 Complete(p, m) ==
     /\ Deliverable(p, m, time[p])
     /\ \E x \in received[p] : x.id = m.id /\ DeliverHeld(p, x, x.time.kind)
@@ -226,8 +231,7 @@ Complete(p, m) ==
 Deliver(p, m) == m \in Ready(p) /\ Complete(p, m)
 
 (* p has delivered all that can be delivered, and installs the next view.   *)
-(* Nobody keeps anything of this one: so p need not tell what it has        *)
-(* delivered here.                                                          *)
+(* Nobody keeps messages of the old view, so p need not acknowledge them.   *)
 Install(p) ==
     /\ Ready(p) = {}
     /\ Advance(p)
@@ -252,9 +256,9 @@ Acknowledge(p) ==
               AcknowledgementPacket(current[p], time[p]))
     /\ UNCHANGED <<world, flushing, history, time, context, lent, epoch, closing>>
 
-(* p learns what q has delivered.  q may be in a later view than p already, *)
-(* and it says only once what it has delivered there: so that is kept.      *)
-(* Numbers go on from view to view, so that it is true in the view of p.    *)
+(* p learns what q has delivered. q may already be in a later view, and     *)
+(* reports its deliveries there only once, so p keeps the report. Numbers   *)
+(* continue across views, so the report is also true in p's view.           *)
 ReceiveAcknowledgement(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "acknowledgement")
@@ -277,8 +281,9 @@ TellStability(p, q) ==
     /\ heard' = [heard EXCEPT ![p][p][q] = time[p][q]]
     /\ UNCHANGED <<world, flushing, history, time, context, epoch, closing>>
 
-(* p learns that. It notes that the destinations of the stable messages     *)
-(* have delivered them: so it knows them for stable if they come again.     *)
+(* p receives that report. It notes that the destinations of the stable     *)
+(* messages have delivered them, so that it recognizes them as stable if    *)
+(* they arrive again.                                                       *)
 ReceiveStability(p, q) ==
     \E i \in DOMAIN net[q][p] :
         /\ Arrives(p, q, i, "stability")
@@ -295,9 +300,9 @@ ReceiveStability(p, q) ==
 (* p tells what it has delivered, in a view of any size.                    *)
 Acknowledgements(p) == Acknowledge(p) \/ \E q \in Process : TellStability(p, q)
 
-(* p forgets what is stable: no flush needs to carry it, and nobody needs   *)
-(* to wait for it.  But p keeps what names a message that it has still to   *)
-(* deliver: that may be all it knows of the number of this one (Abcast).    *)
+(* p forgets a stable message: no flush needs to carry it, and nobody needs *)
+(* to wait for it. But p keeps a message that names an undelivered one,     *)
+(* because that may be its only source for the number of that one (Abcast). *)
 Forget(p) ==
     /\ p \notin crashed
     /\ \E stable \in {{m \in received[p] : Stable(p, m) /\ ~ NamesPending(p, m)}} :
@@ -308,7 +313,7 @@ Forget(p) ==
     /\ UNCHANGED <<world, known, current, flushes, readies, history, net>>
     /\ UNCHANGED <<time, heard, lent, epoch, closing>>
 
-(* What Flush does below leaves the order alone.                            *)
+(* The actions of Flush leave the variables of this module unchanged.       *)
 FlushReact(p) == React(p) /\ UNCHANGED ordering
 
 CbcastReact(p) ==

@@ -1,10 +1,11 @@
 ------------------------------- MODULE Channels -------------------------------
 (****************************************************************************)
-(* What the protocols above are promised: messages go from one end to       *)
-(* another over a network of a given guarantee, and nothing is said of how. *)
-(* With the guarantee "fifo", what an end accepts for another is delivered  *)
-(* there once, in order, none skipped; a crash may lose what comes last.    *)
-(* An end that has crashed never comes back: its site begins another one.   *)
+(* What the upper protocols may assume: messages go from one endpoint to    *)
+(* another over a network with a given guarantee, by unspecified means.     *)
+(* With the guarantee "fifo", the messages that an endpoint accepts for     *)
+(* another are delivered there exactly once and in order, except that a     *)
+(* crash may lose the last ones. A crashed endpoint never comes back: its   *)
+(* site starts a new one.                                                   *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 2.1.                             *)
 (* Refined by: Link.                                                        *)
@@ -24,7 +25,7 @@ VARIABLES
     \* @type: Set(ADDRESS);
     gone,          \* the ends that have crashed
     \* @type: ADDRESS -> (ADDRESS -> Seq(MESSAGE));
-    net,           \* the messages under way: net[p][q] from p to q
+    net,           \* the messages in flight: net[p][q] from p to q
     \* @type: ADDRESS -> (ADDRESS -> Seq(MESSAGE));
     delivered      \* what p has delivered from q, in order: delivered[p][q]
 
@@ -41,7 +42,7 @@ Begin(p) ==
     /\ up' = up \cup {p}
     /\ UNCHANGED <<gone, net, delivered>>
 
-(* p sends a message to q; to who has crashed it is lost at once.           *)
+(* p sends a message to q. A message to a crashed endpoint is lost at once. *)
 Accept(p, q, m) ==
     /\ p \in up
     /\ net' = Send(net, p, {q} \ gone, <<m>>)

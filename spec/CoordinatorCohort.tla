@@ -2,11 +2,11 @@
 (****************************************************************************)
 (* One call of group RPC, served by a coordinator and its cohorts.          *)
 (*                                                                          *)
-(* All members have got the request in the same view, and have put the      *)
-(* participants in the same line. The first one that has not failed acts,   *)
-(* and multicasts its reply to the caller and the cohorts. Members that are *)
-(* no participants send a null reply. The caller waits for one reply, or    *)
-(* until each member has sent a null reply or failed.                       *)
+(* All members have delivered the request in the same view, and have put    *)
+(* the participants in the same order. The first one that has not failed    *)
+(* acts, and multicasts its reply to the caller and the cohorts. Members    *)
+(* that are not participants send a null reply. The caller waits for one    *)
+(* reply, or until each member has sent a null reply or failed.             *)
 (*                                                                          *)
 (* Virtual synchrony is assumed: a multicast reaches all its destinations   *)
 (* before the failure of its sender, or none. So replies and failures are   *)
@@ -42,7 +42,7 @@ Seen(p, kind) ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* The participants that p holds for failed.                                *)
+(* The participants that p considers failed.                                *)
 Gone(p) == Seen(p, "fail")
 
 (* All before p have failed, and none of them has replied.                  *)
@@ -99,6 +99,6 @@ OneReplyInv == Cardinality(Made("reply")) <= 1 /\ Cardinality(acting \ crashed) 
 (* The caller gets an error only if all participants have failed.           *)
 ErrorInv == Unanswered => Participant \subseteq crashed /\ Made("reply") = {}
 
-(* The Call Ends. There is only so much work, so this is a state formula.   *)
+(* The Call Ends. The amount of work is finite, so this is a state formula. *)
 CallEndsInv == (~ ENABLED Work) => Answered \/ Unanswered
 =============================================================================

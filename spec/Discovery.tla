@@ -1,25 +1,26 @@
 ------------------------------ MODULE Discovery ------------------------------
 (****************************************************************************)
-(* How nodes that remember nothing come to be sites. SiteViews and Link     *)
-(* assume one set of founders, and that no incarnation occurs twice. This   *)
-(* module provides both, without stable storage.                            *)
+(* How nodes without persistent state become sites. SiteViews and Link      *)
+(* assume a single set of initial sites, and that no incarnation occurs     *)
+(* twice. This module provides both, without stable storage.                *)
 (*                                                                          *)
-(* Each start of a node is a life, with a name that is drawn at random. A   *)
-(* life becomes at most one site, in one of two ways:                       *)
+(* Each start of a node is an attempt (`life` in the formulas), with a      *)
+(* random name. An attempt becomes at most one site, in one of two ways:    *)
 (*                                                                          *)
-(* Founding. A node that has heard all nodes seek proposes a system with    *)
-(* these lives. Each of them pledges itself to it, if it still seeks. When  *)
-(* all have, they begin. So no site ran anywhere when it was proposed.      *)
+(* Bootstrapping. A node that has heard all nodes searching proposes a      *)
+(* system of these attempts. Each of them pledges itself to that system, if *)
+(* it is still searching. When all have, they start. So no site was running *)
+(* anywhere when the system was proposed.                                   *)
 (*                                                                          *)
 (* Joining. The oldest site of view k grants the incarnation k + 1 to one   *)
-(* life of a node. A view has one oldest site, and that has one life: so    *)
+(* attempt of a node. A view has one oldest site, which is one attempt, so  *)
 (* nobody else gets this incarnation.                                       *)
 (*                                                                          *)
-(* What a node hears may be as old as it likes. A node that waits in vain   *)
-(* begins a new life.                                                       *)
+(* What a node hears may be arbitrarily stale. A node that waits too long   *)
+(* starts a new attempt.                                                    *)
 (*                                                                          *)
-(* If the operator says that the cluster is new, more than half of the      *)
-(* nodes may found it, in their first lives.                                *)
+(* If the operator declares the cluster new, more than half of the nodes    *)
+(* may bootstrap it, in their first attempts.                               *)
 (*                                                                          *)
 (* Python: src/vsync/node/discovery.py                                      *)
 (****************************************************************************)
@@ -30,12 +31,12 @@ CONSTANTS
     New            \* whether they are told, at their first start, that it is new
 
 VARIABLES
-    life,          \* the present life of each node
-    system,        \* the system to which it is pledged: the lives that found it
+    life,          \* the current attempt of each node
+    system,        \* the system to which it is pledged: its initial attempts
     incarnation,   \* the site that it is there; 0 until it begins
-    pledges,       \* all pledges that were made: <<life, system>>
-    grants,        \* all grants that were made: <<life, system, incarnation>>
-    oldest         \* the oldest site of each view: <<life, system, view>>
+    pledges,       \* all pledges that were made: <<attempt, system>>
+    grants,        \* all grants that were made: <<attempt, system, incarnation>>
+    oldest         \* the oldest site of each view: <<attempt, system, view>>
 
 vars == <<life, system, incarnation, pledges, grants, oldest>>
 
@@ -43,14 +44,14 @@ Life(n) == <<n, life[n]>>
 Seeks(n) == system[n] = {}
 Runs(n) == incarnation[n] > 0
 
-(* The lives that somebody may have heard seek: all so far.                 *)
+(* The attempts that somebody may have heard searching: all so far.         *)
 Lives == UNION {{n} \X (1..life[n]) : n \in Node}
 
 (****************************************************************************)
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* These lives, of different nodes, are enough to found a system.           *)
+(* These attempts, of different nodes, are enough to bootstrap a system.    *)
 Enough(S) ==
     \/ Cardinality(S) = Cardinality(Node)
     \/ New /\ 2 * Cardinality({x \in S : x[2] = 1}) > Cardinality(Node)
@@ -107,7 +108,7 @@ Lead(n) ==
             {<<Life(n), system[n], Cardinality({v \in oldest : v[2] = system[n]}) + 1>>}
     /\ UNCHANGED <<life, system, incarnation, pledges, grants>>
 
-(* n crashes, ceases or gives up, and starts again.                         *)
+(* n crashes, is excluded or gives up, and starts again.                    *)
 Restart(n) ==
     /\ life' = [life EXCEPT ![n] = @ + 1]
     /\ system' = [system EXCEPT ![n] = {}]
@@ -121,7 +122,7 @@ Restart(n) ==
 (* One System. All sites that run belong to the same system.                *)
 OneSystemInv == \A n, m \in Node : Runs(n) /\ Runs(m) => system[n] = system[m]
 
-(* One Life. An incarnation of a node is granted to one life only.          *)
+(* One Attempt. An incarnation of a node is granted to only one attempt.    *)
 OneLifeInv ==
     \A g, h \in grants : g[1][1] = h[1][1] /\ g[2] = h[2] /\ g[3] = h[3] => g = h
 =============================================================================

@@ -1,88 +1,91 @@
 --------------------------- MODULE FailureDetector ---------------------------
 (****************************************************************************)
-(* Failure detector: each site suspects those of its view of which it has   *)
-(* heard nothing for longer than a time-out, and the time-out adapts, so    *)
-(* that an overloaded site is not taken for failed.                         *)
+(* Failure detector: each site suspects the sites of its view that have     *)
+(* been silent for longer than a timeout. The timeout adapts, so that an    *)
+(* overloaded site is not mistaken for a failed one.                        *)
 (*                                                                          *)
-(* The sites of a view send each other heartbeats.  (Any packet counts as   *)
-(* one.)  A suspicion may be wrong; the next heartbeat withdraws it.  Until *)
-(* then it may have led to the exclusion of a site that works, which has to *)
-(* come back as another one, a new incarnation: that is up to SiteViews.    *)
+(* The sites of a view send each other heartbeats. (Any packet counts as    *)
+(* one.) A suspicion may be wrong, and the next heartbeat withdraws it. By  *)
+(* then it may have led to the exclusion of a running site, which must      *)
+(* rejoin as a new incarnation; that is up to SiteViews.                    *)
 (*                                                                          *)
-(* What is promised rests on two facts:                                     *)
+(* The guarantees rest on two facts:                                        *)
 (*                                                                          *)
-(*   a time-out is longer, by a margin, than any silence that the site has  *)
-(*     broken before; so each wrong suspicion is about a longer silence     *)
-(*     than the one before it, and if silences have a bound, known or not,  *)
-(*     then there are finitely many;                                        *)
-(*   a site that has crashed breaks no more silences; and time-outs have a  *)
-(*     cap, so its time-out ends.                                           *)
+(*   - A timeout exceeds, by a margin, every silence after which the site   *)
+(*     was heard again. Each wrong suspicion therefore needs a longer       *)
+(*     silence than the previous one, so if silences are bounded, even by   *)
+(*     an unknown bound, there are finitely many wrong suspicions.          *)
+(*   - A crashed site is never heard again, and timeouts have a cap, so its *)
+(*     timeout expires.                                                     *)
 (*                                                                          *)
-(* Silences that begin together are judged together, for it may be the      *)
-(* network that failed, or the site itself:                                 *)
+(* Silences that begin together are evaluated together, because the network *)
+(* or this site itself may have failed:                                     *)
 (*                                                                          *)
-(*   none of these sites is suspected before each of them has been heard or *)
-(*     has timed out; then all who have not been heard are suspected in one *)
-(*     step, so that no view is proposed without one of them that keeps     *)
-(*     another (SiteViews!Suspect);                                         *)
-(*   when one of them is heard again, the others are excused: they are      *)
-(*     trusted, and their time-outs begin anew.  For each silence that is   *)
-(*     so at most once for each other site: whoever has spoken since fell   *)
-(*     silent later;                                                        *)
-(*   a silence of all is nobody's slowness, and makes no time-out longer.   *)
+(*   - None of these sites is suspected before each of them has been heard  *)
+(*     or has timed out. The silent ones are then suspected in one step, so *)
+(*     that no proposed view excludes one of them and keeps another         *)
+(*     (SiteViews!Suspect).                                                 *)
+(*   - When one of them is heard again, the others are excused: they are    *)
+(*     trusted, and their timeouts restart. Each other site can excuse a    *)
+(*     silence at most once, because a site that has been heard since then  *)
+(*     fell silent later.                                                   *)
+(*   - If all sites were silent, none of them was slow, and no timeout      *)
+(*     grows.                                                               *)
 (*                                                                          *)
-(* If only two sites do not hear each other, then the others hear both, and *)
-(* nothing that needs all can go on.  So a site that hears a majority, but  *)
-(* has missed another for two time-outs, tells all; and who hears both of   *)
-(* them suspects the younger, for as long as it is so (Blame).  Who does    *)
-(* not hear one of them blames nobody: that one may have crashed; nor does  *)
-(* who hears one of them only since a moment ago: it may have come back for *)
-(* all.  A site that is heard, and has answered nothing for two time-outs,  *)
-(* has to go, too: it does not hear the others, and cannot tell them so.    *)
+(* In a partial partition, two sites cannot reach each other while the      *)
+(* others reach both, and nothing that needs all sites makes progress. A    *)
+(* site that hears a majority, but has missed another site for two          *)
+(* timeouts, therefore tells all sites. A site that hears both of them      *)
+(* suspects the younger for as long as that lasts (Blame). It blames nobody *)
+(* if it does not hear one of them, which may have crashed, or has only     *)
+(* just begun to hear one, which may have come back for everybody. A site   *)
+(* that is heard but has answered nothing for two timeouts is blamed too:   *)
+(* it is in a one-way partition, and cannot report that.                    *)
 (*                                                                          *)
-(* By how much a time-out is longer than it must be is left to an estimator *)
-(* (in Python: Jacobson's), on which no promise depends.                    *)
+(* How far a timeout exceeds its minimum is left to an estimator            *)
+(* (Jacobson's, in Python), on which no guarantee depends.                  *)
 (*                                                                          *)
-(* Time is counted in ticks.  Each heartbeat arrives within MaxDelay, and   *)
-(* no site is held up for more than MaxPause; the detector knows neither    *)
-(* (Dwork, Lynch, Stockmeyer 1988: bounds that exist and are unknown).  A   *)
-(* lost heartbeat is as one that comes together with the next, so MaxDelay  *)
-(* covers losses too.  A site measures silence by the time in which it ran  *)
-(* itself; what has come while it was held up it takes before it goes on.   *)
+(* Time is counted in ticks. Each heartbeat arrives within MaxDelay, and no *)
+(* site is paused for more than MaxPause; the detector knows neither bound  *)
+(* (partial synchrony: Dwork, Lynch, Stockmeyer 1988). A lost heartbeat is  *)
+(* like one that arrives with the next, so MaxDelay also covers losses. A   *)
+(* site measures silence only in time during which it was running, and      *)
+(* after a pause it first handles the packets that have arrived.            *)
 (*                                                                          *)
-(* How it joins SiteViews: its actions Suspect and Trust are the actions of *)
-(* that name there, Watch is a part of Install, and Crash is Crash, or      *)
-(* Cease.  MCFailureDetectorViews composes the two.                         *)
-(* The crash of a process is no matter of time-outs: its site vouches for   *)
-(* it, exactly (SiteViews, the changes Start and Stop).                     *)
+(* Composition with SiteViews: Suspect and Trust are the actions of the     *)
+(* same names there, Watch is a part of Install, and Crash is Crash or      *)
+(* Cease. MCFailureDetectorViews composes the two. The crash of a process   *)
+(* needs no timeout, because its site reports it reliably (the changes      *)
+(* Start and Stop of SiteViews).                                            *)
 (*                                                                          *)
-(* Unlike Jacobson 1988, who forgets old samples, because here a time-out   *)
-(* that is too short costs an exclusion and not just a packet sent twice;   *)
-(* the price is that the crash of a site that was once slow is found later. *)
+(* Unlike Jacobson 1988, old samples are not forgotten, because here a      *)
+(* timeout that is too short costs an exclusion and not just a              *)
+(* retransmission. The price is that the crash of a site that was once slow *)
+(* is detected later.                                                       *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1 and 2.2; Chandra and Toueg, *)
 (* Unreliable Failure Detectors for Reliable Distributed Systems, 1996;     *)
 (* Jacobson, Congestion Avoidance and Control, 1988.                        *)
-(* Refines: nothing; it brings about what SiteViews assumes.                *)
+(* Refines: nothing; it provides what SiteViews assumes.                    *)
 (* Python: src/vsync/protocols/failure_detector.py                          *)
 (****************************************************************************)
 EXTENDS VSTypes
 
 CONSTANTS
     \* @type: Set(PROCESS);
-    Site,          \* the sites; one that comes back after a crash is another
+    Site,          \* the sites; one that restarts after a crash is a new site
     \* @type: Int;
     Period,        \* a site sends a heartbeat every so many ticks
     \* @type: Int;
-    MaxDelay,      \* a heartbeat is under way for at most so many
+    MaxDelay,      \* a heartbeat is in flight for at most so many
     \* @type: Int;
-    MaxPause,      \* a site is held up for at most so many
+    MaxPause,      \* a site is paused for at most so many
     \* @type: Int;
-    Floor,         \* no time-out is shorter than this,
+    Floor,         \* no timeout is shorter than this,
     \* @type: Int;
     Cap,           \* or longer than this
     \* @type: Int;
-    Margin,        \* by so much a time-out exceeds the silences that were broken
+    Margin,        \* by how much a timeout exceeds the longest past silence
     \* @type: Int;
     Apart          \* silences began together if no further apart than this
 
@@ -98,11 +101,11 @@ VARIABLES
     \* @type: PROCESS -> Set(PROCESS);
     blamed,        \* those of them that another site does not hear
     \* @type: PROCESS -> (PROCESS -> Int);
-    silence,       \* for how long, as it has measured, nothing has come from that site
+    silence,       \* for how long, by its own measure, that site has been silent
     \* @type: PROCESS -> (PROCESS -> Int);
     waited,        \* for how long since then, or since that silence was excused
     \* @type: PROCESS -> (PROCESS -> Int);
-    longest,       \* the longest silence that that site has broken
+    longest,       \* the longest silence after which that site was heard
     \* @type: PROCESS -> (PROCESS -> Int);
     timeout,       \* the silence at which it suspects that site
     \* @type: PROCESS -> (PROCESS -> Int);
@@ -110,9 +113,9 @@ VARIABLES
     \* @type: PROCESS -> Int;
     since,         \* the ticks since its last heartbeat
     \* @type: PROCESS -> Int;
-    paused,        \* for how many ticks more it is held up
+    paused,        \* for how many more ticks it is paused
     \* @type: PROCESS -> (PROCESS -> Seq(Int));
-    net            \* net[t][s]: the age of each heartbeat under way from t to s
+    net            \* net[t][s]: the age of each heartbeat in flight from t to s
 
 watching == <<suspected, blamed, silence, waited, longest, timeout, withdrawn>>
 vars     == <<crashed, view, watching, since, paused, net>>
@@ -123,21 +126,21 @@ vars     == <<crashed, view, watching, since, paused, net>>
 AtMost(x, bound)  == IF x < bound THEN x ELSE bound
 AtLeast(x, bound) == IF x > bound THEN x ELSE bound
 
-(* Those whom s watches: the sites of its view, but for itself.             *)
+(* The sites that s watches: those of its view, except itself.              *)
 Watched(s) == view[s] \ {s}
 
 (* Those to whom t sends its heartbeats.                                    *)
 Targets(t) == view[t] \ {t}
 
-(* The time-out that must be granted to who has broken such a silence.      *)
+(* The shortest timeout for a site that was heard after such a silence.     *)
 Least(broken) == AtMost(AtLeast(broken + Margin, Floor), Cap)
 
-(* The time-outs that s may choose, once a silence is broken that lasted    *)
-(* for `gap`, the longest of all being `broken`.                            *)
+(* The timeouts that s may choose after a silence of length `gap` has       *)
+(* ended, where `broken` is the longest silence so far.                     *)
 TimeOuts(gap, broken) == Least(broken)..Cap
 
-(* Whom s takes a heartbeat of t for: it counts for t alone, and only while *)
-(* t is in the view.                                                        *)
+(* The site for which s counts a heartbeat of t: only t itself, and only    *)
+(* while t is in the view.                                                  *)
 HeardAs(s, t) == {t} \cap Watched(s)
 
 (* s measures silence by the time in which it runs itself.                  *)
@@ -145,7 +148,7 @@ Measures(s) == paused[s] = 0
 
 Running(s) == s \notin crashed /\ paused[s] = 0
 
-(* s has heard nothing from t for a time-out.                               *)
+(* s has heard nothing from t for a timeout.                                *)
 Overdue(s, t) ==
     t \in Watched(s) \ suspected[s] /\ waited[s][t] >= timeout[s][t]
 
@@ -176,20 +179,21 @@ Excused(s, u) ==
 (* It is time for t to send a heartbeat.                                    *)
 BeatDue(t) == view[t] # {} /\ since[t] >= Period
 
-(* A site that runs has nothing that must be done before n ticks are over.  *)
+(* No running site has anything to do within the next n ticks.              *)
 Idle(s, n) ==
     /\ view[s] # {} => since[s] + n <= Period
     /\ \A t \in Site : net[t][s] # <<>> => Head(net[t][s]) + n <= MaxDelay
 
-(* The longest silence of a site that works: between two heartbeats it may  *)
-(* be held up once, and the second may take longer than the first.          *)
+(* The longest silence of a running site: between two heartbeats it may be  *)
+(* paused once, and the second heartbeat may take longer than the first.    *)
 Gap == Period + MaxDelay + MaxPause
 
-(* Whoever else s watches was silent with u: it was the network, or s.      *)
+(* All other sites that s watches were silent with u, so the cause was the  *)
+(* network or s.                                                            *)
 AllSilentWith(s, u) == Watched(s) # {u} /\ {u} \cup Excused(s, u) = Watched(s)
 
-(* The sites that s trusts again when u is heard: u, and who is excused; but *)
-(* nobody whom another site does not hear.                                  *)
+(* The sites that s trusts again when u is heard: u and the excused sites,  *)
+(* but no site that is blamed.                                              *)
 Trusted(s, u) == (({u} \cup Excused(s, u)) \cap suspected[s]) \ blamed[s]
 
 (****************************************************************************)
@@ -208,8 +212,8 @@ FailureDetectorTypeOK ==
             /\ withdrawn[s][t] >= 0
             /\ \A i \in DOMAIN net[t][s] : net[t][s][i] \in 0..MaxDelay
 
-(* A site that is not watched, or is not watched any more, is nothing to    *)
-(* the detector: so no late heartbeat brings back who was excluded.         *)
+(* The detector ignores a site that it does not watch, so no late heartbeat *)
+(* brings back an excluded site.                                            *)
 ExcludedInv ==
     \A s \in Site :
         /\ suspected[s] \subseteq Watched(s)
@@ -217,9 +221,9 @@ ExcludedInv ==
         /\ \A t \in Site \ Watched(s) :
             silence[s][t] = 0 /\ waited[s][t] = 0 /\ longest[s][t] = 0 /\ withdrawn[s][t] = 0
 
-(* Overload.  A silence that a site has broken before is not taken for its  *)
-(* failure: "the timeout adapts so that an overloaded site is not taken for *)
-(* failed".  (Beyond the cap it is.)                                        *)
+(* Overload. A silence no longer than an earlier one of the same site is    *)
+(* not mistaken for its failure: "the timeout adapts so that an overloaded  *)
+(* site is not taken for failed". (A silence beyond the cap is.)            *)
 OverloadInv ==
     \A s \in Site : \A t \in Watched(s) : timeout[s][t] >= Least(longest[s][t])
 OverloadProp ==
@@ -233,15 +237,17 @@ MistakesInv ==
     \A s, t \in Site :
         longest[s][t] + Margin <= Cap => Margin * withdrawn[s][t] <= longest[s][t]
 
-(* So, as silences have a bound and the cap is beyond it, the mistakes are  *)
-(* as few as that bound has margins; nobody has to know it.                 *)
+(* So if silences are bounded, and the cap is above the bound, the number   *)
+(* of mistakes is at most the bound divided by the margin. Nobody has to    *)
+(* know the bound.                                                          *)
 FewMistakesInv ==
     \A s, t \in Site :
         /\ longest[s][t] <= Gap
         /\ Gap + Margin <= Cap => Margin * withdrawn[s][t] <= Gap
 
-(* Only a heartbeat of t itself tells s that t works: no other incarnation  *)
-(* of that site.  (That of another one may excuse its silence.)             *)
+(* Only a heartbeat of t itself shows s that t is running; one of another   *)
+(* incarnation does not. (A heartbeat of another site may excuse t's        *)
+(* silence.)                                                                *)
 OwnHeartbeatProp ==
     [][\A s \in Site : \A t \in Watched(s) :
         /\ t \in view'[s]
@@ -252,17 +258,16 @@ OwnHeartbeatProp ==
                     /\ Len(net'[u][s]) < Len(net[u][s])
                     /\ t = u \/ t \in Excused(s, u)]_vars
 
-(* Together.  Whoever is suspected, all others are too that fell silent     *)
-(* with him and have not been heard since.  A site that hears nobody        *)
-(* singles nobody out: the others would hear, and complete, what it         *)
-(* proposes.                                                                *)
+(* Together. When a site is suspected, so are all sites that fell silent    *)
+(* with it and have not been heard since. A site that hears nobody singles  *)
+(* nobody out, because the others would receive and complete its proposal.  *)
 TogetherProp ==
     [][\A s \in Site : \A t \in {x \in suspected'[s] \ (suspected[s] \cup blamed'[s]) : Overdue(s, x)} :
         /\ SilentWith(s, t) \subseteq suspected'[s]
         /\ HearsNobody(s) => suspected'[s] = Watched(s)]_vars
 
-(* Excused.  When one is heard again after a silence, nobody stays suspected *)
-(* who fell silent with him.                                                *)
+(* Excused. When a site is heard again after a silence, no site that fell   *)
+(* silent with it stays suspected.                                          *)
 ExcusedProp ==
     [][\A s \in Site : \A u \in Watched(s) :
         silence[s][u] > Apart /\ silence'[s][u] = 0 /\ view'[s] = view[s] =>
@@ -270,9 +275,9 @@ ExcusedProp ==
                 \/ silence[s][t] - silence[s][u] > Apart
                 \/ silence[s][u] - silence[s][t] > Apart]_vars
 
-(* Patience.  If the floor is beyond all silences that come about, then     *)
-(* nobody is suspected who works; in particular a site that was held up     *)
-(* itself does not suspect the others for what it slept through.            *)
+(* Patience. If the floor exceeds all silences that occur, no running site  *)
+(* is suspected. In particular, a site that was paused does not count its   *)
+(* pause as silence of the others.                                          *)
 PatientInv ==
     Period + MaxDelay < Floor => \A s \in Site : suspected[s] \subseteq crashed
 
@@ -295,7 +300,7 @@ FailureDetectorInit(first) ==
     /\ paused    = [s \in Site |-> 0]
     /\ net       = Each(<<>>)
 
-(* s keeps what it knows of the sites Q, and begins anew with all others.   *)
+(* s keeps its records of the sites Q, and resets all others.               *)
 Keep(s, Q) ==
     LET kept(f, begin) == [f EXCEPT ![s] = [t \in Site |-> IF t \in Q THEN @[t] ELSE begin]]
     IN  /\ suspected' = [suspected EXCEPT ![s] = @ \cap Q]
@@ -329,8 +334,8 @@ Arrives(s, t) ==
     /\ net[t][s] # <<>>
     /\ net' = [net EXCEPT ![t][s] = Tail(@)]
 
-(* The silence of u is broken, and the time-out adapts; and those are       *)
-(* excused who fell silent with u.                                          *)
+(* The silence of u ends: its timeout adapts, and the sites that fell       *)
+(* silent with it are excused.                                              *)
 Broken(s, u) ==
     \E gap \in {IF AllSilentWith(s, u) THEN 0 ELSE waited[s][u]} :
     \E broken \in {AtLeast(longest[s][u], gap)} :
@@ -340,7 +345,7 @@ Broken(s, u) ==
         /\ waited' = [waited EXCEPT ![s] = [t \in Site |->
                 IF t \in {u} \cup Excused(s, u) THEN 0 ELSE @[t]]]
 
-(* s hears from one, and has no suspicion to withdraw.                      *)
+(* s hears from a site, and has no suspicion to withdraw.                   *)
 Hear(s, t) ==
     /\ Arrives(s, t)
     /\ \E u \in HeardAs(s, t) :
@@ -348,9 +353,9 @@ Hear(s, t) ==
         /\ Broken(s, u)
     /\ UNCHANGED <<crashed, view, suspected, blamed, withdrawn, since, paused>>
 
-(* s hears from one, and withdraws suspicions: of him, and of those who are *)
-(* excused.  A suspicion of him was its own if the time-out had passed;     *)
-(* else it had it from others.                                              *)
+(* s hears from a site, and withdraws its suspicions of that site and of    *)
+(* the excused ones. The suspicion was its own if the timeout had expired;  *)
+(* otherwise another site had reported it.                                  *)
 Trust(s, t) ==
     /\ Arrives(s, t)
     /\ \E u \in HeardAs(s, t) : \E trusted \in {Trusted(s, u)} :
@@ -368,7 +373,7 @@ Discard(s, t) ==
     /\ HeardAs(s, t) = {}
     /\ UNCHANGED <<crashed, view, watching, since, paused>>
 
-(* s has heard nothing from the sites Q for their time-outs, and suspects   *)
+(* s has heard nothing from the sites Q for their timeouts, and suspects    *)
 (* them all at once.                                                        *)
 Suspect(s, Q) ==
     /\ Running(s)
@@ -386,9 +391,9 @@ Doubt(s, Q) ==
     /\ suspected' = [suspected EXCEPT ![s] = @ \cup Q]
     /\ UNCHANGED <<crashed, view, blamed, silence, waited, longest, timeout, withdrawn, since, paused, net>>
 
-(* Other sites tell s whom they do not hear.  Those in Q have to go for it: *)
-(* of two that do not hear each other, the younger.  Who has not to go any  *)
-(* more is trusted, unless s has not heard him itself for a time-out.       *)
+(* Other sites tell s whom they do not hear, and s blames the sites Q: of   *)
+(* two that do not hear each other, the younger. A site that is no longer   *)
+(* blamed is trusted, unless s itself has not heard it for a timeout.       *)
 Blame(s, Q) ==
     /\ Running(s)
     /\ Q \subseteq Watched(s)
@@ -408,8 +413,8 @@ Longer(measured, n) ==
         IF Measures(s) /\ t \in Watched(s)
         THEN AtMost(measured[s][t] + n, Cap + 1) ELSE measured[s][t]]]
 
-(* Time goes on by n ticks, in which nobody has anything to do: all is done *)
-(* that was due, and nobody goes on who was held up.                        *)
+(* n ticks pass, in which no site has anything to do: all due steps have    *)
+(* been taken, and no pause ends.                                           *)
 Pass(n) ==
     /\ \A s \in Site : /\ Running(s) => Idle(s, n)
                        /\ paused[s] = 0 \/ n <= paused[s]
@@ -424,7 +429,7 @@ Pass(n) ==
 
 Tick == Pass(1)
 
-(* s is held up for n ticks: it is overloaded, or was put to sleep.         *)
+(* s is paused for n ticks: it is overloaded or suspended.                  *)
 Pause(s, n) ==
     /\ Running(s)
     /\ Idle(s, 1)
@@ -432,7 +437,7 @@ Pause(s, n) ==
     /\ paused' = [paused EXCEPT ![s] = n]
     /\ UNCHANGED <<crashed, view, watching, since, net>>
 
-(* s stops.  What is under way from it still arrives.                       *)
+(* s stops.  What is in flight from it still arrives.                       *)
 Crash(s) ==
     /\ s \notin crashed
     /\ crashed' = crashed \cup {s}
@@ -449,21 +454,22 @@ Attend(s, t) == Hear(s, t) \/ Trust(s, t) \/ Discard(s, t)
 (* Progress                                                                 *)
 (****************************************************************************)
 
-(* Time goes on, and what is due is done.                                   *)
+(* Time passes, and every due step is taken.                                *)
 Fairness ==
     /\ WF_vars(Tick)
     /\ \A s \in Site : WF_vars(Beat(s))
     /\ \A s \in Site : WF_vars(Suspect(s, Due(s)))
     /\ \A s, t \in Site : WF_vars(Attend(s, t))
 
-(* Strong Completeness.  A site that has crashed is suspected in the end by *)
-(* all who watch it, and remains so.                                        *)
+(* Strong Completeness. A crashed site is eventually suspected forever by   *)
+(* all sites that watch it.                                                 *)
 StrongCompletenessProp ==
     \A s, t \in Site : <>[](t \in Watched(s) \cap crashed => t \in suspected[s])
 
-(* Eventual Strong Accuracy.  From some time on no site is suspected that   *)
-(* works.  (Chandra and Toueg 1996: with both, the detector is eventually   *)
-(* perfect.)  It is so if the cap is longer than the silences that occur.   *)
+(* Eventual Strong Accuracy. From some time on, no running site is          *)
+(* suspected. This holds if the cap exceeds the silences that occur.        *)
+(* (Chandra and Toueg 1996: with both properties, the detector is           *)
+(* eventually perfect.)                                                     *)
 EventualStrongAccuracyProp ==
     \A s, t \in Site : <>[](t \in suspected[s] => t \in crashed)
 

@@ -14,10 +14,10 @@
 (*   3  when it has Ready(k) from each of them, it delivers what is left    *)
 (*      and installs the views up to k.                                     *)
 (*                                                                          *)
-(* Who is excluded from a view that a process has been told of is no longer *)
-(* listened to, except through what others forward.  If a further member    *)
-(* fails meanwhile then k is not completed, but k + 1 is, which carries     *)
-(* everything of k; a process can so install several views at once.         *)
+(* A process ignores members that are excluded from a view that it has been *)
+(* told of, except for what others forward. If another member fails during  *)
+(* the flush, k is not completed, but k + 1 is, and it carries everything   *)
+(* of k. A process can therefore install several views at once.             *)
 (*                                                                          *)
 (* Unlike Birman, Schiper and Stephenson 1991, section 5.3, which installs  *)
 (* after step 1, because there a member that was wrongly suspected, and is  *)
@@ -29,8 +29,8 @@
 (* Stephenson, Lightweight Causal and Atomic Group Multicast, 1991.         *)
 (* Refines: VirtualSynchrony.                                               *)
 (* Needs: channels that lose nothing, to make progress; it is safe over any *)
-(* network (MCFlushUnordered, MCFlushLossy), for a flush carries all that   *)
-(* its sender holds, and not only marks the end of it.                      *)
+(* network (MCFlushUnordered, MCFlushLossy), because a flush carries all    *)
+(* that its sender holds, instead of only marking the end of its messages.  *)
 (* Python: src/vsync/protocols/flush.py                                     *)
 (****************************************************************************)
 EXTENDS VSProperties, Network
@@ -72,7 +72,7 @@ FlushAliases == TRUE
 Message(id, view, to, time) ==
     [id |-> id, view |-> view, to |-> to, time |-> time]
 
-(* What travels.  A flush carries all that its sender holds.                *)
+(* The packets.  A flush carries all that its sender holds.                 *)
 \* @type: (Str, Int, Set($message), Seq(Int)) => $packet;
 Packet(type, view, messages, time) ==
     [type |-> type, view |-> view, messages |-> messages, time |-> time]
@@ -99,8 +99,8 @@ FlushTypeOK ==
 (* The view on which the sites have agreed last.                            *)
 LastView == views[Len(views)]
 
-(* Those who take part in the change from view k - 1 to view k: its members *)
-(* but for the joiners, who have nothing of the old view.                   *)
+(* The participants of the change from view k - 1 to view k: the members of *)
+(* k except the joiners, which have nothing of the old view.                *)
 Continuing(k) ==
     IF k = 1 THEN {} ELSE Members(views[k]) \cap Members(views[k - 1])
 
@@ -118,15 +118,16 @@ NextView(p) ==
             /\ p \in Members(views[k])
             /\ \A j \in 1..(k - 1) : p \notin Members(views[j])
 
-(* p has been told that the sender q of this packet is excluded.  (A sender *)
-(* that is not a member yet, as far as p was told, writes of later views.)  *)
+(* p has been told that the sender q of this packet is excluded. (A sender  *)
+(* that is not a member yet, as far as p knows, sends packets of later      *)
+(* views.)                                                                  *)
 \* @type: (PROCESS, PROCESS, $packet) => Bool;
 FromExcluded(p, q, packet) ==
     /\ packet.view <= known[p]
     /\ q \notin Members(views[known[p]])
 
-(* No multicast may begin while a view is on its way: it would have to be   *)
-(* delivered in the view in which it began, and that one is being closed.   *)
+(* No multicast may begin during a view change: it would have to be         *)
+(* delivered in the view in which it began, and that view is being closed.  *)
 Blocked(p) == current[p] = 0 \/ current[p] < known[p]
 
 HasFlushes(p, k) == \A q \in Continuing(k) : <<q, k>> \in flushes[p]
@@ -136,15 +137,15 @@ HasReadies(p, k) == \A q \in Continuing(k) : <<q, k>> \in readies[p]
 \* @type: (Set(<<PROCESS, Int>>), Int) => Set(<<PROCESS, Int>>);
 Later(marks, k) == {x \in marks : x[2] > k}
 
-(* p may leave its view: the change to some later view is complete.  (A     *)
-(* joiner waits for one of its own views: into view 1, in which it is not,  *)
-(* nobody continues.)                                                       *)
+(* p may leave its view: the change to some later view is complete. (A      *)
+(* joiner waits for a view that contains it. It is not in view 1, and       *)
+(* nobody continues into that view.)                                        *)
 MayInstall(p) ==
     \E k \in (current[p] + 1)..known[p] : p \in Members(views[k]) /\ HasReadies(p, k)
 
-(* Told.  When p has installed a view, then all have been told of it who go *)
-(* on with it from the view before, as far as p knows.  So the site of p    *)
-(* may forget earlier views: SiteViews!NobodyLacks.                         *)
+(* Told. When p has installed a view, all members that continue into it     *)
+(* from the previous view have been told of it, as far as p knows. So the   *)
+(* site of p may forget earlier views: SiteViews!NobodyLacks.               *)
 ToldInv ==
     \A p \in Process \ crashed : current[p] > 1 =>
         \A q \in (Members(views[current[p] - 1]) \cap Members(views[known[p]])) \ crashed :
@@ -167,12 +168,13 @@ FlushInit ==
             THEN <<Event("install", View(1, Founders), NoMessage, {})>>
             ELSE <<>>]
 
-(* Packets to who has crashed are lost at once; that keeps the states few.  *)
+(* Packets to a crashed process are dropped at once, to keep the state      *)
+(* space small.                                                             *)
 \* @type: (PROCESS, Set(PROCESS), $packet) => Bool;
 SendTo(p, Q, packet) == net' = Send(net, p, (Q \ {p}) \ crashed, <<packet>>)
 
-(* p multicasts m in its view; `carried` is what it sends along, and `seen` *)
-(* its history with what it sees of this itself.                            *)
+(* p multicasts m in its view. `carried` is what it piggybacks, and `seen`  *)
+(* is its history including its own events of this multicast.               *)
 \* @type: (PROCESS, $message, Set($message), Seq($event)) => Bool;
 Disseminate(p, m, carried, seen) ==
     /\ p \notin crashed
@@ -200,8 +202,8 @@ Arrives(p, q, i, type) ==
     /\ ~ FromExcluded(p, q, net[q][p][i])
     /\ net' = Take(net, q, p, i)
 
-(* What p holds when messages have come: those of views that it has left    *)
-(* are known to it already.                                                 *)
+(* The messages that p holds after these have arrived. It already knows     *)
+(* those of views that it has left.                                         *)
 Holding(p, messages) ==
     [received EXCEPT ![p] = @ \cup {m \in messages : m.view >= current[p]}]
 
@@ -250,7 +252,7 @@ ReceiveReady(p, q) ==
         /\ readies' = [readies EXCEPT ![p] = Later(@ \cup {<<q, net[q][p][i].view>>}, current[p])]
         /\ UNCHANGED <<world, known, current, received, flushes, history>>
 
-(* Failures are clean: nothing is taken from a process whose failure has    *)
+(* Failures are clean: nothing is accepted from a process whose failure has *)
 (* been observed (Birman and Joseph 1987, section 2.2).                     *)
 Discard(p, q) ==
     /\ p \notin crashed
@@ -260,8 +262,8 @@ Discard(p, q) ==
     /\ UNCHANGED <<world, flushing, history>>
 
 (* p delivers a message that it holds, in the view in which it was          *)
-(* multicast.  Which one, the protocol above decides; it says how the       *)
-(* message was multicast, too.                                              *)
+(* multicast. The protocol above chooses the message, and gives its         *)
+(* primitive.                                                               *)
 \* @type: (PROCESS, $message, Str) => Bool;
 DeliverHeld(p, m, primitive) ==
     /\ p \notin crashed
@@ -309,7 +311,7 @@ Lose(p, q) ==
     /\ net' = Shortened(net, p, q)
     /\ UNCHANGED <<world, flushing, history>>
 
-(* What a process does on its own account, once it has been told to.        *)
+(* What a process does on its own initiative, once it has been told to.     *)
 React(p) ==
     \/ Forward(p)
     \/ \E k \in DOMAIN views : Confirm(p, k)
@@ -320,11 +322,10 @@ React(p) ==
 (* Who may send what                                                        *)
 (****************************************************************************)
 
-(* q may send this packet to p.  It speaks of a view that it is in; what it *)
-(* multicasts it sends in its own name; and what others have multicast it   *)
-(* passes on in theirs: along with a message of its own, or in a flush.     *)
-(* (Birman and Joseph 1987, section 3.9: the address of a sender cannot be  *)
-(* forged.)                                                                 *)
+(* q may send this packet to p: the packet is about a view that contains q, *)
+(* q multicasts only in its own name, and it forwards the multicasts of     *)
+(* others in theirs, either piggybacked or in a flush. (Birman and Joseph   *)
+(* 1987, section 3.9: the address of a sender cannot be forged.)            *)
 \* @type: (PROCESS, PROCESS, $packet) => Bool;
 Genuine(p, q, packet) ==
     /\ q \in Members(views[packet.view])
@@ -333,7 +334,8 @@ Genuine(p, q, packet) ==
         /\ m.id[1] \in Members(views[m.view])
         /\ IF packet.type = "flush" THEN m.view < packet.view ELSE m.view = packet.view
 
-(* Genuine Senders.  Whatever is under way, its sender may send it.         *)
+(* Genuine Senders.  Every packet in flight is one that its sender may      *)
+(* send.                                                                    *)
 GenuineInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : Genuine(p, q, net[q][p][i])
 =============================================================================

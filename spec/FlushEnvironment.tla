@@ -14,13 +14,13 @@ CONSTANTS
     \* @type: Int;
     MaxCrashes,        \* how many processes crash at most
     \* @type: Int;
-    MaxSuspicions,     \* how many are excluded at most although they work
+    MaxSuspicions,     \* how many running processes are excluded at most
     \* @type: Set(PROCESS);
     Talkers,           \* those who may multicast
     \* @type: Int;
     MaxMulticasts      \* how many messages are multicast at most
 
-(* Those who are excluded although they work.                               *)
+(* The running processes that are excluded.                                 *)
 WronglyExcluded ==
     {p \in Process \ crashed : /\ \E i \in DOMAIN views : p \in Members(views[i])
                                /\ p \notin Members(views[Len(views)])}
@@ -42,9 +42,9 @@ AgreeOnNext ==
                 Agree(View(last.id + 1, Without(last.members, gone) \o order))
 
 (* The failure detectors notice that a member has crashed, and the sites    *)
-(* agree on a view without it.  With MaxViews above MaxCrashes +            *)
-(* MaxSuspicions they can always do so; and progress rests on it that they  *)
-(* do so at last.                                                           *)
+(* agree on a view without it. If MaxViews exceeds MaxCrashes +             *)
+(* MaxSuspicions, they can always do so. Progress assumes that they         *)
+(* eventually do.                                                           *)
 Notice ==
     /\ AgreeOnNext
     /\ (Members(LastView) \cap crashed) \ Members(LastView') # {}
@@ -61,7 +61,7 @@ CrashSome ==
         /\ known[p] > 0
         /\ Crash(p)
 
-(* The same, where only those crash who multicast.                          *)
+(* The same, where only senders crash.                                      *)
 CrashOfTalker ==
     \E p \in Talkers :
         /\ Cardinality(crashed) < MaxCrashes
@@ -82,25 +82,26 @@ Environment ==
     \/ \E p, q \in Process : Lose(p, q)
 
 (****************************************************************************)
-(* What a model is there for.  Each formula says that it never comes about; *)
-(* models.toml names those that have to be false at some point.             *)
+(* Reachability. Each formula says that a case never occurs, and            *)
+(* models.toml names those that a model must violate.                       *)
 (****************************************************************************)
 
 Least(i, j) == IF i < j THEN i ELSE j
 
-(* All that the bounds allow has happened: the last view is in place, after *)
-(* as many crashes as views can follow on, and all messages were multicast. *)
+(* Everything that the bounds allow has happened: the last view is          *)
+(* installed, after as many crashes as the views allow, and all messages    *)
+(* have been multicast.                                                     *)
 SometimesThroughInv ==
     ~ /\ Len(views) = MaxViews
       /\ Cardinality(crashed) >= Least(MaxCrashes, MaxViews - 1)
       /\ Cardinality(Happened("multicast")) >= MaxMulticasts
       /\ \A p \in Members(LastView) \ crashed : current[p] = MaxViews
 
-(* The others have gone on without one that works.                          *)
+(* The others have continued without a running process.                     *)
 SometimesExcludedInv ==
     ~ \E p \in Members(LastView) \ crashed : current[p] = Len(views) /\ WronglyExcluded # {}
 
-(* A member crashes, and who goes on has delivered a message of it.         *)
+(* A member crashes, and a survivor has delivered one of its messages.      *)
 SometimesOutlivedInv ==
     ~ \E p \in Process \ crashed : \E t \in Transitions(p) :
         \E m \in DeliveredBetween(p, t[1], t[2]) :

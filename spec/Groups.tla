@@ -1,93 +1,91 @@
 -------------------------------- MODULE Groups --------------------------------
 (****************************************************************************)
-(* Process groups over sites.  What multicasts, fails and agrees below is   *)
-(* the site; a process group is light: an entry of a directory, which every *)
-(* site has and which says for each group who is in it.                     *)
+(* Process groups on top of sites. It is the sites that multicast, fail and *)
+(* agree. A process group is lightweight: an entry in a directory, which    *)
+(* every site has and which lists the members of each group.                *)
 (*                                                                          *)
-(* Directories change in two ways, and in no other:                         *)
-(*   a GBCAST to all sites brings changes: a process creates a group, is    *)
-(*     added, leaves, or has failed.  There may be several in one, and each *)
-(*     group that they change gets one further view;                        *)
-(*   the install of a site view takes the processes of the sites that have  *)
-(*     failed out of all groups, each of which gets one further view.       *)
-(* All sites see these in one order, and so the directories agree.          *)
+(* Directories change in exactly two ways:                                  *)
+(*   - A GBCAST to all sites carries changes: a process creates a group, is *)
+(*     added, leaves, or has failed. One GBCAST may carry several, and each *)
+(*     group that they change gets one new view.                            *)
+(*   - The installation of a site view removes the processes of the failed  *)
+(*     sites from all groups, each of which gets one new view.              *)
+(* All sites see these in the same order, so the directories agree.         *)
 (*                                                                          *)
-(* The calls of a process are made in their order: it begins one when the   *)
-(* one before has ended, that is, has been done or refused.  Therefore they *)
-(* come to the same, whatever else the sites are doing.                     *)
+(* The calls of a process take effect in order: it begins one when the      *)
+(* previous one has been done or refused. Their outcome therefore does not  *)
+(* depend on what else the sites are doing.                                 *)
 (*                                                                          *)
-(* A multicast to groups and processes becomes one to sites when it begins, *)
-(* by the directory of its sender's site; each site delivers it to those of *)
-(* its processes that are addressed, by its own.  Between two changes there *)
-(* is an epoch, and what is begun in an epoch is delivered in it: therefore *)
-(* both directories are the same, for members and for clients, however old  *)
-(* the idea was that a client had of the group when it asked.               *)
-(* What processes of a site multicast to the same groups and processes may  *)
-(* travel together, as one multicast of their site: the work of ordering is *)
-(* then done once for all of it.                                            *)
+(* A multicast to groups and processes is turned into a multicast to sites  *)
+(* when it begins, using the directory of the sender's site. Each site      *)
+(* delivers it to those of its processes that are addressed, using its own  *)
+(* directory. The time between two changes is an epoch, and a multicast is  *)
+(* delivered in the epoch in which it began, so both directories are the    *)
+(* same, for members and for clients, however stale the client's view of    *)
+(* the group was. Multicasts of one site to the same groups and processes   *)
+(* may be batched into one multicast of the site, which is then ordered     *)
+(* only once.                                                               *)
 (*                                                                          *)
-(* Who wants to join asks the sites of the group, and shows credentials.    *)
-(* All of them keep the request; the site of the oldest member verifies it, *)
-(* and has the process added, or refused.  If that site fails, then another *)
-(* has the oldest member, and takes over.  A site that comes into the group *)
-(* afterwards has not heard of the request: so it is asked then, too.       *)
-(* A member may also enrol another process, which need not ask; but only    *)
-(* one whose site knows the directory, for others could not tell it.        *)
-(* Only members configure their group, for it is their data structure.  A   *)
-(* kill is a signal to the group, which need not come from a member; but    *)
-(* then it has to show the credentials with which it could become one.      *)
+(* A process that wants to join asks the sites of the group, and shows      *)
+(* credentials. All of them keep the request. The site of the oldest member *)
+(* verifies it, and has the process added or refused. If that site fails,   *)
+(* the site of the next oldest member takes over. A site that enters the    *)
+(* group later has not seen the request, so it is asked then. A member may  *)
+(* also enrol another process without a request, but only one whose site    *)
+(* knows the directory, because another site could not notify it. Only      *)
+(* members configure their group. A kill is a signal to the group; if it    *)
+(* does not come from a member, it must show the credentials for joining.   *)
 (*                                                                          *)
-(* A refusal is agreed on like a change, although it changes nothing.  Were *)
-(* it a multicast like others, a site that has just come into the group     *)
-(* could hear of it before it is asked, and would keep the request for      *)
-(* ever.  So all requests are answered between two epochs.                  *)
+(* A refusal is agreed on like a change, although it changes nothing. If it *)
+(* were an ordinary multicast, a site that has just entered the group could *)
+(* receive it before the request, and would keep the request forever. So    *)
+(* all requests are answered between two epochs.                            *)
 (*                                                                          *)
-(* A site that joins knows no directory, applies no change, and is told     *)
-(* the directory by the oldest site of its first view, or if that fails by  *)
-(* the oldest of the next.  Whoever is told is told together with the whole *)
-(* view.  So those who know are always the oldest sites: if the oldest does *)
-(* not know the directory, then nobody does, all groups have failed with    *)
-(* those who did, and the directory begins anew, with nothing in it.        *)
+(* A joining site knows no directory and applies no changes. It gets the    *)
+(* directory from the oldest site of its first view or, if that fails, from *)
+(* the oldest of the next view. The directory is always sent to the whole   *)
+(* view, so the sites that know it are always the oldest ones. If the       *)
+(* oldest site does not know it, nobody does: all groups have failed with   *)
+(* the sites that did, and the directory is reset to empty.                 *)
 (*                                                                          *)
-(* A change may come too late, for two sites may have begun the same one:   *)
-(* it is ignored if it changes nothing, or if the site of its process has   *)
-(* failed.  A process that has failed or left since it asked may be added   *)
-(* nevertheless; its site then has it taken out again.                      *)
+(* A change may come too late, because two sites may have begun the same    *)
+(* one. It is ignored if it changes nothing, or if the site of its process  *)
+(* has failed. A process that has failed or left since it asked may still   *)
+(* be added; its site then has it removed again.                            *)
 (*                                                                          *)
-(* A newcomer is welcomed.  An older member installs the view with it, its  *)
-(* site then tells all sites so, and only now the newcomer is told of its   *)
-(* group: of that view and of all that came since, in its order.  Were it   *)
-(* told at once, the older members could all crash before they install the  *)
-(* view, and nobody would go from one view of the group to the next.  If    *)
-(* only members are left whom nobody has welcomed, then the group has       *)
+(* A newcomer must be welcomed. An older member installs the view that      *)
+(* contains it, that member's site tells all sites, and only then does the  *)
+(* newcomer get the events of its group: that view and everything since, in *)
+(* order. If it got them at once, all older members could crash before      *)
+(* installing the view, and no member would continue from one view of the   *)
+(* group to the next. If only unwelcomed members are left, the group has    *)
 (* failed, and they have never been in it.                                  *)
 (*                                                                          *)
-(* What the sites do below is not repeated here, but assumed (Flush and     *)
-(* Gbcast bring it about): `agreed` is what all of them see in one order,   *)
-(* and before a site applies the next element it has delivered what was     *)
-(* multicast to it in the epoch that ends; of what a failed site multicast  *)
-(* all survivors have it delivered, or none.  In which order the multicasts *)
-(* of one epoch are delivered is of no concern here.  A site that is        *)
-(* excluded wrongly counts as crashed: nobody goes on together with it.     *)
+(* The lower layers are assumed here (Flush and Gbcast provide them):       *)
+(* `agreed` is what all sites see in the same order, and before a site      *)
+(* applies the next element, it has delivered what was multicast to it in   *)
+(* the epoch that ends. A multicast of a failed site is delivered by all    *)
+(* survivors or by none. The order of delivery within an epoch does not     *)
+(* matter here. A wrongly excluded site counts as crashed, because no site  *)
+(* continues together with it.                                              *)
 (*                                                                          *)
-(* No two groups have one symbolic name at one time: of two that are        *)
-(* created under it the first remains, and the other comes to nothing.      *)
+(* Symbolic names are unique at any time: if two groups are created under   *)
+(* one name, the first remains and the second creation has no effect.       *)
 (*                                                                          *)
-(* Left out: who of the members shares the state of the group, as nothing   *)
-(* here depends on it (StateTransfer); what the configuration of a group    *)
-(* says; that a site does not begin a change that has become pointless; and *)
-(* which of the sites that may welcome a newcomer does so.                  *)
+(* Left out: which members share the state of the group (StateTransfer);    *)
+(* the contents of a group's configuration; that a site does not begin a    *)
+(* change that has become pointless; and which of the sites that may        *)
+(* welcome a newcomer does so.                                              *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1, 2.4, 3.1, 3.2 and 4.       *)
 (* Builds on: the guarantees of Gbcast and of SiteViews, as assumptions.    *)
-(* Python: src/vsync/protocols/groups.py; its decisions:                    *)
-(* src/vsync/protocols/directory.py                                         *)
+(* Python: src/vsync/protocols/groups/                                      *)
 (****************************************************************************)
 EXTENDS VSGroups
 
 CONSTANTS
     \* @type: Set(SITE);
-    Site,          \* all sites; one that recovers does so as another
+    Site,          \* all sites; one that recovers is a new site
     \* @type: Seq(SITE);
     FirstSites,    \* the sites of the first site view, oldest first
     \* @type: PROCESS -> SITE;
@@ -109,13 +107,13 @@ VARIABLES
     \* @type: SITE -> VIEW;
     sites,         \* the site view that it has installed
     \* @type: SITE -> (GROUP -> VIEW);
-    directory,     \* the view of each group, in its eyes
+    directory,     \* the view of each group, as this site knows it
     \* @type: SITE -> Set(<<GROUP, PROCESS>>);
     unwelcomed,    \* the members whom nobody has welcomed, as far as it knows
     \* @type: PROCESS -> Seq(ENTRY);
     waiting,       \* what has come for a process before it is welcomed
     \* @type: SITE -> Set(SITE);
-    informed,      \* those of whom it knows that they know the directory
+    informed,      \* the sites that it knows to have the directory
     \* @type: SITE -> Set(JOINING);
     joining,       \* what its own processes asked for, until there is an answer
     \* @type: SITE -> Set(REQUEST);
@@ -134,16 +132,16 @@ Group == Range(GroupList)
 
 Local(s) == {p \in Process : SiteOf[p] = s}
 
-(* A change of the directory, which this process asks for, or its site in   *)
-(* its place.  A failure concerns all groups.                               *)
+(* A change of the directory, requested by this process or on its behalf by *)
+(* its site. A failure concerns all groups.                                 *)
 Change(change, g, p) ==
     [change |-> change, group |-> g, process |-> p, by |-> p, credentials |-> ""]
 
-(* The member p takes in q.                                                 *)
+(* The member p enrols q.                                                   *)
 Enrolment(p, g, q) == [Change("enrol", g, q) EXCEPT !.by = p]
 
-(* The symbolic name of a group.  (Each has one of its own, if a            *)
-(* configuration does not say otherwise.)                                   *)
+(* The symbolic name of a group. (Each has its own, unless a model          *)
+(* overrides this.)                                                         *)
 Named(g) == g
 
 (* An element of what is agreed on: changes, or a site view.                *)
@@ -153,8 +151,8 @@ SiteView(view) == [changes |-> <<>>, view |-> view]
 Request(p, g, credentials) ==
     [process |-> p, group |-> g, credentials |-> credentials]
 
-(* What is agreed on when a request is refused.  (The process may ask anew  *)
-(* with other credentials: that is not refused with it.)                    *)
+(* What is agreed on when a request is refused. (A new request with other   *)
+(* credentials is not affected.)                                            *)
 Refusal(request) ==
     [Change("refuse", request.group, request.process) EXCEPT !.credentials = request.credentials]
 
@@ -201,19 +199,19 @@ GroupsTypeOK ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* s works, and is in a view.                                               *)
+(* s is running, and is in a view.                                          *)
 Working(s) == s \notin crashed /\ applied[s] > 0
 
 (* s knows the directory.                                                   *)
 Knows(s) == s \in informed[s]
 
-(* The present epoch has not been closed: s may begin a multicast.          *)
+(* The current epoch has not been closed: s may begin a multicast.          *)
 MayBegin(s) == Working(s) /\ applied[s] = Len(agreed)
 
-(* The sites of the members of a group, in the eyes of s.                   *)
+(* The sites of the members of a group, according to the directory of s.    *)
 SitesOf(s, g) == {SiteOf[p] : p \in Members(directory[s][g])}
 
-(* The processes of s for which a multicast to these addresses is.          *)
+(* The processes of s to which a multicast to these addresses is delivered. *)
 Recipients(s, to) ==
     {p \in Local(s) \ failed :
         p \in to \/ \E g \in to \cap Group : p \in Members(directory[s][g])}
@@ -223,7 +221,7 @@ Resolved(s, to) ==
     Members(sites[s]) \cap
         ({SiteOf[p] : p \in to \cap Process} \cup UNION {SitesOf(s, g) : g \in to \cap Group})
 
-(* The last call of p has ended: no change that it asks for is under way,   *)
+(* The last call of p has ended: no change that it asks for is in flight,   *)
 (* and it does not wait to join.                                            *)
 HasEnded(s, p) ==
     /\ \A c \in Range(proposed[s]) : c.by # p
@@ -243,7 +241,7 @@ Flushed(p, n) ==
         /\ \A m \in inflight : Range(m.ids) \cap ids = {}
         /\ \A q \in Process : \A x \in Range(waiting[q]) : x.entry.message \notin ids
 
-(* The site of the oldest member, in the eyes of s, decides who may join.   *)
+(* The site of the oldest member, according to s, decides who may join.     *)
 DecidingSite(s, g) == SiteOf[directory[s][g].members[1]]
 
 Decides(s, g) == directory[s][g].members # <<>> /\ DecidingSite(s, g) = s
@@ -254,13 +252,13 @@ Accepts(request) == request.credentials \in Admits[request.group]
 (* do not know the directory.                                               *)
 Informs(s) == s = sites[s].members[1] /\ ~ (Members(sites[s]) \subseteq informed[s])
 
-(* Those whom the changes take out of group g.                              *)
+(* The processes that the changes remove from group g.                      *)
 Gone(changes, g) ==
     {c.process : c \in {d \in Range(changes) :
         d.change = "fail" \/ (d.change = "leave" /\ d.group = g)}}
 
-(* Those whom changes of these kinds bring into group g, in this order,     *)
-(* each once; but not who has failed, or whose site has.                    *)
+(* The processes that changes of these kinds add to group g, in order and   *)
+(* each once, except those that have failed or whose site has.              *)
 Brought(kinds, changes, g, S) ==
     LET brings(i) == changes[i].change \in kinds /\ changes[i].group = g
         first(i) == /\ brings(i)
@@ -271,8 +269,8 @@ Brought(kinds, changes, g, S) ==
     IN  [k \in DOMAIN SelectSeq([i \in DOMAIN changes |-> i], first) |->
             changes[SelectSeq([i \in DOMAIN changes |-> i], first)[k]].process]
 
-(* Group g is not created, as there is one of its name, or one is created   *)
-(* before it.                                                               *)
+(* Group g is not created, because its name is taken already or by an       *)
+(* earlier change.                                                          *)
 NameAlreadyTaken(known, changes, g, S) ==
     LET creates(i, h) == changes[i].change = "create" /\ changes[i].group = h
         first(h) == CHOOSE i \in DOMAIN changes :
@@ -285,11 +283,11 @@ NameAlreadyTaken(known, changes, g, S) ==
 (* The members of group g whom nobody has welcomed, of these.               *)
 NewIn(unseen, g) == {x[2] : x \in {y \in unseen : y[1] = g}}
 
-(* The view after the given one, if these leave it and these come, where    *)
-(* nobody has welcomed `new`.  A view of which only such members stay, or   *)
-(* none, is the last but one: the last is empty, nobody joins it, and the   *)
-(* group is gone.  So from each view to the next there is somebody who can  *)
-(* go, if both have members.                                                *)
+(* The view after the given one, when these processes leave and these join; *)
+(* `new` are the unwelcomed members. If only such members stay, or none,    *)
+(* the next view is the last: it is empty, nobody joins it, and the group   *)
+(* is gone. So between two views with members, there is always a member     *)
+(* that can continue from one to the other.                                 *)
 NextView(view, new, gone, joiners) ==
     LET stay == Without(view.members, gone)
         come == Without(joiners, Members(view))
@@ -312,8 +310,8 @@ WithoutFailedSites(known, unseen, S) ==
     [g \in Group |->
         NextView(known[g], NewIn(unseen, g), {p \in Process : SiteOf[p] \notin S}, <<>>)]
 
-(* Those whom nobody has welcomed when one directory has become the next:   *)
-(* who joins a group that there is, and who still waits.                    *)
+(* The unwelcomed members after one directory has become the next: those    *)
+(* that join an existing group, and those that are still waiting.           *)
 UnwelcomedIn(known, unseen, next) ==
     UNION {{<<g, p>> : p \in {q \in Members(next[g]) :
                 q \notin Members(known[g]) \/ <<g, q>> \in unseen}} :
@@ -333,9 +331,9 @@ Unanswered(request, known, changes, S) ==
     /\ Refusal(request) \notin Range(changes)
     /\ SiteOf[request.process] \in S
 
-(* What a process of s has taken upon it that it does not want: it has      *)
-(* failed, or it does not wait for it any more, and nobody has enrolled it. *)
-(* s vouches for that.                                                      *)
+(* The memberships that a process of s has but does not want: it has        *)
+(* failed, or it no longer waits to join and nobody has enrolled it. s      *)
+(* reports that reliably.                                                   *)
 Unwanted(s, known, next, changes) ==
     UNION {{IF p \in failed THEN Change("fail", NoGroup, p) ELSE Change("leave", g, p) :
                 p \in {q \in Local(s) \cap (Members(next[g]) \ Members(known[g])) :
@@ -360,7 +358,8 @@ NextElement(s) ==
 (* What the processes see                                                   *)
 (****************************************************************************)
 
-(* All that has come for p, in its order: what it was told, and what waits. *)
+(* All events for p, in order: those that it has got, and those that are    *)
+(* buffered.                                                                *)
 Come(p) == log[p] \o waiting[p]
 
 (* By the i-th of these entries a process joins a group, and nobody has     *)
@@ -370,15 +369,15 @@ TooEarly(p, entries, i, unseen) ==
     /\ <<entries[i].group, p>> \in unseen
     /\ i = 1 \/ entries[i - 1].views[entries[i].group] = NoView
 
-(* How many of these entries p is told, if these are all that have come for *)
-(* it.  It waits with everything, for a cause may come through one group    *)
-(* and its effect through another.                                          *)
+(* How many of these entries p gets, if they are all its events so far.     *)
+(* Everything after an unwelcomed join is buffered, because a cause may     *)
+(* arrive through one group and its effect through another.                 *)
 Due(p, entries) ==
     LET early == {i \in (Len(log[p]) + 1)..Len(entries) : TooEarly(p, entries, i, unwelcomed'[SiteOf[p]])}
     IN  IF early = {} THEN Len(entries) ELSE (CHOOSE i \in early : \A j \in early : i <= j) - 1
 
-(* All that has come for the processes is this now.  (It comes last in an   *)
-(* action, for it depends on who is welcomed then.)                         *)
+(* These are now all events for the processes. (This comes last in an       *)
+(* action, because it depends on who is welcomed afterwards.)               *)
 Record(entries) ==
     \E due \in {[p \in Process |-> Due(p, entries[p])]} :
         /\ log' = [p \in Process |-> SubSeq(entries[p], 1, due[p])]
@@ -387,8 +386,8 @@ Record(entries) ==
 
 Unseen == UNCHANGED <<waiting, log, history>>
 
-(* What has come when these messages, to these addresses, have come in      *)
-(* their order: to each process those that concern it.                      *)
+(* The events after these messages to these addresses have arrived in       *)
+(* order: each process gets those that are addressed to it.                 *)
 AllLogged(event, ids, to, Concerns(_, _)) ==
     LET entry(p, id) == [entry |-> Event(event, NoView, id, {}), group |-> NoGroup, to |-> to,
                          views |-> ViewsIn(Come(p), Group)]
@@ -418,7 +417,7 @@ Shown(p, views, known, next) ==
                 IF \A i \in 1..k : list[i] # g THEN views[g]
                 ELSE IF stays(g) THEN next[g] ELSE NoView]]]
 
-(* The groups that take p out again before somebody has welcomed it.        *)
+(* The groups that remove p again before it is welcomed.                    *)
 Vain(p, next) ==
     {x[1] : x \in {y \in unwelcomed[SiteOf[p]] : y[2] = p /\ p \notin Members(next[y[1]])}}
 
@@ -443,7 +442,7 @@ AllShown(s, known, next) ==
 (* Actions                                                                  *)
 (****************************************************************************)
 
-(* In the beginning these groups are there.                                 *)
+(* These groups exist initially.                                            *)
 GroupsInit(known) ==
     /\ agreed    = <<SiteView(View(1, FirstSites))>>
     /\ applied   = [s \in Site |-> IF s \in Range(FirstSites) THEN 1 ELSE 0]
@@ -465,7 +464,8 @@ GroupsInit(known) ==
 Propose(s, change) == proposed' = [proposed EXCEPT ![s] = Append(@, change)]
 
 (* s multicasts a packet; if it is for nobody, that is all.  (What would go *)
-(* to a crashed site is left out at once; that keeps the states few.)       *)
+(* to a crashed site is left out at once; that keeps the state space        *)
+(* small.)                                                                  *)
 SendTo(packet) == inflight' = IF packet.awaited = {} THEN inflight ELSE inflight \cup {packet}
 
 (* s has delivered m.                                                       *)
@@ -484,8 +484,8 @@ Create(s, p, g) ==
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
 
-(* p asks to join g: its site asks the sites of the group.  (If there are   *)
-(* none, the group is gone, and the answer is at hand.)                     *)
+(* p asks to join g: its site asks the sites of the group. (If there are    *)
+(* none, the group is gone, and the request is refused at once.)            *)
 AskToJoin(s, p, g, credentials) ==
     /\ MayCall(s, p)
     /\ directory[s][g].members # <<>>
@@ -534,7 +534,7 @@ Verify(s, p, g) ==
 (* The directory is known at the site of q, as far as s can tell.           *)
 MayBeEnrolled(s, q) == SiteOf[q] \in informed[s]
 
-(* p, a member of g, takes q into it.                                       *)
+(* p, a member of g, adds q to it.                                          *)
 Enrol(s, p, q, g) ==
     /\ MayCall(s, p)
     /\ p \in Members(directory[s][g]) /\ q \notin Members(directory[s][g])
@@ -543,8 +543,8 @@ Enrol(s, p, q, g) ==
     /\ Unseen
     /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
 
-(* Nobody leaves before its site has welcomed those who came: whoever takes *)
-(* in its successor and leaves is followed.                                 *)
+(* No member leaves before its site has welcomed the newcomers, so a member *)
+(* that enrols its successor and then leaves is really succeeded.           *)
 MayLeave(s, g) == g \notin {x[1] : x \in MayWelcome(s)}
 
 Leave(s, p, g) ==
@@ -601,8 +601,8 @@ ProcessFails(s, p) ==
     /\ UNCHANGED <<agreed, applied, crashed, inflight, sites, memberships, informed, asked>>
     /\ Record(AllCrashed({p}))
 
-(* s goes on to the i-th element of what is agreed, whose changes lead to   *)
-(* this directory, among the sites S.                                       *)
+(* s applies the i-th agreed element, whose changes lead to this directory, *)
+(* among the sites S.                                                       *)
 ReplaceDirectory(s, i, next, changes, S) ==
     /\ applied' = [applied EXCEPT ![s] = i]
     /\ directory' = [directory EXCEPT ![s] = next]
@@ -642,8 +642,8 @@ ApplySites(s, view) ==
         /\ informed' = [informed EXCEPT ![s] = @ \cap Members(view)]
         /\ \E next \in {AfterSites(s, view)} : ReplaceDirectory(s, i, next, <<>>, Members(view))
 
-(* The oldest site of the view tells the directory to all of it, before all *)
-(* else; if it does not know it itself, it tells that there is none.        *)
+(* The oldest site sends the directory to the whole view, before anything   *)
+(* else. If it does not know the directory itself, it sends an empty one.   *)
 TellDirectory(s) ==
     /\ MayBegin(s)
     /\ Informs(s)
@@ -687,13 +687,13 @@ ReceiveWelcome(s, m) ==
     /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, directory, informed, joining, asked>>
     /\ Record([p \in Process |-> Come(p)])
 
-(* The process works, and so what it asks for is done; but a newcomer has   *)
-(* to be welcomed first.                                                    *)
+(* The process is running, so its request is carried out; but a newcomer    *)
+(* has to be welcomed first.                                                *)
 MayMulticast(s, p) == p \in Local(s) \ failed /\ waiting[p] = <<>>
 
-(* Processes of s, members or clients, multicast to these groups and        *)
-(* processes: one message, or several that travel together.  <<p, n>> is    *)
-(* the n-th of p.  (A group with no members leaves nothing to do.)          *)
+(* Processes of s, members or clients, multicast one message or a batch to  *)
+(* these groups and processes. <<p, n>> is the n-th multicast of p. (For a  *)
+(* group without members there is nothing to do.)                           *)
 Multicast(s, ids, to) ==
     /\ MayBegin(s) /\ Knows(s)
     /\ ids # <<>>
@@ -729,9 +729,9 @@ Concerned(message, g) ==
     UNION {Members(x.views[g]) :
         x \in UNION {{y \in Range(log[q]) : y.entry.message = message} : q \in Process}}
 
-(* Whoever has failed without one of these messages of p, and had to get    *)
-(* it, is no member any more as far as p is told: so p may rely on it that  *)
-(* all members have them.                                                   *)
+(* Every destination that has failed without one of these messages of p is  *)
+(* no longer a member, as far as p has been told. So p may rely on all      *)
+(* members having them.                                                     *)
 NobodyMissed(p, n) ==
     \A x \in Range(Unsaid(p, n)) : \A g \in x.to \cap Group :
         \A q \in Members(directory[SiteOf[p]][g]) \cap Concerned(x.entry.message, g) :
@@ -755,7 +755,7 @@ ReturnFlush(s, p, n) ==
     /\ Record([q \in Process |-> Come(q) \o
             (IF q = p THEN [i \in DOMAIN Unsaid(p, n) |-> SaidSafe(p, Unsaid(p, n)[i])] ELSE <<>>)])
 
-(* What s does on its own account.                                          *)
+(* What s does on its own initiative.                                       *)
 GroupsReact(s) ==
     \/ \E m \in inflight :
         ReceiveRequest(s, m) \/ Kill(s, m) \/ Deliver(s, m) \/ ReceiveWelcome(s, m)
@@ -771,8 +771,8 @@ GroupsReact(s) ==
 (* The environment                                                          *)
 (****************************************************************************)
 
-(* s crashes, and its processes with it; be it before it has installed its  *)
-(* first view.  What it knew is gone.                                       *)
+(* s crashes with its processes, possibly before it has installed its first *)
+(* view. Its state is lost.                                                 *)
 Crash(s) ==
     /\ s \notin crashed
     /\ applied[s] > 0 \/ NextElement(s) # {}
@@ -787,11 +787,11 @@ Crash(s) ==
     /\ UNCHANGED <<agreed, applied, failed, proposed, sites>>
     /\ Record(AllCrashed(Local(s) \ failed))
 
-(* What a crashed site multicast reaches nobody after all: as long as none  *)
-(* that works has it, and the epoch has not ended by changes.  For that is  *)
-(* possible only when it is settled what all know of the epoch.  Then its   *)
-(* GBCAST reaches nobody either: a site begins that last in an epoch, and   *)
-(* what it may have caused does not come without it.                        *)
+(* A multicast of a crashed site is lost. This is possible as long as no    *)
+(* running site has it and no changes have ended the epoch, since an epoch  *)
+(* ends only when all sites know the same of it. The site's GBCAST is then  *)
+(* lost too: a site begins that last in an epoch, and it does not arrive    *)
+(* without its causes.                                                      *)
 Lose(m) ==
     /\ m \in inflight
     /\ m.from \in crashed
@@ -816,8 +816,8 @@ AgreeOnChanges(s, n) ==
     /\ Unseen
     /\ UNCHANGED <<applied, crashed, failed, inflight, own>>
 
-(* The next site view: these have failed, and these join, in this order.    *)
-(* What the failed had begun will not come any more.                        *)
+(* The next site view: these sites have failed, and these join, in this     *)
+(* order. The changes that the failed sites had begun are lost.             *)
 AgreeOnSites(gone, joiners) ==
     /\ gone \subseteq Members(LastSites) \cap crashed
     /\ Range(joiners) \cap UNION {Members(agreed[i].view) : i \in DOMAIN agreed} = {}
@@ -849,9 +849,9 @@ MembersInv ==
         /\ Distinct(directory[s][g].members)
         /\ \A p \in Members(directory[s][g]) : SiteOf[p] \in Members(sites[s])
 
-(* Who knows the directory is older than who does not, and members are on   *)
-(* sites that know it.  (Others may have gone on to a change before which   *)
-(* such a site is told.)                                                    *)
+(* The sites that know the directory are older than those that do not, and  *)
+(* members run on sites that know it. (Other sites may already have applied *)
+(* a change before which such a site is informed.)                          *)
 InformedInv ==
     \A s \in Site \ crashed :
         /\ \A i, j \in DOMAIN sites[s].members :
@@ -874,17 +874,17 @@ SameMembershipInv ==
 (* The history of each process in group g.                                  *)
 InGroupOnly(g) == [p \in Process |-> Projected(p, Len(log[p]), g)]
 
-(* Who may say what.  A site speaks for its own processes only; but that of *)
-(* the oldest member of a group says who is added, or refused; that of any  *)
-(* member, who is enrolled; and the oldest site, which groups there are.    *)
-(* (Birman and Joseph 1987, section 3.9: the address of a sender cannot be  *)
-(* forged, and joins are validated.)                                        *)
+(* Who may say what. A site speaks only for its own processes, except that  *)
+(* the site of a group's oldest member says who is added or refused, the    *)
+(* site of any member says who is enrolled, and the oldest site says which  *)
+(* groups exist. (Birman and Joseph 1987, section 3.9: the address of a     *)
+(* sender cannot be forged, and joins are validated.)                       *)
 GenuineChange(s, c) ==
     CASE c.change \in {"add", "refuse"} -> DecidingSite(s, c.group) = s
       [] c.change = "enrol" -> s \in SitesOf(s, c.group)
       [] OTHER -> SiteOf[c.process] = s
 
-(* s, for which the packet is, may take it from the site that it is from.   *)
+(* The destination s may accept the packet from the site that sent it.      *)
 Genuine(s, m) ==
     CASE m.kind = "message"   -> \A id \in Range(m.ids) : SiteOf[id[1]] = m.from
       [] m.kind = "request"   -> \A r \in m.request : SiteOf[r.process] = m.from
@@ -893,8 +893,8 @@ Genuine(s, m) ==
                                     SiteOf[q] = m.from
       [] m.kind = "kill"      -> \A r \in m.request : SiteOf[r.process] = m.from /\ MayKill(s, r)
 
-(* Genuine Senders.  Whatever a site has to deliver now, it may take; and   *)
-(* what it proposes it may propose.                                         *)
+(* Genuine Senders. A site may accept every packet that it has to deliver   *)
+(* now, and may propose every change that it proposes.                      *)
 GenuineInv ==
     \A m \in inflight : \A s \in m.awaited :
         Present(s, m) /\ (Knows(s) \/ m.kind # "welcome") => Genuine(s, m)

@@ -1,21 +1,23 @@
 ----------------------------- MODULE Heartbeats ------------------------------
 (****************************************************************************)
-(* Heartbeats in a large view: they are gathered, so that their number      *)
-(* grows with the sites and not with the pairs of sites.                    *)
+(* Heartbeats in a large view: the oldest site relays them, so that their   *)
+(* number grows with the number of sites and not with its square.           *)
 (*                                                                          *)
 (* Each site exchanges heartbeats with the oldest one, which coordinates    *)
-(* the views and so has to judge at first hand. The oldest vouches to all   *)
-(* for those that it has heard lately, and that counts as their heartbeat.  *)
-(* Whoever has heard nothing of a site for a while, in either way, probes   *)
-(* it, and is answered. So nothing depends on the oldest but the cost.      *)
+(* the views and therefore needs first-hand information. The oldest site    *)
+(* vouches to all for the sites that it has heard recently, and that counts *)
+(* as their heartbeat. A site that has neither heard another nor got a      *)
+(* vouch for it for a while probes it, and is answered. So only the cost    *)
+(* depends on the oldest site.                                              *)
 (*                                                                          *)
-(* Two sites may not reach each other although both reach the oldest. That  *)
-(* matters as soon as one waits for an answer of the other. Then it takes   *)
-(* nobody's word for that site, and its detector finds the silence.         *)
+(* Two sites may be partitioned from each other although both reach the     *)
+(* oldest. That matters as soon as one waits for an answer from the other.  *)
+(* It then ignores vouches for that site, and its detector notices the      *)
+(* silence.                                                                 *)
 (*                                                                          *)
-(* Time goes in rounds of one heartbeat, and a packet takes one round. To   *)
-(* FailureDetector, all this is a network on which heartbeats take longer:  *)
-(* AccurateInv and CompleteInv say by how much.                             *)
+(* Time passes in rounds of one heartbeat, and a packet takes one round. To *)
+(* FailureDetector, all this is a network on which heartbeats take longer;  *)
+(* AccurateInv and CompleteInv say how much longer.                         *)
 (*                                                                          *)
 (* Python: src/vsync/protocols/heartbeats.py                                *)
 (****************************************************************************)
@@ -23,8 +25,8 @@ EXTENDS Integers, FiniteSets
 
 CONSTANTS
     Site,          \* the sites of the view
-    Oldest,        \* the one that gathers
-    Patience,      \* for how many rounds a site counts as heard lately
+    Oldest,        \* the site that relays the heartbeats
+    Patience,      \* for how many rounds a site counts as heard recently
     Horizon        \* longer times than this are all alike
 
 ASSUME Oldest \in Site /\ Patience \in Nat /\ Horizon > 2 * Patience + 3
@@ -56,7 +58,7 @@ Lately(s, t) == silence[s, t] <= Patience
 (* The sites for which the oldest vouches.                                  *)
 Vouched == {t \in Site \ {Oldest} : Lately(Oldest, t)}
 
-(* s takes the word of the oldest for t.                                    *)
+(* s believes a vouch of the oldest site for t.                             *)
 Believes(s, t) == <<s, t>> \notin stalled
 
 (* s sends t something that t answers.                                      *)
@@ -103,15 +105,15 @@ Cut(C)   == cut' = C /\ UNCHANGED <<silence, stalled, net, down>>
 (****************************************************************************)
 
 (* Accurate. Two sites that run, and whose own channels always worked, hear *)
-(* of each other, whatever befalls the oldest.                              *)
+(* of each other, whatever happens to the oldest.                           *)
 Accurate(s, t) == {s, t} \subseteq Running => silence[s, t] <= Patience + 3
 
 (* Complete. Soon after a crash, nobody hears of the site any more.         *)
 CompleteInv ==
     \A c \in Pairs : c[1] \in Running => silence[c] >= down[c[2]] - (Patience + 4)
 
-(* No Cut Is Hidden. While s waits for t, and nothing comes from there, the *)
-(* silence grows.                                                           *)
+(* No Partition Is Hidden. While s waits for t and nothing arrives from it, *)
+(* the silence grows.                                                       *)
 NoCutHiddenProp ==
     [][Round => \A c \in stalled :
         c[1] \in Running /\ <<c[2], c[1]>> \in cut => silence'[c] = Longer(silence[c])]_vars

@@ -4,10 +4,10 @@
 (* have been committed.                                                     *)
 (*                                                                          *)
 (* A site asks the sites of its view, itself included, for a lease. A grant *)
-(* is a promise neither to propose nor to accept a view without the asker   *)
-(* for a while. With the grants of a majority the site holds a lease, which *)
-(* it counts from its own requests. Every majority that could exclude it    *)
-(* contains a site that has to wait until the lease has ended.              *)
+(* is a promise neither to propose nor to accept a view without the         *)
+(* requester for a while. With the grants of a majority the site holds a    *)
+(* lease, which it counts from its own requests. Every majority that could  *)
+(* exclude it contains a site that has to wait until the lease has ended.   *)
 (*                                                                          *)
 (* A lease outlasts its view, and a majority of a later view need not meet  *)
 (* the one that granted it. So a site grants nothing once it has accepted a *)
@@ -19,7 +19,8 @@
 (* SiteViews is abstracted: a view is committed when a majority of the      *)
 (* previous one has accepted it, and the sites learn of that at any later   *)
 (* time. Ballots are left out, which only allows more. So is an operator    *)
-(* who forces a quorum: he has to know that the other sites have ended.     *)
+(* who forces a quorum: the operator has to know that the other sites have  *)
+(* ended.                                                                   *)
 (*                                                                          *)
 (* Clocks are not compared, so a point in time is represented by how long   *)
 (* it is until then, on the clock of the site that has noted it. Packets    *)
@@ -34,7 +35,7 @@ EXTENDS Integers, Sequences, FiniteSets
 CONSTANTS
     Site,           \* the sites that there may ever be
     Asker,          \* those whose leases are modelled; promises to others only delay views
-    LeaseTime,      \* the length of a lease, on the asker's clock
+    LeaseTime,      \* the length of a lease, on the requester's clock
     Drift,          \* a clock runs at most 1 + Drift times as fast as another
     TrustRefusals,  \* whether a refused connection is taken for the end of a site
     Firewalled      \* the sites for which a firewall may refuse connections
@@ -45,7 +46,7 @@ VARIABLES
     installed,      \* the number of the site's view; 0 if it has none yet
     accepted,       \* the proposals that it has accepted in that view
     unwanted,       \* the sites that it wants out of that view
-    promises,       \* for each asker, how long the site has promised to keep it
+    promises,       \* for each requester, how long the site has promised to keep it
     grants,         \* for each site of its view, how long the latest grant lasts
     lease,          \* how long its lease lasts
     net             \* the requests and grants in flight
@@ -57,7 +58,8 @@ vars   == <<voting, status, promises, grants, lease, net>>
 (* of these amounts, also while its process or its host is suspended.       *)
 Rates == 1..(1 + Drift)
 
-(* Assumption: a refusal that is trusted means that the process has ended.  *)
+(* Assumption: a trusted connection refusal means that the process has      *)
+(* ended.                                                                   *)
 ASSUME HonestRefusals == TrustRefusals => Firewalled = {}
 
 PromiseTime == LeaseTime * (1 + Drift)

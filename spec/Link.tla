@@ -1,40 +1,39 @@
 --------------------------------- MODULE Link ---------------------------------
 (****************************************************************************)
 (* Links: reliable FIFO channels between the incarnations of sites, over    *)
-(* datagrams that are lost, repeated, reordered and delayed.                *)
+(* datagrams that are lost, duplicated, reordered and delayed.              *)
 (*                                                                          *)
-(* For each ordered pair of ends there is a sender and a receiver.  An end  *)
-(* is one incarnation of a site, an address <<site, incarnation>>; every    *)
-(* packet names both of its ends.  An incarnation never occurs twice, its   *)
-(* number being kept where a crash does not reach it, so that both ends     *)
-(* begin to count at 1 without a handshake, and a packet that is old is     *)
-(* known by its addresses.                                                  *)
+(* For each ordered pair of ends there is a sender and a receiver. An end   *)
+(* is one incarnation of a site, an address <<site, incarnation>>, and      *)
+(* every packet names both of its ends. An incarnation never occurs twice,  *)
+(* because its number survives crashes. Both ends can therefore count from  *)
+(* 1 without a handshake, and a stale packet is recognized by its           *)
+(* addresses.                                                               *)
 (*                                                                          *)
-(*   1  A message is cut into fragments, and these are numbered.  At most   *)
-(*      Window of them are under way.                                       *)
-(*   2  The receiver keeps fragments that come early, takes them in order,  *)
-(*      puts messages together and delivers them.  It acknowledges the last *)
-(*      fragment up to which it has taken all; and it does so again when a  *)
-(*      fragment comes again, for the acknowledgement may have been lost;   *)
-(*      and now and then unasked, to show that it works.                    *)
-(*   3  What is not acknowledged is sent again, at any time.                *)
-(*   4  Who hears of a newer incarnation of a site, or is told to forget an *)
-(*      end, keeps nothing of the old one but its number, and never listens *)
-(*      to it again.                                                        *)
+(*   1  A message is split into numbered fragments. At most Window of them  *)
+(*      are in flight.                                                      *)
+(*   2  The receiver buffers fragments that arrive early, takes them in     *)
+(*      order, and reassembles and delivers the messages. Its               *)
+(*      acknowledgements are cumulative. It repeats one when a duplicate    *)
+(*      arrives, since the first may have been lost, and now and then as a  *)
+(*      heartbeat.                                                          *)
+(*   3  An unacknowledged fragment may be retransmitted at any time.        *)
+(*   4  An end that hears of a newer incarnation of a site, or is told to   *)
+(*      forget an end, keeps only the number of the old one, and ignores it *)
+(*      from then on.                                                       *)
 (*                                                                          *)
-(* Numbers are never used again.  Unlike the selective repeat of the text-  *)
-(* books, in which numbers go round and half of them bound the window: that *)
-(* needs channels that do not reorder.  Where packets may be delayed and    *)
-(* reordered without bound, no finite set of numbers will do (Wang and Zuck *)
-(* 1989); the model MCLink_NumbersGoRound shows it.  The packets of the     *)
-(* implementation have 64 bits for a number.                                *)
+(* Sequence numbers are never reused. Textbook selective repeat lets them   *)
+(* wrap around, with a window of half their range, but that needs channels  *)
+(* that do not reorder. If packets may be delayed and reordered without     *)
+(* bound, no finite set of numbers is enough (Wang and Zuck 1989); the      *)
+(* model MCLink_NumbersGoRound shows it. The implementation uses 64 bits.   *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.1 and 4; Stenning, A Data     *)
 (* Transfer Protocol, 1976 (window, unbounded numbers).                     *)
 (* Refines: Channels, with the guarantee "fifo".                            *)
 (* Needs: nothing of the network to be safe; to make progress, that a       *)
 (* packet that is sent again and again arrives.                             *)
-(* Python: src/vsync/protocols/link.py                                      *)
+(* Python: src/vsync/protocols/link/                                        *)
 (****************************************************************************)
 EXTENDS Network
 
@@ -42,9 +41,9 @@ CONSTANTS
     \* @type: Set(SITE);
     Site,          \* the sites
     \* @type: Int;
-    Incarnations,  \* how often a site may begin
+    Incarnations,  \* how often a site may start
     \* @type: Int;
-    Window,        \* how many fragments may be under way from one end to another
+    Window,        \* how many fragments may be in flight from one end to another
     \* @type: Int;
     QueueMax       \* an end with so many unacknowledged fragments accepts no more
 
@@ -77,19 +76,19 @@ peers   == <<linked, oldest>>
 history == <<accepted, delivered>>
 vars    == <<ends, peers, sender, receiver, history, net>>
 
-(* Of the sender: the fragments that are not acknowledged, how many are     *)
+(* The state of a sender: the unacknowledged fragments, how many are        *)
 (* acknowledged, and how many have been sent.                               *)
 NewSender == [queue |-> <<>>, acknowledged |-> 0, sent |-> 0]
 
-(* Of the receiver: how many fragments it has taken in order, those that    *)
-(* have come early, the parts of the message that is not complete, and      *)
-(* whether it has to acknowledge.                                           *)
+(* The state of a receiver: how many fragments it has taken in order, those *)
+(* that arrived early, the parts of the incomplete message, and whether it  *)
+(* owes an acknowledgement.                                                 *)
 NewReceiver == [taken |-> 0, early |-> {}, partial |-> <<>>, owing |-> FALSE]
 
 (* A message is a sequence of parts; a fragment carries one of them.        *)
 Fragments(m) == [i \in DOMAIN m |-> [part |-> m[i], last |-> i = Len(m)]]
 
-(* What travels.  Each packet acknowledges; most carry one fragment.        *)
+(* The packets.  Each packet acknowledges; most carry one fragment.         *)
 Packet(source, to, number, fragments, acknowledgement) ==
     [source |-> source, to |-> to, number |-> number,
      fragments |-> fragments, acknowledgement |-> acknowledgement]
@@ -113,10 +112,11 @@ LinkTypeOK ==
 (* The incarnation with which a site begins next.                           *)
 NextIncarnation(s) == begun[s] + 1
 
-(* Of a forgotten end, this is the oldest incarnation listened to.          *)
+(* The oldest incarnation that is still accepted after this end is          *)
+(* forgotten.                                                               *)
 AfterForgetting(q) == q[2] + 1
 
-(* Back-pressure: p accepts a message for q only while few fragments wait.  *)
+(* Backpressure: p accepts a message for q only while few fragments wait.   *)
 MaySend(p, q) == Len(sender[p][q].queue) < QueueMax
 
 (* The window is open, and there is something to send.                      *)
@@ -125,13 +125,13 @@ MayTransmit(p, q) ==
         underWay == s.sent - s.acknowledged
     IN  underWay < Window /\ underWay < Len(s.queue)
 
-(* The numbers that are under way, each of which may be sent again.         *)
+(* The numbers that are in flight, each of which may be sent again.         *)
 Outstanding(p, q) == (sender[p][q].acknowledged + 1)..sender[p][q].sent
 
 MayRetransmit(p, q, n) == n \in Outstanding(p, q)
 
-(* How a number stands in a packet, and which numbers within the window it  *)
-(* may be: one or none.                                                     *)
+(* How a number is written in a packet, and which numbers within the window *)
+(* that can mean: one or none.                                              *)
 OnWire(n) == n
 Places(wire, taken) == {n \in (taken + 1)..(taken + Window) : OnWire(n) = wire}
 
@@ -208,7 +208,7 @@ Dropping(p, Q) ==
     /\ sender'   = [sender   EXCEPT ![p] = [q \in Address |-> IF q \in Q THEN NewSender ELSE @[q]]]
     /\ receiver' = [receiver EXCEPT ![p] = [q \in Address |-> IF q \in Q THEN NewReceiver ELSE @[q]]]
 
-(* A site crashes, at any point; what it has sent stays under way.          *)
+(* A site crashes, at any point; what it has sent stays in flight.          *)
 Crash(p) ==
     /\ p \in up
     /\ up' = up \ {p}
@@ -229,8 +229,8 @@ Meet(p, q) ==
     /\ oldest' = [oldest EXCEPT ![p][q[1]] = q[2]]
     /\ UNCHANGED <<ends, history, net>>
 
-(* p is told that an end has failed, be it true or not, and never listens   *)
-(* to it again, nor to one before it.                                       *)
+(* p is told, rightly or wrongly, that an end has failed, and from then on  *)
+(* ignores it and all earlier incarnations.                                 *)
 Forget(p, q) ==
     /\ p \in up
     /\ q[1] # p[1]
@@ -259,7 +259,7 @@ Transmit(p, q) ==
     /\ receiver' = [receiver EXCEPT ![p][q].owing = FALSE]
     /\ UNCHANGED <<ends, peers, history>>
 
-(* p sends a fragment again, because the time is up or for another reason.  *)
+(* p retransmits a fragment, after a timeout or for any other reason.       *)
 Retransmit(p, q, n) ==
     /\ q \in linked[p]
     /\ MayRetransmit(p, q, n)
@@ -275,9 +275,9 @@ Acknowledge(p, q) ==
     /\ receiver' = [receiver EXCEPT ![p][q].owing = FALSE]
     /\ UNCHANGED <<ends, peers, sender, history>>
 
-(* p has nothing to tell q, and shows it that p works: by acknowledging as  *)
-(* before.  (A heartbeat of FailureDetector needs no answer, and nobody     *)
-(* sends it again.)                                                         *)
+(* p has nothing to send to q, and repeats its last acknowledgement as a    *)
+(* heartbeat. (A heartbeat of FailureDetector is neither answered nor       *)
+(* retransmitted.)                                                          *)
 Greet(p, q) ==
     /\ q \in linked[p]
     /\ ~ receiver[p][q].owing
@@ -302,8 +302,8 @@ Receive(p, q, i) ==
         /\ receiver' = [receiver EXCEPT ![p][q] = Received(@, packet)]
         /\ UNCHANGED <<ends, peers, history>>
 
-(* p drops a packet that is not for it, but for an incarnation before it,   *)
-(* or that is from an incarnation to which it does not listen any more.     *)
+(* p drops a packet that is for an earlier incarnation of its site, or from *)
+(* an incarnation that it ignores.                                          *)
 Discard(p, s) ==
     /\ \E i \in DOMAIN net[s][p[1]] :
         /\ Arrives(p, s, i)
@@ -326,13 +326,13 @@ Assemble(p, q) ==
                             ELSE delivered
     /\ UNCHANGED <<ends, peers, sender, accepted, net>>
 
-(* A packet is lost, or comes once more.                                    *)
+(* A packet is lost or duplicated.                                          *)
 Fault ==
     /\ net' \in Faulty(net)
     /\ UNCHANGED <<ends, peers, sender, receiver, history>>
 
 (****************************************************************************)
-(* What holds                                                               *)
+(* Guarantees                                                               *)
 (****************************************************************************)
 
 (* Both ends run, and neither has forgotten the other.                      *)
@@ -348,21 +348,22 @@ SequenceInv ==
                 /\ x[1] > receiver[q][p].taken
                 /\ x[1] <= sender[p][q].sent
 
-(* What an end keeps is bounded: at most a window of fragments is under     *)
-(* way, or early, and the queue exceeds its bound by one message at most.   *)
+(* What an end keeps is bounded: at most a window of fragments is in        *)
+(* flight, or early, and the queue exceeds its bound by one message at      *)
+(* most.                                                                    *)
 BoundedInv ==
     \A p, q \in Address :
         /\ sender[p][q].sent - sender[p][q].acknowledged <= Window
         /\ sender[p][q].sent - sender[p][q].acknowledged <= Len(sender[p][q].queue)
         /\ Cardinality(receiver[p][q].early) <= Window
 
-(* Nothing is invented, doubled, skipped, mixed or reordered.               *)
+(* Nothing is invented, duplicated, skipped, mixed or reordered.            *)
 PrefixInv ==
     \A p, q \in Address :
         /\ Len(delivered[p][q]) <= Len(accepted[q][p])
         /\ delivered[p][q] = SubSeq(accepted[q][p], 1, Len(delivered[p][q]))
 
-(* Refinement: what is accepted and not delivered is under way in a FIFO    *)
+(* Refinement: what is accepted and not delivered is in flight in a FIFO    *)
 (* channel, unless its destination has crashed.                             *)
 Gone == {p \in Address : p[2] <= begun[p[1]]} \ up
 

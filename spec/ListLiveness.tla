@@ -1,26 +1,26 @@
 ---------------------------- MODULE ListLiveness ----------------------------
 (****************************************************************************)
-(* What Flush, and what is built on it for destination lists, brings about  *)
-(* in the end.  It rests on machines, detectors and the network alone: each *)
-(* process does at last what it can do, unless it crashes; the detectors    *)
-(* notice at last who has crashed, and the sites agree on a view without it *)
-(* (FlushEnvironment!Notice); the network loses nothing.                    *)
+(* The liveness of Flush and of the protocols for destination lists. It     *)
+(* assumes only that each process eventually takes its enabled steps unless *)
+(* it crashes; that the detectors eventually notice a crash, and the sites  *)
+(* agree on a view without the crashed process (FlushEnvironment!Notice);   *)
+(* and that the network loses nothing.                                      *)
 (*                                                                          *)
 (* Source: Chockler, Keidar, Vitenberg 2001, whose names are used.          *)
 (****************************************************************************)
 EXTENDS Flush, ListProperties
 
-(* Membership Precision.  In the end all members of the last view work, and *)
-(* have installed it: each view change is completed, unless a later one     *)
-(* takes its place.                                                         *)
+(* Membership Precision. Eventually all members of the last view are        *)
+(* running and have installed it: each view change completes, unless a      *)
+(* later one supersedes it.                                                 *)
 MembershipPrecision ==
     <>[](\A p \in Members(LastView) : p \notin crashed /\ current[p] = Len(views))
 
 HasGot(q, m) == \E i \in Places(q, "deliver") : history[q][i].message = m
 
-(* Termination of Delivery, and Self Delivery.  What a member of the last   *)
-(* view has multicast, or has delivered, whoever multicast it, in whichever *)
-(* order: all destinations that are members, too, deliver it at last.       *)
+(* Termination of Delivery, and Self Delivery. Every message that a member  *)
+(* of the last view has multicast or delivered, of any sender and           *)
+(* primitive, is eventually delivered by all its destinations in that view. *)
 TerminationOfDelivery ==
     <>[](\A p \in Members(LastView) :
         \A i \in Places(p, "multicast") \cup Places(p, "deliver") :

@@ -3,13 +3,13 @@
 (* The guarantees of VSProperties where each message goes to some members   *)
 (* of the view only.                                                        *)
 (*                                                                          *)
-(* The formulas are those of VSProperties; only what they are judged on is  *)
-(* told here.  Those about views, FIFO, Causal, WeakTotalOrder and          *)
-(* StrongTotalOrder are judged on all that happened, whatever the lists.    *)
-(* The others ask whether someone has delivered a message: they are judged  *)
-(* for each two processes on the messages that are for both, which is how   *)
-(* VSGroups judges a group, on the projection onto it; and those that say   *)
-(* of one process what it may not leave out, on the messages for it.        *)
+(* The formulas are those of VSProperties; this module only says which      *)
+(* histories they are applied to. Those about views, FIFO, Causal,          *)
+(* WeakTotalOrder and StrongTotalOrder apply to the whole history, whatever *)
+(* the lists. The others ask whether a process has delivered a message.     *)
+(* They apply to each pair of processes, projected onto the messages        *)
+(* addressed to both, just as VSGroups projects onto a group. Those about   *)
+(* what one process may not skip apply to the messages addressed to it.     *)
 (*                                                                          *)
 (* Source: Chockler, Keidar, Vitenberg, Group Communication Specifications, *)
 (* ACM Computing Surveys 33(4), 2001; Birman and Joseph 1987, section 3.1.  *)
@@ -41,8 +41,9 @@ WhateverListsInv ==
 (* Projections                                                              *)
 (****************************************************************************)
 
-(* What the processes in Q saw of their views and of the messages that are  *)
-(* for all of them, and the multicasts of the others that are.              *)
+(* The histories of the processes in Q, reduced to their views and the      *)
+(* messages addressed to all of them, and the multicasts of such messages   *)
+(* by other processes.                                                      *)
 Concerning(Q) ==
     LET common(e) == e.message # NoMessage => Q \subseteq For(e.message)
         offered(e) == e.event = "multicast" /\ common(e)
@@ -54,33 +55,33 @@ ForTwo == {Concerning({p, q}) : <<p, q>> \in {x \in Process \X Process : x[1] # 
 
 Seeing(h) == INSTANCE VSProperties WITH history <- h
 
-(* Who is done with a view has delivered, with each message, those of its   *)
-(* causes in this view that are for it.                                     *)
+(* A process that has finished a view has delivered, with each message,     *)
+(* those of its causes in this view that are addressed to the process.      *)
 ReliableFIFOInv   == \A h \in ForOne : Seeing(h)!ReliableFIFO
 ReliableCausalInv == \A h \in ForOne : Seeing(h)!ReliableCausal
 
-(* Those who go together from one view to the next have delivered the same  *)
-(* of the messages that are for both.                                       *)
+(* Two processes that continue from one view to the next have delivered the *)
+(* same messages among those addressed to both.                             *)
 VirtualSynchronyInv == \A h \in ForTwo : Seeing(h)!VirtualSynchrony
 
-(* Who goes on has delivered what it has multicast to itself, too.          *)
+(* A process that continues has delivered what it multicast to itself.      *)
 AtomicityInv == \A h \in ForOne : Seeing(h)!Atomicity
 
-(* Of the uniform messages for both, what one has delivered, the other      *)
-(* delivers before it goes on.                                              *)
+(* If one process has delivered a uniform message addressed to both, the    *)
+(* other delivers it before it continues.                                   *)
 UniformAgreementInv == \A h \in ForTwo : Seeing(h)!UniformAgreement
 
-(* Of the uniform messages for both, each of two delivers the beginning of  *)
-(* one order.                                                               *)
+(* Each of two processes delivers a prefix of one order of the uniform      *)
+(* messages addressed to both.                                              *)
 ReliableTotalOrderInv == \A h \in ForTwo : Seeing(h)!ReliableTotalOrder
 
-(* Of all that is for both, two who deliver a GBCAST have delivered the     *)
-(* same before it.                                                          *)
+(* Two processes that deliver a GBCAST have delivered the same messages     *)
+(* before it, among those addressed to both.                                *)
 GBCASTOrderInv == \A h \in ForTwo : Seeing(h)!GBCASTOrder
 
-(* As long as nobody fails, all deliver ABCASTs in one order.  (Weak Total  *)
-(* Order speaks of those who go on to a next view; so it says nothing of a  *)
-(* view that none has followed yet, as in models of one view.)              *)
+(* As long as nobody fails, all deliver ABCASTs in the same order. (Weak    *)
+(* Total Order is about processes that continue into a next view, so it     *)
+(* says nothing about the last view, or about models with a single view.)   *)
 SteadyTotalOrderInv ==
     InstalledViews = {CurrentView(p) : p \in Process} =>
         \A orders \in {[p \in Process |-> DeliveryOrder(p, 0, Len(history[p]) + 1, Abcasts)]} :

@@ -5,18 +5,19 @@
 (* its view.  VirtualSynchrony is the case of CBCASTs to the whole view     *)
 (* (MCMulticastServiceWhole); views, crashes and histories are as there.    *)
 (*                                                                          *)
-(* When p delivers m, or a few GBCASTs one after the other, then            *)
-(*   it is a destination, and in the view in which m was multicast;         *)
-(*   what may have caused m, and is for p, p has delivered (InCausalOrder); *)
-(*   whoever has delivered m, too, has delivered the same before it, of     *)
-(*   what is for both (SameBefore):                                         *)
-(*     of everything, if m is a GBCAST;                                     *)
-(*     of uniform ABCASTs, if m is one; and there is one order of them all, *)
-(*     over all lists and for those who crash (StrongTotalOrder);           *)
-(*     of ABCASTs, if it goes on together with p or may yet do so.          *)
-(* When p installs the next view then those who went the same way before it *)
-(* had delivered the same, of what is for both, and ABCASTs in the same     *)
-(* order (SameAsThose).                                                     *)
+(* When p delivers m, or several GBCASTs in a row, then                     *)
+(*   - p is a destination, and is in the view in which m was multicast;     *)
+(*   - p has delivered every possible cause of m that is addressed to it    *)
+(*     (InCausalOrder);                                                     *)
+(*   - every other process that has delivered m has delivered the same      *)
+(*     messages before it, among those addressed to both (SameBefore). If m *)
+(*     is a GBCAST, this holds for all messages. If m is a uniform ABCAST,  *)
+(*     it holds for those, and they have one order across all lists, even   *)
+(*     at processes that crash (StrongTotalOrder). It holds for ABCASTs if  *)
+(*     the other process continues together with p, or may yet do so.       *)
+(* When p installs the next view, the processes that made the same          *)
+(* transition before it have delivered the same messages, among those       *)
+(* addressed to both, and ABCASTs in the same order (SameAsThose).          *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.1.                             *)
 (* Python: the service events of a trace, src/vsync/traces/groups.py        *)
@@ -49,7 +50,7 @@ Before(q, m, id, primitives) ==
 HasDeliveredIt(q, m) == m \in DeliveredBy(q)
 
 (* q is in the view of p and may install the next one as p may, or it has   *)
-(* been there, and has gone on.                                             *)
+(* been there, and has continued.                                           *)
 Together(p, q) ==
     \/ CurrentView(q) = CurrentView(p) /\ q \notin crashed /\ q \in Members(views[Len(views)])
     \/ \E t \in Transitions(q) : history[q][t[1]].view = CurrentView(p)
@@ -84,10 +85,10 @@ MulticastInit ==
     /\ Init
     /\ lists = {}
 
-(* The n-th multicast of p, to these members.  A CBCAST it has delivered to *)
-(* itself at once, if it is a destination, after what it has to wait for.   *)
-(* (m is bound first: in a primed formula its arguments are primed, too, so *)
-(* that the number in <<p, n>> may be that of the next message.)            *)
+(* The n-th multicast of p, to these members. If it is a CBCAST and p is a  *)
+(* destination, p delivers it to itself at once, after its causes. (m is    *)
+(* bound first, because the arguments of a primed formula are primed too,   *)
+(* so that the number in <<p, n>> could be that of the next message.)       *)
 MulticastTo(p, n, to, primitive) ==
     /\ Working(p)
     /\ to # {} /\ to \subseteq Members(CurrentView(p))
@@ -118,8 +119,9 @@ DeliverTurn(p, turn) ==
                     OfPrimitive(Event("deliver", CurrentView(p), turn[i], {}), Primitive(turn[i]))]]
     /\ \A m \in Range(turn) : InCausalOrder(p, m)' /\ InOrder(p, m)'
 
-(* Another process that went from the view of p to view i before it had     *)
-(* delivered the same of what is for both, and ABCASTs in the same order.   *)
+(* Another process that went from the view of p to view i before it has     *)
+(* delivered the same messages, among those addressed to both, and ABCASTs  *)
+(* in the same order.                                                       *)
 SameAsThose(p, i) ==
     \A q \in Process : \A t \in Transitions(q) :
         /\ history[q][t[1]].view = CurrentView(p)

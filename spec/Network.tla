@@ -10,11 +10,11 @@
 (*   "lossy"      packets arrive in any order, and may also be lost and     *)
 (*                come more than once: what a network of datagrams is.      *)
 (*                                                                          *)
-(* Under each of them a crash may lose the last packets of the crashed      *)
-(* sender: it had handed over some of its copies, and not yet the others.   *)
-(* That is how a multicast that reached only some destinations comes about. *)
+(* Under each guarantee, a crash may lose the last packets of the crashed   *)
+(* sender: it had sent some of its copies, but not yet the others. That is  *)
+(* how a multicast reaches only some of its destinations.                   *)
 (*                                                                          *)
-(* Link makes a "fifo" network of a "lossy" one.                            *)
+(* Link turns a "lossy" network into a "fifo" one.                          *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 2.1.                             *)
 (* Python: src/vsync/sim/network.py                                         *)
@@ -38,7 +38,7 @@ Send(net, p, Q, packets) ==
     [net EXCEPT ![p] =
         [q \in DOMAIN @ |-> IF q \in Q THEN @[q] \o packets ELSE @[q]]]
 
-(* The places in the channel from p to q whose packet may arrive next.      *)
+(* The positions in the channel from p to q whose packet may arrive next.   *)
 \* @type: (a -> (a -> Seq(b)), a, a) => Set(Int);
 Arriving(net, p, q) ==
     IF Guarantee = "fifo" THEN {1} \cap DOMAIN net[p][q]
@@ -48,12 +48,12 @@ Arriving(net, p, q) ==
 \* @type: (Seq(a), Int) => Seq(a);
 Removed(s, i) == SubSeq(s, 1, i - 1) \o SubSeq(s, i + 1, Len(s))
 
-(* The network after the packet at place i of that channel has gone.        *)
+(* The network without the packet at position i of that channel.            *)
 \* @type: (a -> (a -> Seq(b)), a, a, Int) => (a -> (a -> Seq(b)));
 Take(net, p, q, i) == [net EXCEPT ![p] = [@ EXCEPT ![q] = Removed(@, i)]]
 
-(* The networks that one fault of the network itself may lead to: a packet  *)
-(* is lost, or comes once more.                                             *)
+(* The networks that one network fault may lead to: a packet is lost or     *)
+(* duplicated.                                                              *)
 \* @type: (a -> (a -> Seq(b))) => Set(a -> (a -> Seq(b)));
 Faulty(net) ==
     LET E == DOMAIN net
@@ -62,13 +62,11 @@ Faulty(net) ==
                            [net EXCEPT ![c[1]] = [@ EXCEPT ![c[2]] = Append(@, @[i])]]} :
                                 i \in DOMAIN net[c[1]][c[2]]} : c \in E \X E}
 
-(* The network after the crash of p: what was under way to p is of no use   *)
-(* to anyone.                                                               *)
+(* The network after the crash of p, without the packets in flight to p.    *)
 \* @type: (a -> (a -> Seq(b)), a) => (a -> (a -> Seq(b)));
 Deafened(net, p) == [q \in DOMAIN net |-> [net[q] EXCEPT ![p] = <<>>]]
 
-(* And of each channel from p a part at the end may be lost, one packet     *)
-(* after the other.                                                         *)
+(* The last packets of each channel from p may also be lost, one by one.    *)
 \* @type: (a -> (a -> Seq(b)), a, a) => (a -> (a -> Seq(b)));
 Shortened(net, p, q) == [net EXCEPT ![p] = [@ EXCEPT ![q] = SubSeq(@, 1, Len(@) - 1)]]
 =============================================================================

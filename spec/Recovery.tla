@@ -6,10 +6,10 @@
 (* A joiner writes nothing until an older member has logged a view with it. *)
 (* An update is acknowledged when all members of some view have logged it.  *)
 (*                                                                          *)
-(* So whoever has logged a view can be found from each earlier one. If all  *)
-(* members of the latest view that anybody shows are back, nobody has a     *)
-(* later one: they were the last to fail. The one with the longest log      *)
-(* restarts the group; of several, the oldest.                              *)
+(* Each logged view therefore leads to the members that may have logged the *)
+(* next. If all members of the latest view that anybody shows are back,     *)
+(* nobody has a later one: they were the last to fail. The one with the     *)
+(* longest log restarts the group; of several, the oldest.                  *)
 (*                                                                          *)
 (* That argument fails if a log is lost, or replaced by an older copy. So   *)
 (* two watermarks are kept outside the logs, at all nodes (see Watermarks). *)
@@ -33,8 +33,8 @@ CONSTANT Node      \* the nodes that may have a member: numbers
 
 VARIABLES
     history,       \* the states of the group so far: seen by no node
-    logged,        \* for each node, the place of the state in its log; 0 if none
-    joined,        \* the place at which its member has joined; 0 if none runs
+    logged,        \* for each node, the position of the state in its log; 0 if none
+    joined,        \* the position at which its member has joined; 0 if none runs
     watermark,     \* the latest <<starts, view>> to which a raise is complete
     started,       \* the second watermark: the number of the latest restart
     acknowledged,  \* the updates whose callers have their answer: seen by no node
@@ -67,7 +67,7 @@ Covered(s) == ~ Before(watermark, ViewOf(s))
 (* n has restarted the group, or somebody has logged a view with it.        *)
 MayWrite(n) == history[joined[n]].members = <<n>> \/ \E m \in Node : logged[m] >= joined[n]
 
-(* All members of the state at this place have logged it.                   *)
+(* All members of the state at this position have logged it.                *)
 AllLogged(i) == \A n \in Members(history[i]) : logged[n] >= i
 
 (* Those of these nodes whose logs go farthest.                             *)

@@ -1,13 +1,13 @@
 ------------------------------ MODULE Replicas -------------------------------
 (****************************************************************************)
-(* Replicas do not differ in silence: a member at which an update raises,   *)
-(* while it succeeds at another, leaves the group.                          *)
+(* Replicas never diverge silently: if an update raises an exception at one *)
+(* member and succeeds at another, the first member leaves the group.       *)
 (*                                                                          *)
 (* A member at which an update raises is in doubt, and asks the other       *)
 (* members that get the update. If one answers that it has succeeded, the   *)
-(* asker leaves. If all answer that it has raised, or are gone, the doubt   *)
-(* is settled. Meanwhile the member goes on applying updates, but gives its *)
-(* state to no joiner.                                                      *)
+(* requester leaves. If all answer that it has raised, or are gone, the     *)
+(* doubt is resolved. Meanwhile the member continues applying updates, but  *)
+(* gives its state to no joiner.                                            *)
 (*                                                                          *)
 (* Two members must not each leave on the word of the other. So doubts have *)
 (* priorities: the place of the update in the member's own order, then its  *)
@@ -141,7 +141,7 @@ Join(p, q) ==
 
 (* The exception. All members at which the update has succeeded have        *)
 (* crashed or left, and only a joiner has its effect. A joiner is not       *)
-(* asked, since it may be waiting for the asker's state.                    *)
+(* asked, since it may be waiting for the requester's state.                *)
 Orphaned(u) == \A p \in Gets(u) : u \in applied[p] => u \in raised[p]
 
 (* Agreement. Members without doubts that have seen the same updates agree  *)

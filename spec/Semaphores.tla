@@ -3,14 +3,14 @@
 (* Replicated FIFO semaphores. P, V and failures come to all members in one *)
 (* order, so this is the state that each of them goes through.              *)
 (*                                                                          *)
-(* A semaphore is a line of claims, and the first Permits of them hold it.  *)
+(* A semaphore is a queue of claims, and the first Permits of them hold it. *)
 (* A claim says whether it ends when its holder fails. If not, it is        *)
-(* abandoned until somebody frees it, and whoever would wait behind it is   *)
-(* told.                                                                    *)
+(* abandoned until somebody frees it, and any task that would wait behind   *)
+(* it is notified.                                                          *)
 (*                                                                          *)
-(* Waiters are stuck if all holders that they wait for are. Those of them   *)
-(* who wait for themselves, through others, are in a deadlock: they are     *)
-(* told, and wait no longer.                                                *)
+(* A waiter is stuck if all holders that it waits for are stuck. Stuck      *)
+(* waiters that wait for themselves, through others, are in a deadlock:     *)
+(* they are notified, and stop waiting.                                     *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.2 and 3.5.                    *)
 (* Python: src/vsync/tools/semaphores.py                                    *)
@@ -34,7 +34,7 @@ Holders(L, s) == {L[s][i].owner : i \in {j \in DOMAIN L[s] : j <= Permits[s]}}
 Waiters(L, s) == {L[s][i].owner : i \in {j \in DOMAIN L[s] : j > Permits[s]}}
 WaitsFor(L, o) == UNION {Holders(L, s) : s \in {t \in Name : o \in Waiters(L, t)}}
 
-(* The lines without the claims at these places.                            *)
+(* The queues without the claims at these positions.                        *)
 Without(L, Goes(_, _)) ==
     [s \in Name |->
         LET stay == SelectSeq([i \in DOMAIN L[s] |-> i], LAMBDA i : ~ Goes(s, i))
@@ -62,7 +62,7 @@ EndsWith(s, i) == i > Permits[s] \/ lines[s][i].frees
 (****************************************************************************)
 SemaphoresInit == lines = [s \in Name |-> <<>>] /\ failed = {} /\ told = {}
 
-(* Whoever would wait in vain is taken out.                                 *)
+(* Waiters that could never be served are removed.                          *)
 Settle(L) ==
     \E M \in {Without(L, LAMBDA s, i : i > Permits[s] /\ Holders(L, s) \cap failed' # {})} :
         /\ told' = Deadlocked(M)
@@ -86,7 +86,7 @@ Fail(Q) ==
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* FIFO. Nobody gets a semaphore while another still waits who came before. *)
+(* FIFO. No task gets a semaphore while an earlier one is still waiting.    *)
 FifoStep ==
     \A s \in Name : \A o \in Holders(lines', s) : \A i \in DOMAIN lines[s] :
         lines[s][i].owner \in Waiters(lines', s) => \E j \in 1..i : lines[s][j].owner = o
@@ -100,8 +100,8 @@ KeptStep ==
             i <= Permits[s] /\ ~ lines[s][i].frees => lines[s][i].owner \in Holders(lines', s)
 KeptProp == [][KeptStep]_vars
 
-(* Nobody Waits in Vain: for the failed, or in a set that waits only for    *)
-(* itself.                                                                  *)
+(* Nobody Waits in Vain: no task waits for a failed owner, or in a set of   *)
+(* tasks that wait only for each other.                                     *)
 NoVainWaitInv ==
     \A Q \in SUBSET Owner \ {{}} :
         \E o \in Q : WaitsFor(lines, o) = {} \/ ~ WaitsFor(lines, o) \subseteq Q \cup failed

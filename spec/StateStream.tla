@@ -11,7 +11,7 @@
 (* nobody else has the state of that view: the joiner leaves and joins      *)
 (* again.                                                                   *)
 (*                                                                          *)
-(* Joiners get their markers oldest first, but load side by side. So a      *)
+(* Joiners get their markers oldest first, but load concurrently. So a      *)
 (* joiner with a marker never begins an empty state, even if it has become  *)
 (* the oldest member: a younger one may have loaded. Only a joiner with no  *)
 (* marker and no elder does; then no member has the state or can still get  *)
@@ -90,7 +90,7 @@ MaySave(p)       == phase[p] = "loaded"
 MayLoad(p)       == saved[p] # NotSaved /\ saved[p].by = marker[p]
 MayBeginEmpty(p) == phase[p] = "marker" /\ Elders(p) = {}
 
-(* Joiners without a holder must not keep each other in the group for ever. *)
+(* Joiners without a holder must not keep each other in the group forever.  *)
 (* The implementation cannot see this from outside the group; it pauses for *)
 (* a random time.                                                           *)
 MayRejoin == members # <<>> => members[1] \in Holders
@@ -213,6 +213,6 @@ OneOriginInv == \A p \in Holders : state[p].origin = origins
 (* it.                                                                      *)
 SlowHolderInv == owed # {} => Holders # {}
 
-(* Every joiner gets a state in the end, unless it fails.                   *)
+(* Every joiner gets a state eventually, unless it fails.                   *)
 LoadsProp == \A p \in Process : phase[p] = "marker" ~> phase[p] \in {"loaded", "ended"}
 =============================================================================

@@ -1,55 +1,56 @@
 ---------------------------- MODULE StateTransfer ----------------------------
 (****************************************************************************)
-(* State transfer: a process joins a group and gets the state that one      *)
-(* member had at the view that admits it, in blocks, while the others go    *)
-(* on.                                                                      *)
+(* State transfer: a process joins a group and gets, in blocks, the state   *)
+(* that one member had at the view that admits it, while the others         *)
+(* continue.                                                                *)
 (*                                                                          *)
 (* The service below gives every member the same events in the same order:  *)
-(* views and updates.  At a view with joiners each older member takes a     *)
-(* snapshot of its state (HearView); what comes for the joiner waits.  Then *)
+(* views and updates. At a view with joiners, each older member takes a     *)
+(* snapshot of its state (HearView), and the joiner's events are buffered.  *)
+(* Then                                                                     *)
 (*                                                                          *)
-(*   1  the joiner asks its elders, who were there before it, one after the *)
-(*      other, the oldest first (Ask), until one gives it all;              *)
-(*   2  this donor sends its blocks, no more than a window ahead of what    *)
-(*      the joiner has acknowledged (SendBlock, ReceiveBlock);              *)
-(*   3  when the joiner has all, it has its state, and then what waited, in *)
-(*      its order (Complete); it tells its elders, who forget the snapshot  *)
-(*      when it is of no more use to anyone (ReceiveDone).                  *)
+(*   1  the joiner asks its elders, the members that were there before it,  *)
+(*      one at a time and oldest first (Ask), until one sends all blocks;   *)
+(*   2  this donor sends its blocks, at most a window ahead of the joiner's *)
+(*      acknowledgements (SendBlock, ReceiveBlock);                         *)
+(*   3  when the joiner has all blocks, it gets its state and then the      *)
+(*      buffered events, in order (Complete). It tells its elders, which    *)
+(*      forget the snapshot when nobody needs it any more (ReceiveDone).    *)
 (*                                                                          *)
-(* One cut.  Members cut their states as they like, and may have had the    *)
-(* same updates in different orders.  So a joiner takes the blocks of one   *)
-(* donor only: when it has to ask the next one, it forgets what it has.     *)
+(* One donor. Members split their states as they like, and may have applied *)
+(* the same updates in different orders. A joiner therefore takes blocks    *)
+(* from only one donor, and discards them when it has to ask the next.      *)
 (*                                                                          *)
-(* Who leaves still owes.  A process here stands for a member with its      *)
-(* site.  When the process leaves, or fails alone, its site keeps the       *)
-(* snapshots that joiners may need, and gives them as before.  Only what    *)
-(* the process had not handed over yet is lost (Forfeit).  Who asks a site  *)
-(* that has nothing for it and never will is told so (Decline).  A joiner   *)
-(* goes on to the next elder when it hears this, or that the site of the    *)
-(* donor has failed (HearFailure).                                          *)
+(* Former members still serve. A process here stands for a member with its  *)
+(* site. When the process leaves, or fails alone, its site keeps the        *)
+(* snapshots that joiners may need, and serves them as before. Only what    *)
+(* the process had not handed over yet is lost (Forfeit). A site that has   *)
+(* nothing for a joiner, and never will, says so (Decline). A joiner turns  *)
+(* to the next elder when it hears this, or that the donor's site has       *)
+(* failed (HearFailure).                                                    *)
 (*                                                                          *)
-(* Joiners get their states one after the other, the oldest first.  So at   *)
-(* any time those who have the state are older than those who have not.  If *)
-(* a joiner has no elder left to ask, the state of the group is lost: it    *)
-(* goes on as the founder of a new one (Found), from which the younger ones *)
-(* then get theirs.  Had they been served side by side, one of them might   *)
-(* have the old state when an older one founds a new state: the model       *)
-(* MCStateTransfer_ServesAllAtOnce shows it.                                *)
+(* Joiners get their states one at a time, oldest first, so the members     *)
+(* that have the state are always older than those that do not. If a joiner *)
+(* has no elder left to ask, the state of the group is lost: the joiner     *)
+(* starts a new one (Found), which it then serves to the younger ones. If   *)
+(* joiners were served concurrently, one might get the old state while an   *)
+(* older one starts a new state; the model MCStateTransfer_ServesAllAtOnce  *)
+(* shows it.                                                                *)
 (*                                                                          *)
-(* A joiner that waits takes no snapshot at a view that it hears: it takes  *)
-(* it when it comes to that view in the order of what waits.                *)
+(* A waiting joiner takes no snapshot when it hears of a view. It takes it  *)
+(* when it reaches that view among its buffered events.                     *)
 (*                                                                          *)
-(* The same through a bulk channel: the window has no end, and the channel  *)
-(* may break (Break); the joiner asks the same donor again, from the break  *)
-(* or the start.                                                            *)
+(* A bulk channel works the same way, except that the window is unlimited   *)
+(* and the channel may break (Break). The joiner then asks the same donor   *)
+(* again, from the break or from the start.                                 *)
 (*                                                                          *)
-(* Members that do not share the state (who joined without asking for it)   *)
-(* have no part in this, and are left out here.  Processes that wait for    *)
-(* the states of several groups are in the model MCWaitingForStates.        *)
+(* Members that joined without asking for the state take no part in this,   *)
+(* and are left out. Processes that wait for the states of several groups   *)
+(* are in the model MCWaitingForStates.                                     *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.2 (join_and_xfer).             *)
 (* Needs: virtual synchrony of the group, FIFO channels between sites.      *)
-(* Python: src/vsync/protocols/state_transfer.py                            *)
+(* Python: src/vsync/protocols/state_transfer/                              *)
 (****************************************************************************)
 EXTENDS VSTypes, Network
 
@@ -59,11 +60,11 @@ CONSTANTS
     \* @type: Seq(PROCESS);
     Founders,      \* the members of view 1, oldest first
     \* @type: Seq(Int);
-    Initial,       \* the updates behind the founders when the group begins
+    Initial,       \* the updates in the initial state of the group
     \* @type: PROCESS;
     NoProcess,     \* none of them
     \* @type: Int;
-    Window         \* how many blocks may be under way to a joiner
+    Window         \* how many blocks may be in flight to a joiner
 
 VARIABLES
     \* @type: Seq(EVENT);
@@ -71,15 +72,15 @@ VARIABLES
     \* @type: Set(PROCESS);
     crashed,       \* the processes that have stopped, with their sites
     \* @type: Set(PROCESS);
-    failed,        \* those whose sites the others have agreed to have failed
+    failed,        \* those whose sites have been declared failed
     \* @type: PROCESS -> Int;
     heard,         \* how many of the events the process was told of
     \* @type: PROCESS -> Bool;
     complete,      \* it has its state
     \* @type: PROCESS -> Seq(Int);
-    state,         \* the state: the updates behind it
+    state,         \* the state: the updates that it contains
     \* @type: PROCESS -> Int;
-    origin,        \* the view in which this state was founded; 0: the first
+    origin,        \* the view in which this state was started; 0: the first
     \* @type: PROCESS -> Seq(Int);
     buffered,      \* the numbers of the events that wait for the state
     \* @type: PROCESS -> Seq(Seq(Int));
@@ -99,7 +100,7 @@ VARIABLES
     \* @type: PROCESS -> (PROCESS -> Seq(PACKET));
     net,           \* the packets in flight
     \* @type: Set(FOUNDING);
-    foundings      \* (for the formulas only) when states were founded
+    foundings      \* (for the formulas only) when new states were started
 
 service  == <<events, crashed, failed>>
 joining  == <<complete, state, origin, buffered, blocks, total, donor, sources>>
@@ -144,10 +145,10 @@ ViewAt(n) ==
 CurrentView(p) == ViewAt(heard[p])
 Member(p) == p \notin crashed /\ p \in Members(CurrentView(p))
 
-(* p was a member, and is none any more: its site may still owe something.  *)
+(* p is no longer a member, but its site may still serve joiners.           *)
 Left(p) == heard[p] > 0 /\ p \notin Members(CurrentView(p))
 
-(* The place in the order of the view that admits p.                        *)
+(* The position, among the events, of the view that admits p.               *)
 JoinedAt(p) ==
     CHOOSE i \in DOMAIN events :
         /\ p \in Members(events[i].view)
@@ -176,13 +177,13 @@ ToHear(p) ==
 (* A joiner of view k is done, or gone, as far as p knows.                  *)
 Finished(p, k, j) == <<k, j>> \notin pending[p]
 
-(* What comes for p has to wait.                                            *)
+(* The events of p have to be buffered.                                     *)
 Waits(p) == ~ complete[p]
 
 (* p was told of the view that this packet is about.                        *)
 ToldOf(p, packet) == packet.view <= CurrentView(p).id
 
-(* A joiner is served on in this view.                                      *)
+(* A joiner is still served in this view.                                   *)
 Stays(j, view) == j \in Members(view)
 
 (* Whom p asks: the oldest of those who may have the state for it.          *)
@@ -195,7 +196,8 @@ Kept(p) == <<>>
 (* Nobody is left who could give p the state.                               *)
 Alone(p) == sources[p] = <<>>
 
-(* Those whom p tells that it is done: who may keep something for it.       *)
+(* The members that p tells when it is done: those that may keep a snapshot *)
+(* for it.                                                                  *)
 Audience(p) == Range(sources[p])
 
 (* What the site of p keeps for joiners when p leaves.                      *)
@@ -218,7 +220,7 @@ Turn(p, j) ==
 (* What p keeps for a joiner of view k.                                     *)
 SnapshotFor(p, k) == {s \in snapshots[p] : s.view = k}
 
-(* The blocks into which p cuts the state that it keeps.                    *)
+(* The blocks into which p splits the state that it keeps.                  *)
 Cut(p, s) == Blocks(s.state)
 
 (* The block that p sends next to one that has asked.                       *)
@@ -261,7 +263,8 @@ TransferInit ==
     /\ net       = Quiet(Process)
     /\ foundings = {[view |-> 0, from |-> 1, base |-> Initial]}
 
-(* Packets to who has crashed are lost at once; that keeps the states few.  *)
+(* Packets to a crashed process are dropped at once, to keep the state      *)
+(* space small.                                                             *)
 SendTo(p, Q, packet) == net' = Send(net, p, (Q \ {p}) \ crashed, <<packet>>)
 
 (* p is told of an update: it is delivered, or waits for the state.         *)
@@ -278,8 +281,8 @@ HearUpdate(p) ==
         /\ UNCHANGED <<service, complete, origin, blocks, total, donor, sources, serving, net,
                        foundings>>
 
-(* p is told of a view that it is a member of.  It takes a snapshot if      *)
-(* there are younger joiners; who is gone gets no more from it.             *)
+(* p is told of a view that contains it. It takes a snapshot if there are   *)
+(* younger joiners, and stops serving those that are gone.                  *)
 HearView(p) ==
     \E i \in ToHear(p) : \E view \in {events[i].view} :
         /\ p \notin crashed
@@ -318,9 +321,10 @@ HearEnd(p) ==
         /\ asked'     = [asked EXCEPT ![p] = {r \in @ : Stays(r.joiner, view)}]
         /\ UNCHANGED <<service, complete, origin, net, foundings>>
 
-(* p has left, and will not hand over its state at view k, or has failed:   *)
-(* that is lost, and what it would have handed over after it.  (If some of  *)
-(* that was kept, a joiner might found a state, and a younger one get this.) *)
+(* p has left and will not hand over its state at view k, or has failed.    *)
+(* That snapshot is lost, and so are all later ones. (If a later one were   *)
+(* kept, a joiner might start a new state while a younger one gets the      *)
+(* old.)                                                                    *)
 Forfeit(p, k) ==
     /\ p \notin crashed
     /\ Left(p)
@@ -339,8 +343,8 @@ Ask(p) ==
     /\ SendTo(p, {NextDonor(p)}, AskPacket(JoinView(p), Len(Kept(p))))
     /\ UNCHANGED <<service, heard, complete, state, origin, buffered, sources, serving, foundings>>
 
-(* A joiner is told that the site of an elder has failed, who is in the     *)
-(* view no more: it will not ask it.                                        *)
+(* A joiner is told that the site of an elder that is no longer in the view *)
+(* has failed, and will not ask that elder.                                 *)
 HearFailure(p, q) ==
     /\ Member(p)
     /\ ~ complete[p]
@@ -350,8 +354,8 @@ HearFailure(p, q) ==
     /\ UNCHANGED <<service, heard, complete, state, origin, buffered, blocks, total, donor, serving,
                    net, foundings>>
 
-(* A packet of this type, from q, arrives at p.  What is about a view of    *)
-(* which p was not told yet waits until it is.                              *)
+(* A packet of this type, from q, arrives at p. A packet about a view that  *)
+(* p has not been told of waits until it has.                               *)
 Arrives(p, q, type) ==
     /\ p \notin crashed /\ heard[p] > 0
     /\ net[q][p] # <<>>
@@ -380,8 +384,8 @@ SendBlock(p, j) ==
                                       Cut(p, s)[NextBlock(r)], origin[p]))
     /\ UNCHANGED <<service, heard, joining, snapshots, pending, foundings>>
 
-(* The site of p, who has left, has nothing for j, and never will: it tells *)
-(* j, who asks others then.                                                 *)
+(* The site of p, which has left, has nothing for j and never will. It      *)
+(* tells j, which then asks others.                                         *)
 Decline(p, j) ==
     /\ p \notin crashed
     /\ Left(p)
@@ -393,7 +397,7 @@ Decline(p, j) ==
         /\ SendTo(p, {j}, DeclinedPacket(r.view))
     /\ UNCHANGED <<service, heard, joining, snapshots, foundings>>
 
-(* It takes that when it was told that the elder has left.                  *)
+(* The joiner accepts that once it has been told that the elder has left.   *)
 ReceiveDeclined(p, q) ==
     /\ Arrives(p, q, "declined")
     /\ q \notin Members(CurrentView(p))
@@ -401,9 +405,9 @@ ReceiveDeclined(p, q) ==
     /\ UNCHANGED <<service, heard, complete, state, origin, buffered, blocks, total, donor, serving,
                    foundings>>
 
-(* A block comes to the joiner p.  It takes the next one of its donor only: *)
-(* those of an earlier donor are of another cut.  It acknowledges all but   *)
-(* the last.                                                                *)
+(* A block arrives at the joiner p. It takes only the next block of its     *)
+(* current donor, because an earlier donor may split the state differently. *)
+(* It acknowledges all blocks but the last.                                 *)
 ReceiveBlock(p, q) ==
     /\ Member(p)
     /\ net[q][p] # <<>>
@@ -426,9 +430,9 @@ ReceiveAcknowledgement(p, q) ==
             {IF r.joiner = q THEN [r EXCEPT !.next = net[q][p][1].number] ELSE r : r \in @}]
     /\ UNCHANGED <<service, heard, joining, snapshots, pending, foundings>>
 
-(* p has the state s, founded in that view.  It is told, then gets what has *)
-(* waited, in order; at a view with joiners it takes its snapshot there.    *)
-(* It tells its elders that it needs no more.                               *)
+(* p has the state s, which was started in that view. It gets the state and *)
+(* then the buffered events, in order, and takes a snapshot at each view    *)
+(* with joiners. It tells its elders that it is done.                       *)
 Begin(p, s, from) ==
     /\ \E waited \in {[n \in DOMAIN buffered[p] |-> events[buffered[p][n]]]} :
         /\ state' = [state EXCEPT ![p] = s \o Updates(waited)]
@@ -453,7 +457,7 @@ Complete(p) ==
     /\ Begin(p, Assembled(blocks[p]), origin[p])
     /\ UNCHANGED foundings
 
-(* Nobody is left who has the state: the joiner p founds a new one.         *)
+(* No member that has the state is left: the joiner p starts a new one.     *)
 Found(p) ==
     /\ Member(p)
     /\ ~ complete[p] /\ ~ AllReceived(p)
@@ -496,7 +500,8 @@ Order(event, down) ==
     /\ failed' = failed \cup down
     /\ UNCHANGED <<crashed, heard, joining, serving, net, foundings>>
 
-(* The sites agree that the one of p has failed, who had left the group.    *)
+(* The sites agree that the site of p, which had left the group, has        *)
+(* failed.                                                                  *)
 Notice(p) ==
     /\ p \in crashed \ failed
     /\ p \notin Members(ViewAt(Len(events)))
@@ -518,7 +523,7 @@ Lose(p, q) ==
     /\ net' = Shortened(net, p, q)
     /\ UNCHANGED <<service, heard, joining, serving, foundings>>
 
-(* What a process does on its own account, once it has been told to.        *)
+(* What a process does on its own initiative, once it has been told to.     *)
 React(p) ==
     \/ HearUpdate(p) \/ HearView(p) \/ HearEnd(p)
     \/ Ask(p) \/ Complete(p) \/ Found(p)
@@ -533,7 +538,7 @@ React(p) ==
 (****************************************************************************)
 LastView == ViewAt(Len(events))
 
-(* A block under way that q waits for.                                      *)
+(* A block in flight that q waits for.                                      *)
 IsNews(p, q, packet) ==
     packet.type = "block" /\ p = donor[q] /\ packet.number > Len(blocks[q])
 
@@ -546,9 +551,9 @@ TransferTypeOK ==
         /\ Len(blocks[p]) <= total[p]
         /\ \A r \in asked[p] : \E x \in pending[p] : x = <<r.view, r.joiner>>
 
-(* No more than a window of new blocks is under way to anyone.  (Through a  *)
-(* bulk channel the window has no end: what is sent before the donor hears  *)
-(* that the channel broke is under way beside what is sent anew.)           *)
+(* At most a window of new blocks is in flight to any joiner. (A bulk       *)
+(* channel has no window: blocks that are sent before the donor learns of a *)
+(* break are in flight together with those that it sends again.)            *)
 WindowInv ==
     \A p, q \in Process :
         Cardinality({n \in DOMAIN net[p][q] : IsNews(p, q, net[p][q][n])}) <= Window
@@ -570,8 +575,8 @@ SnapshotInv ==
     \A p \in Members(LastView) : \A s \in snapshots[p] : \A i \in DOMAIN events :
         events[i].view.id = s.view => s.state = GroupState(i)
 
-(* A state is founded anew only when nobody in the group has one, and no    *)
-(* site that works keeps one for the founder.                               *)
+(* A new state is started only when no member has one, and no running site  *)
+(* keeps one for the joiner that starts it.                                 *)
 LostOnlyWithAllProp ==
     [][\A p \in Process :
         Found(p) =>
@@ -583,8 +588,8 @@ OldestFirstInv ==
     \A i, j \in DOMAIN LastView.members :
         i < j /\ complete[LastView.members[j]] => complete[LastView.members[i]]
 
-(* At rest: all who work have heard all that they are told, the members     *)
-(* have their state, and nothing is under way.                              *)
+(* At rest: all running processes have handled all their events, the        *)
+(* members have their state, and nothing is in flight.                      *)
 Working == Process \ (crashed \cup failed)
 
 AtRest ==
@@ -592,9 +597,9 @@ AtRest ==
     /\ \A p \in Working : heard[p] > 0 => ToHear(p) = {}
     /\ \A p, q \in Working : net[p][q] = <<>>
 
-(* Nothing Left Behind.  When all is at rest, nobody keeps anything for a   *)
-(* transfer: not for those who are done, not for those who failed; neither  *)
-(* do the sites of those who have left.                                     *)
+(* Nothing Left Behind. At rest, nothing is kept for any transfer, whether  *)
+(* the joiner is done or has failed, not even at the sites of former        *)
+(* members.                                                                 *)
 NothingLeftBehindInv ==
     AtRest => \A p \in Working :
         snapshots[p] = {} /\ pending[p] = {} /\ asked[p] = {}
@@ -608,13 +613,15 @@ Elder(q, p) ==
     \E view \in {events[JoinedAt(p)].view} :
         q \in Members(view) /\ Rank(view, q) < Rank(view, p)
 
-(* q may send this packet to p.  Who joins asks its elders, and says what   *)
-(* it has, in its own name; and only they give it blocks, or decline to.    *)
+(* q may send this packet to p. A joiner sends requests and                 *)
+(* acknowledgements only to its elders, and in its own name. Only its       *)
+(* elders send it blocks, or decline.                                       *)
 Genuine(p, q, packet) ==
     CASE packet.type \in {"ask", "received", "done"} -> packet.view = JoinView(q) /\ Elder(p, q)
       [] packet.type \in {"block", "declined"}       -> packet.view = JoinView(p) /\ Elder(q, p)
 
-(* Genuine Senders.  Whatever is under way, its sender may send it.         *)
+(* Genuine Senders.  Every packet in flight is one that its sender may      *)
+(* send.                                                                    *)
 GenuineInv ==
     \A p, q \in Process : \A i \in DOMAIN net[q][p] : Genuine(p, q, net[q][p][i])
 =============================================================================

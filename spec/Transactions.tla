@@ -8,7 +8,7 @@
 (* a lock that only its ancestors hold. When it commits, its parent         *)
 (* inherits its locks. So the locks of an outermost transaction end all at  *)
 (* once, after its one update of the table. Such transactions are           *)
-(* serialisable.                                                            *)
+(* serializable.                                                            *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.11; Moss 1981.                 *)
 (* Python: src/vsync/tools/locks.py, transactions.py                        *)
@@ -90,7 +90,7 @@ Fail(names) == Keep(held, LAMBDA x : x.of[1] \notin names)
 (* Guarantees                                                               *)
 (****************************************************************************)
 
-(* Isolation. Who may write a key shares it only with its ancestors and     *)
+(* Isolation. Whoever may write a key shares it only with its ancestors and *)
 (* descendants.                                                             *)
 IsolationInv ==
     \A x, y \in held : x.key = y.key /\ x.writes => Within(x.of, y.of) \/ Within(y.of, x.of)

@@ -3,18 +3,17 @@
 (* Many groups: what a process saw in all of them, and the history of each  *)
 (* group that is in it.                                                     *)
 (*                                                                          *)
-(* A process may be in several groups, each with views of its own.  What it *)
-(* saw is one sequence, its log.  The formulas of VSProperties that are     *)
-(* about views speak of one group, and are judged on the projection of the  *)
-(* log onto it; those that are about messages alone (DeliveryIntegrity,     *)
-(* NoDuplication, SenderIntegrity, FIFO, Causal, ABCASTOrder,               *)
-(* StrongTotalOrder) speak of the whole, so that a chain of causes may lead *)
-(* through other groups.                                                    *)
+(* A process may be in several groups, each with its own views. What it saw *)
+(* is one sequence, its log. The formulas of VSProperties about views       *)
+(* concern one group, and apply to the projection of the log onto it. Those *)
+(* about messages alone (DeliveryIntegrity, NoDuplication, SenderIntegrity, *)
+(* FIFO, Causal, ABCASTOrder, StrongTotalOrder) apply to the whole log, so  *)
+(* that a causal chain may lead through other groups.                       *)
 (*                                                                          *)
 (* A multicast has a list of destinations, groups and processes mixed.  If  *)
 (* it has none, it is to the group that it names and comes from a member.   *)
-(* With a list, it may come from a client, a process that is no member: it  *)
-(* is in no view of that group then, and is left out of its projection.     *)
+(* With a list, it may come from a client, a process that is not a member:  *)
+(* it is in no view of that group then, and is left out of its projection.  *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.1 and 4 (destination lists).  *)
 (* Python: src/vsync/traces/groups.py                                       *)
@@ -111,8 +110,8 @@ Failures(p) ==
 
 (* The failures that p sees one after the other, as pairs of processes:     *)
 (* each at the first entry that shows it.  Between the two, p has multicast *)
-(* or delivered something: for a site that fails takes all its processes    *)
-(* along.                                                                   *)
+(* or delivered something: a failing site takes all its processes with it,  *)
+(* in no order.                                                             *)
 FailedAfter(p) ==
     LET earliest(seen) == {x \in seen : \A y \in seen : x[2] = y[2] => x[1] <= y[1]}
         acts(k) == log[p][k].entry.event \in {"multicast", "deliver"}
@@ -120,10 +119,10 @@ FailedAfter(p) ==
     IN  UNION {{<<c[1][2], c[2][2]>> : c \in {d \in f \X f : apart(d)}} :
                f \in {earliest(seen) : seen \in {Failures(p)}}}
 
-(* Failure Order.  All who see two failures one after the other see them in *)
-(* one order, in whichever groups: who is seen to fail after whom holds in  *)
-(* no circle.  (Birman and Joseph 1987, section 2.4.  It is judged as far   *)
-(* as `history` goes.)                                                      *)
+(* Failure Order. All processes that see two failures one after the other   *)
+(* see them in the same order, in whichever groups: the relation "is seen   *)
+(* to fail before" has no cycle. (Birman and Joseph 1987, section 2.4. It   *)
+(* is checked as far as `history` goes.)                                    *)
 FailureOrder ==
     \A order \in {UNION {FailedAfter(p) : p \in Process}} : WithoutCircle(order)
 

@@ -1,11 +1,10 @@
 ----------------------------- MODULE VSProperties -----------------------------
 (****************************************************************************)
-(* The guarantees of virtual synchrony, one formula each, over histories    *)
-(* and nothing else: what a protocol does inside cannot make them true.     *)
+(* The guarantees of virtual synchrony, one formula each. They depend only  *)
+(* on histories, so no internal state of a protocol can make them true.     *)
 (*                                                                          *)
-(* A history is what one process saw, in its own order: a sequence of       *)
-(* events.  There is no order between the histories of two processes but    *)
-(* the one that their messages make.                                        *)
+(* A history is the sequence of events that one process saw. The histories  *)
+(* of two processes are ordered only by the messages between them.          *)
 (*                                                                          *)
 (* Each formula is closed under prefixes: once false, it stays false as the *)
 (* histories grow.  So it has a first event that breaks it, and the checker *)
@@ -17,8 +16,8 @@
 (* VSGroups projects what it saw onto each group, and the formulas speak of *)
 (* the projection; those about messages alone speak of the whole as well.   *)
 (*                                                                          *)
-(* How to read `\A x \in {e} : F`: let x be e in F.  TLC evaluates e once   *)
-(* then; what a LET defines it evaluates again wherever it is used.         *)
+(* How to read `\A x \in {e} : F`: let x be e in F. TLC then evaluates e    *)
+(* once, whereas it evaluates a LET definition again at each use.           *)
 (*                                                                          *)
 (* Source: Chockler, Keidar, Vitenberg, Group Communication Specifications, *)
 (* ACM Computing Surveys 33(4), 2001, whose names are used; Birman and      *)
@@ -30,7 +29,7 @@ EXTENDS VSTypes
 
 CONSTANT
     \* @type: Set(PROCESS);
-    Process        \* those whose histories are judged
+    Process        \* those whose histories are checked
 
 VARIABLE
     \* @type: PROCESS -> Seq($event);
@@ -82,10 +81,10 @@ CurrentView(p) ==
     ELSE LET last == history[p][Len(history[p])]
          IN  IF last.event = "leave" THEN NoView ELSE last.view
 
-(* The events of a kind at p, as places in its history.                     *)
+(* The events of a kind at p, as positions in its history.                  *)
 Places(p, kind) == {i \in DOMAIN history[p] : history[p][i].event = kind}
 
-(* Everything that happened, as pairs of process and place.                 *)
+(* Everything that happened, as pairs of process and position.              *)
 \* @type: Str => Set(<<PROCESS, Int>>);
 Happened(kind) == UNION {{p} \X Places(p, kind) : p \in Process}
 
@@ -132,15 +131,15 @@ Stated(p, id, state) ==
     Append(history[p],
         [Event("state", CurrentView(p), NoMessage, {}) EXCEPT !.state = <<id, state>>])
 
-(* The places at which p is done with a view: it installs another, crashes, *)
-(* or leaves.                                                               *)
+(* The positions at which p is done with a view: it installs another,       *)
+(* crashes, or leaves.                                                      *)
 Ends(p) == Places(p, "install") \cup Places(p, "crash") \cup Places(p, "leave")
 
-(* The places between two others.                                           *)
+(* The positions between two others.                                        *)
 Between(p, i, j) == (i + 1)..(j - 1)
 
-(* The places of two installs at p, one right after the other, of which the *)
-(* second ends the view of the first: p has not left between them.          *)
+(* The positions of two installs at p, one right after the other, of which  *)
+(* the second ends the view of the first: p has not left between them.      *)
 \* @type: PROCESS => Set(<<Int, Int>>);
 Transitions(p) ==
     {<<i, j>> \in Places(p, "install") \X Places(p, "install") :
@@ -161,8 +160,9 @@ Moves ==
              delivered |-> DeliveredBetween(p, t[1], t[2])] : t \in Transitions(p)} :
            p \in Process}
 
-(* What is equal for processes that go together. Two sides of a partition   *)
-(* may give their views one number: these are two views.                    *)
+(* What is equal for processes that make the same transition. The two sides *)
+(* of a partition may give their views the same number; those are different *)
+(* views.                                                                   *)
 \* @type: ($view, $view) => <<Int, Set(PROCESS), Int, Set(PROCESS)>>;
 Way(v, w) == <<v.id, Members(v), w.id, Members(w)>>
 
@@ -199,17 +199,17 @@ LocalMonotonicity ==
         i < j => history[p][i].view.id < history[p][j].view.id
 
 (* Initial View Event.  Every multicast and every delivery happens in some  *)
-(* view.  (It holds for members; what a client that is no member multicasts *)
-(* has no view of its own.)                                                 *)
+(* view.  (It holds for members; what a client that is not a member         *)
+(* multicasts has no view of its own.)                                      *)
 InitialViewEvent ==
     \A p \in Process : \A i \in Places(p, "multicast") \cup Places(p, "deliver") :
         history[p][i].view # NoView
 
 (* There is one sequence of views: a number stands for one set of members,  *)
-(* of two views in succession the second has a member from the first, and   *)
-(* nobody goes past a view without it, for then two components were there   *)
-(* at once.  (The total failure of a group takes the number of a view with  *)
-(* no members.)                                                             *)
+(* each view shares a member with the previous one, and no process skips a  *)
+(* view that excludes it, because two components would then have existed at *)
+(* once. (The total failure of a group takes the number of a view with no   *)
+(* members.)                                                                *)
 OneSequenceOfViews ==
     /\ \A v, w \in InstalledViews :
         /\ v.id = w.id => Members(v) = Members(w)
@@ -218,17 +218,17 @@ OneSequenceOfViews ==
         \A v \in InstalledViews : \A c \in passed :
             c[2] < v.id /\ v.id < c[3] => c[1] \in Members(v)
 
-(* p, a member of view v and of the next, w, goes on from the one to the    *)
-(* other or past it, or may still do so, as far as its history goes: it has *)
-(* not crashed before that, nor left v, nor entered w as if it were new.    *)
+(* p, a member of view v and of the next view w, continues from v to w or   *)
+(* beyond, or may still do so as far as its history goes: it has not        *)
+(* crashed before that, nor left v, nor entered w as a new member.          *)
 GoesOn(p, v, w) ==
     \A ends \in {Places(p, "crash")
                     \cup {i \in Places(p, "leave")   : history[p][i].view.id = v.id}
                     \cup {i \in Places(p, "install") : history[p][i].view.id >= w.id}} :
         ends = {} \/ \E t \in Transitions(p) : t[2] \in ends /\ \A i \in ends : t[2] <= i
 
-(* Somebody goes on from each view to the next.  (What is under way when a  *)
-(* history ends accuses nobody.)                                            *)
+(* Some process continues from each view to the next. (A transition that is *)
+(* still in progress when a history ends is not a violation.)               *)
 SomebodyGoesOn ==
     \A v, w \in InstalledViews :
         w.id = v.id + 1 =>
@@ -237,12 +237,12 @@ SomebodyGoesOn ==
 (* Primary Component Membership.  There is one sequence of views, and from  *)
 (* each somebody goes to the next.  (Chockler, Keidar, Vitenberg 2001,      *)
 (* section 3.  The protocols of the sites are asked for the first half: a   *)
-(* site that joins may outlive the others before they have installed its    *)
+(* site that joins may survive the others before they have installed its    *)
 (* first view.  So it takes part only when one of them has told it the      *)
 (* directory, and a process when one has welcomed it: Groups.)              *)
 PrimaryComponentMembership == OneSequenceOfViews /\ SomebodyGoesOn
 
-(* Who installed which view without coming from another.                    *)
+(* Which process installed which view without coming from another.          *)
 Entries ==
     UNION {{<<p, history[p][i].view.id>> :
                 i \in Places(p, "install") \ {t[2] : t \in Transitions(p)}} : p \in Process}
@@ -262,16 +262,16 @@ RankAgreement ==
     \A v, w \in InstalledViews :
         v.id = w.id /\ Members(v) = Members(w) => v.members = w.members
 
-(* Rank by Age.  Who has been a member longer stands before who came later: *)
-(* from one view to the next, those who stay keep their order, and those    *)
-(* who are new stand behind them.  (Birman and Joseph 1987, section 3.2.)   *)
+(* Rank by Age. Older members come before younger ones: from one view to    *)
+(* the next, those that stay keep their order, and new members come after   *)
+(* them. (Birman and Joseph 1987, section 3.2.)                             *)
 RankByAge ==
     \A v, w \in InstalledViews : w.id = v.id + 1 => AgeOrdered(v, w)
 
-(* State at Join.  All for whom the state of the group in a view is recorded *)
-(* have the same: the old members what they had when they installed it, and *)
-(* a joiner what it was given.  (Birman and Joseph 1987, section 3.2.  It   *)
-(* says nothing of a view for which only one state is recorded.)            *)
+(* State at Join. All recorded states of the group for one view are equal:  *)
+(* those that the old members had when they installed it, and those that    *)
+(* the joiners were given. (Birman and Joseph 1987, section 3.2. It says    *)
+(* nothing about a view for which only one state is recorded.)              *)
 StateAtJoin ==
     \A e, f \in Happened("state") :
         At(e).state[1] = At(f).state[1] => At(e).state = At(f).state
@@ -292,9 +292,9 @@ NoDuplication ==
             Cardinality({history[p][i].message : i \in Places(p, "deliver")})
                 = Cardinality(Places(p, "deliver"))
 
-(* Sender Integrity.  Who is told, with a message, who sent it, is told who  *)
-(* multicast it: a sender cannot be forged.  (Birman and Joseph 1987,       *)
-(* section 4.  It says nothing where the sender is not told.)               *)
+(* Sender Integrity. The sender that is reported with a message is the      *)
+(* process that multicast it: a sender cannot be forged. (Birman and Joseph *)
+(* 1987, section 4. It says nothing if no sender is reported.)              *)
 SenderIntegrity ==
     \A d \in Happened("deliver"), m \in Happened("multicast") :
         At(d).message = At(m).message => At(d).sender \subseteq {m[1]}
@@ -305,8 +305,8 @@ SendingViewDelivery ==
     \A d \in MessagesInViews("deliver"), m \in MessagesInViews("multicast") :
         d[1] = m[1] => d[2] = m[2]
 
-(* Same View Delivery.  All who deliver a message deliver it in the same    *)
-(* view: no message is there with two views.                                *)
+(* Same View Delivery. All processes that deliver a message deliver it in   *)
+(* the same view.                                                           *)
 SameViewDelivery ==
     Cardinality(MessagesInViews("deliver")) = Cardinality(Messages("deliver"))
 
@@ -342,8 +342,9 @@ CleanFailure ==
         /\ At(m).view.id < At(d).view.id
         => m[1] \in Members(At(d).view)
 
-(* Who went on from which view, or left the group, at which place of its    *)
-(* history, and what it had delivered by then.  A crash is no departure.    *)
+(* Which process continued from which view or left the group, at which      *)
+(* position of its history, and what it had delivered by then. A crash is   *)
+(* not a departure.                                                         *)
 Departures ==
     UNION {{[process   |-> p,
              from      |-> d[1],
@@ -353,7 +354,8 @@ Departures ==
                     \cup {<<history[p][k].view.id, k>> : k \in Places(p, "leave")}} :
            p \in Process}
 
-(* Of these departures, those of the members of a view are with the message. *)
+(* At each of these departures from a view, the process has delivered the    *)
+(* message.                                                                  *)
 AllHave(departures, message, view) ==
     \A d \in departures :
         d.from = view.id /\ d.process \in Members(view) => message \in d.delivered
@@ -361,10 +363,10 @@ AllHave(departures, message, view) ==
 (* The messages of these events, each with the view in which that happened. *)
 WithViews(events) == {<<At(e).message, At(e).view>> : e \in events}
 
-(* Atomicity.  What a process has multicast in a view, it delivers itself   *)
-(* before it goes on or leaves; and so, by Virtual Synchrony, do all who go *)
-(* on with it.  Only a crash excuses: a message is not lost by the living.  *)
-(* (Birman and Joseph 1987, section 3.1.)                                   *)
+(* Atomicity. A process delivers its own multicasts of a view before it     *)
+(* continues or leaves, and so, by Virtual Synchrony, do all processes that *)
+(* continue with it. Only a crash can lose a message. (Birman and Joseph    *)
+(* 1987, section 3.1.)                                                      *)
 Atomicity ==
     \A departures \in {Departures} : \A m \in Happened("multicast") :
         At(m).view # NoView =>
@@ -372,16 +374,16 @@ Atomicity ==
                 d.process = m[1] /\ d.from = At(m).view.id /\ m[2] < d.place
                     => At(m).message \in d.delivered
 
-(* Uniform Agreement.  What anybody has delivered of a uniform ABCAST, be   *)
-(* it a process that then crashed, all members of that view deliver before  *)
-(* they go on or leave.  (Chockler, Keidar, Vitenberg 2001, section 5.)     *)
+(* Uniform Agreement. If any process has delivered a uniform ABCAST, even   *)
+(* one that then crashed, all members of that view deliver it before they   *)
+(* continue or leave. (Chockler, Keidar, Vitenberg 2001, section 5.)        *)
 UniformAgreement ==
     \A departures \in {Departures} :
         \A d \in WithViews({e \in Happened("deliver") : At(e).primitive = "uniform"}) :
             AllHave(departures, d[1], d[2])
 
-(* Who has crashed without this message, a member of the view in which it   *)
-(* was multicast or delivered.                                              *)
+(* The members of the view in which this message was multicast or delivered *)
+(* that have crashed without it.                                            *)
 CrashedWithout(message, view) ==
     {p \in Members(view) : \E k \in Places(p, "crash") : message \notin DeliveredBetween(p, 0, k)}
 
@@ -391,15 +393,15 @@ Remaining(e, view) ==
     LET since == {k \in Places(e[1], "install") : k < e[2] /\ history[e[1]][k].view.id > view.id}
     IN  {p \in Members(At(e).view) : \A k \in since : p \in Members(history[e[1]][k].view)}
 
-(* Safe Indication.  When someone has been told that a message is stable,   *)
-(* then all members of the view in which it was multicast or delivered      *)
-(* deliver it before they go on.  A crash excuses only those whom a view    *)
-(* excludes that the process has installed before it is told.  And who is   *)
-(* in no view is told so of its own messages only, or of those that it has  *)
-(* delivered.  (Histories cannot tell who had delivered it when that was    *)
-(* said, and so the formula asks only who will.  Stability concerns         *)
-(* members: who is sent the message under its own name, and not as a        *)
-(* member, is not asked.)                                                   *)
+(* Safe Indication. When a process has been told that a message is stable,  *)
+(* all members of the view in which it was multicast or delivered deliver   *)
+(* it before they continue. A crash excuses a member only if the process    *)
+(* had installed a view without that member before it was told. A process   *)
+(* that is in no view is told this only of messages that it has multicast   *)
+(* or delivered. (Histories cannot show who had delivered the message at    *)
+(* that moment, so the formula asks only who will. Stability concerns       *)
+(* members: a process that is addressed by name, and not as a member, does  *)
+(* not count.)                                                              *)
 SafeIndication ==
     /\ \A s \in Happened("safe") : At(s).view = NoView => At(s).past # {}
     /\ \A s \in Happened("safe") :
@@ -412,12 +414,12 @@ SafeIndication ==
             AllHave(departures, m[1], m[2])
 
 (****************************************************************************)
-(* Order.  "Reliable" means without gaps: not only is the order kept among  *)
-(* what is delivered, but no one leaves a view having skipped a message     *)
-(* that stands before one it delivered.                                     *)
+(* Order. "Reliable" means without gaps: besides keeping the order among    *)
+(* the delivered messages, no process leaves a view having skipped a        *)
+(* message that precedes one that it delivered.                             *)
 (*                                                                          *)
-(* An order is a set of pairs of multicasts, of which the first stands      *)
-(* before the second.                                                       *)
+(* An order is a set of pairs of multicasts, of which the first precedes    *)
+(* the second.                                                              *)
 (****************************************************************************)
 
 (* The order in which each sender multicast.                                *)
@@ -430,8 +432,9 @@ Caused ==
     {<<e, f>> \in Happened("multicast") \X Happened("multicast") :
         At(e).message \in At(f).past}
 
-(* Those of them that are of one primitive: each is ordered among itself,   *)
-(* and GBCASTs against all.  (Birman and Joseph 1987, section 3.1.)         *)
+(* The pairs that have the same primitive: each primitive is ordered within *)
+(* itself, and GBCASTs with respect to all. (Birman and Joseph 1987,        *)
+(* section 3.1.)                                                            *)
 OfOnePrimitive(order) ==
     {c \in order : \E kinds \in {{At(c[1]).primitive, At(c[2]).primitive}} :
         kinds = {"cbcast"} \/ kinds \subseteq Abcasts \/ "gbcast" \in kinds}
@@ -443,16 +446,16 @@ WithinOneView(order) ==
 OfMessages(order) ==
     {c \in {<<At(d[1]).message, At(d[2]).message>> : d \in order} : c[1] # c[2]}
 
-(* Of two messages that one process delivers, at i and then at j, the later *)
-(* does not stand before the earlier.                                       *)
+(* If a process delivers one message at i and then another at j, the second *)
+(* does not precede the first.                                              *)
 DeliveredInOrder(pairs) ==
     \A p \in Process : \A i, j \in Places(p, "deliver") :
         i < j => <<history[p][j].message, history[p][i].message>> \notin pairs
 
-(* Who is done with a view has delivered, with each message, those that     *)
-(* stand before it and were multicast in the same view; but nobody is asked *)
-(* for messages of a view in which it was not, or from which it has left    *)
-(* the group.                                                               *)
+(* A process that has finished a view has delivered, with each message,     *)
+(* those that precede it and were multicast in the same view. This does not *)
+(* apply to messages of a view that it was not in, or in which it left the  *)
+(* group.                                                                   *)
 NothingSkipped(order) ==
     \A skipped \in {{<<At(c[1]).view.id, At(c[1]).message, At(c[2]).message>> :
                         c \in WithinOneView(order)}} :
@@ -466,28 +469,29 @@ NothingSkipped(order) ==
 (* multicast them, and so are its ABCASTs.                                  *)
 FIFO == \A pairs \in {OfMessages(OfOnePrimitive(Sent))} : DeliveredInOrder(pairs)
 
-(* Reliable FIFO.  Who delivers a message delivers also what its sender     *)
-(* multicast before it in the same view.                                    *)
+(* Reliable FIFO. A process that delivers a message also delivers what the  *)
+(* sender multicast before it in the same view.                             *)
 ReliableFIFO == NothingSkipped(Sent)
 
 (* Causal.  CBCASTs are delivered in an order in which a cause comes before *)
 (* what it may have caused, and so are ABCASTs.                             *)
 Causal == \A pairs \in {OfMessages(OfOnePrimitive(Caused))} : DeliveredInOrder(pairs)
 
-(* Causal Across Primitives.  So are CBCASTs and ABCASTs among each other.  *)
-(* (More than Birman and Joseph ask for, who let a CBCAST overtake an       *)
-(* ABCAST.  So it is judged only where it is promised, as it is here.)      *)
+(* Causal Across Primitives. Causal order also holds between CBCASTs and    *)
+(* ABCASTs. (Birman and Joseph let a CBCAST overtake an ABCAST, so this is  *)
+(* checked only where it is promised, as it is here.)                       *)
 CausalAcrossPrimitives == \A pairs \in {OfMessages(Caused)} : DeliveredInOrder(pairs)
 
-(* Reliable Causal.  Who delivers a message delivers also its causes of the *)
-(* same view.                                                               *)
+(* Reliable Causal. A process that delivers a message also delivers its     *)
+(* causes of the same view.                                                 *)
 ReliableCausal == NothingSkipped(Caused)
 
 (****************************************************************************)
 (* Total order: ABCAST, its uniform variant, and GBCAST.                    *)
 (****************************************************************************)
 
-(* The deliveries of such primitives at p, as places; to whichever group.   *)
+(* The deliveries of such primitives at p, as positions; to whichever       *)
+(* group.                                                                   *)
 PlacesOf(p, primitives) ==
     {i \in Places(p, "deliver") \cup Places(p, "aside") :
         history[p][i].primitive \in primitives}
@@ -515,7 +519,7 @@ OrderedMoves ==
              order |-> Successive(p, t[1], t[2], Abcasts)] : t \in Transitions(p)} :
            p \in Process}
 
-(* The order without what stands before all else.                           *)
+(* The order without its minimal elements.                                  *)
 Shorter(order) ==
     UNION {{c \in order : c[1] \in later} : later \in {{c[2] : c \in order}}}
 
@@ -529,30 +533,30 @@ Often(Op(_), order) ==
         eightTimes(o) == Twice(fourTimes, o)
     IN  Twice(eightTimes, order)
 
-(* The order holds in no circle: nothing is left when it is made shorter as *)
-(* often as it can be long, here up to 65,536 messages.                     *)
+(* The order has no cycle: nothing is left when it is shortened as often as *)
+(* it can be long, here up to 65,536 messages.                              *)
 WithoutCircle(order) ==
     LET by16(o) == Often(Shorter, o)
         by256(o) == Often(by16, o)
         by4096(o) == Often(by256, o)
     IN  Often(by4096, order) = {}
 
-(* Weak Total Order.  There is one order in which the processes that go     *)
-(* together from one view to the next have delivered ABCASTs in the first,  *)
-(* to whichever groups: what they deliver after what holds in no circle.    *)
-(* (It says nothing of those who crash or are excluded, nor of those who    *)
-(* are in no view.)                                                         *)
+(* Weak Total Order. Processes that continue together from one view to the  *)
+(* next have delivered the ABCASTs of the first view, to whichever groups,  *)
+(* in one order: the union of their delivery orders has no cycle. (It says  *)
+(* nothing about processes that crash, are excluded, or are in no view.)    *)
 WeakTotalOrder ==
     \A moves \in {OrderedMoves} : \A ends \in {t.way : t \in moves} :
         \A order \in {UNION {t.order : t \in {t \in moves : t.way = ends}}} :
             WithoutCircle(order)
 
-(* ABCAST Order.  There is one order of all ABCASTs, to whichever groups    *)
-(* and processes: what a process has delivered after what, by the last time *)
-(* that it went on from one view of a group to the next, holds in no circle. *)
-(* (Weak Total Order says so of each group alone.  It is a formula about    *)
-(* all groups together, where "enter" stands for an install by which a      *)
-(* process comes to a group.  Birman and Joseph 1987, section 3.1.)         *)
+(* ABCAST Order. There is one order of all ABCASTs, to whichever groups and *)
+(* processes: the union of the delivery orders of all processes, each up to *)
+(* the last time that it continued from one view of a group to the next,    *)
+(* has no cycle. (Weak Total Order says this of each group alone. This      *)
+(* formula is about all groups together, where "enter" stands for the       *)
+(* install by which a process enters a group. Birman and Joseph 1987,       *)
+(* section 3.1.)                                                            *)
 ABCASTOrder ==
     \A order \in {UNION {UNION {Successive(p, 0, k, Abcasts) :
                                 k \in {k \in Places(p, "install") :
@@ -560,9 +564,9 @@ ABCASTOrder ==
                             p \in Process}} :
         WithoutCircle(order)
 
-(* Strong Total Order.  There is one order in which all processes, those    *)
-(* too that crash or are excluded, deliver uniform ABCASTs to whichever     *)
-(* groups: what they deliver after what holds in no circle.                 *)
+(* Strong Total Order. All processes, including those that crash or are     *)
+(* excluded, deliver uniform ABCASTs to whichever groups in one order: the  *)
+(* union of their delivery orders has no cycle.                             *)
 StrongTotalOrder ==
     \A order \in {UNION {Successive(p, 0, Len(history[p]) + 1, {"uniform"}) : p \in Process}} :
         WithoutCircle(order)
@@ -583,11 +587,10 @@ WithEarlier(primitive, primitives) ==
                 i \in {i \in Places(p, "deliver") : history[p][i].primitive = primitive}} :
            p \in Process}
 
-(* Reliable Total Order.  There is one order of the uniform ABCASTs of a    *)
-(* view, and each process delivers them from its beginning, without a gap,  *)
-(* those who crash too: who delivers the n-th delivers the same as anyone   *)
-(* else, after the same.  (It concerns the messages of one view of one      *)
-(* group; across groups, see Strong Total Order.)                           *)
+(* Reliable Total Order. There is one order of the uniform ABCASTs of a     *)
+(* view, and each process delivers a prefix of it, even if it crashes.      *)
+(* (This concerns the messages of one view of one group; across groups, see *)
+(* Strong Total Order.)                                                     *)
 ReliableTotalOrder ==
     \A deliveries \in {WithEarlier("uniform", {"uniform"})} :
         \A d, e \in deliveries :
@@ -595,9 +598,9 @@ ReliableTotalOrder ==
             /\ d.message = e.message \/ Cardinality(d.earlier) = Cardinality(e.earlier)
             => d = e
 
-(* GBCAST Order.  A GBCAST stands at the same place among all that happens  *)
-(* in its group: those who deliver it do so in the same view, and have      *)
-(* delivered the same multicasts in it before.  (Birman and Joseph 1987,    *)
+(* GBCAST Order. A GBCAST has the same position among the events of its     *)
+(* group everywhere: all processes that deliver it do so in the same view,  *)
+(* and after the same multicasts of that view. (Birman and Joseph 1987,     *)
 (* section 3.1.)                                                            *)
 GBCASTOrder ==
     \A deliveries \in {WithEarlier("gbcast", Abcasts \cup {"cbcast", "gbcast"})} :

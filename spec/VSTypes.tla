@@ -28,7 +28,7 @@ Without(s, S) ==
 \* @type: Seq(a) => Bool;
 Distinct(s) == \A i, j \in DOMAIN s : s[i] = s[j] => i = j
 
-(* All orders in which the elements of the finite set S can stand.          *)
+(* All orderings of the finite set S.                                       *)
 \* @type: Set(a) => Set(Seq(a));
 Orders(S) == {s \in [1..Cardinality(S) -> S] : Range(s) = S}
 

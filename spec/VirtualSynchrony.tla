@@ -1,9 +1,9 @@
 --------------------------- MODULE VirtualSynchrony ---------------------------
 (****************************************************************************)
 (* The service: what a process that uses virtual synchrony may see.  There  *)
-(* are views, agreed on one after the other, and there are histories.       *)
-(* There is nothing here about packets, coordinators or time-outs; the      *)
-(* protocols bring those, and each protocol module refines this one.        *)
+(* are views, agreed on one after the other, and there are histories. There *)
+(* is nothing here about packets, coordinators or timeouts; the protocols   *)
+(* bring those, and each protocol module refines this one.                  *)
 (*                                                                          *)
 (* Every action adds to the history of one process and is free to do so as  *)
 (* long as the guarantees allow it; the guards are the specification.       *)
@@ -23,7 +23,7 @@ VARIABLES
     \* @type: Seq($view);
     views,         \* the views agreed on so far: views[i].id = i
     \* @type: Set(PROCESS);
-    crashed        \* the processes that have stopped for ever
+    crashed        \* the processes that have stopped forever
 
 service == <<views, history, crashed>>
 
@@ -32,11 +32,11 @@ ServiceTypeOK ==
     /\ \A i \in DOMAIN views : views[i].id = i /\ Members(views[i]) \subseteq Process
     /\ crashed \subseteq Process
 
-(* The views that may follow those agreed on so far.  Those who stay keep   *)
-(* their order of age, and joiners come after them.  Who has been excluded  *)
-(* stays out: it must come back as a new incarnation, another process.  And *)
-(* someone stays, unless one of the two views is empty: then the group has  *)
-(* died as a whole, and may be founded again.                               *)
+(* The views that may follow those agreed on so far. Members that stay keep *)
+(* their order of age, and joiners come after them. An excluded process     *)
+(* stays out: it must come back as a new incarnation, which is another      *)
+(* process. Some member stays, unless one of the two views is empty: then   *)
+(* the whole group has failed, and may be created again.                    *)
 Followers ==
     LET last   == views[Len(views)]
         past   == UNION {Members(views[i]) : i \in DOMAIN views}
@@ -86,9 +86,9 @@ Agree ==
     /\ UNCHANGED <<history, crashed>>
     /\ \E view \in Followers : views' = Append(views, view)
 
-(* p multicasts m and has it delivered to itself at once: it goes on as if  *)
-(* delivery were instantaneous everywhere (Birman and Joseph 1987, section  *)
-(* 3.4).                                                                    *)
+(* p multicasts m and has it delivered to itself at once: it continues as   *)
+(* if delivery were instantaneous everywhere (Birman and Joseph 1987,       *)
+(* section 3.4).                                                            *)
 Multicast(p, m) ==
     /\ Working(p)
     /\ \A e \in Happened("multicast") : At(e).message # m
@@ -122,8 +122,8 @@ Install(p) ==
         /\ history' = [history EXCEPT ![p] = Installed(p, views[i])]
     /\ UNCHANGED <<views, crashed>>
 
-(* A crash is clean: a process stops.  What it had multicast may or may not *)
-(* reach the others; the view changes decide, for all alike.                *)
+(* A crash is clean: a process stops. Its multicasts may or may not reach   *)
+(* the others; the view changes decide that, in the same way for all.       *)
 Crash(p) ==
     /\ p \notin crashed
     /\ crashed' = crashed \cup {p}

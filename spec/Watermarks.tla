@@ -6,15 +6,15 @@
 (* Every node announces its value together with its site view, and adopts   *)
 (* the greatest value that it hears, after storing it. A raise is complete  *)
 (* when all sites of the raiser's view have announced the value in that     *)
-(* view. So each of them had the value before it went on to a later view. A *)
-(* site announces its value before it shows a view to another, on the same  *)
-(* connection. So whoever installs a later view has the value, too.         *)
+(* view. So each of them had the value before it continued to a later view. *)
+(* A site announces its value before it shows a view to another, on the     *)
+(* same connection. So whoever installs a later view has the value, too.    *)
 (*                                                                          *)
-(* A semaphore service that begins with no state counts on from the         *)
-(* watermark of its node. It raises the watermark in blocks, and hands out  *)
-(* a token only below a complete raise, and only under a lease. A service   *)
-(* on the minority side of a partition may have tokens left, but its lease  *)
-(* ends before the others can begin a new one.                              *)
+(* A semaphore service that begins with no state continues counting from    *)
+(* the watermark of its node. It raises the watermark in blocks, and hands  *)
+(* out a token only below a complete raise, and only under a lease. A       *)
+(* service on the minority side of a partition may have tokens left, but    *)
+(* its lease ends before the others can begin a new one.                    *)
 (*                                                                          *)
 (* One member stands for the whole service. The implementation also begins  *)
 (* no lower than the wall clock; that is left out, so the guarantee here    *)
@@ -33,7 +33,7 @@ CONSTANTS
 
 VARIABLES
     views,         \* the committed site views, each a set of nodes: seen by no node
-    admitted,      \* the view that has admitted the node's present site; 0 if none
+    admitted,      \* the view that has admitted the node's current site; 0 if none
     installed,     \* the latest view that the node has installed; 0 if none
     value,         \* the value that it announces
     stored,        \* the value in its data directory

@@ -20,7 +20,7 @@
 (*                                                                          *)
 (* Source: Lamport, The Part-Time Parliament, 1998; the invariant is that   *)
 (* of his module Voting.                                                    *)
-(* Python: src/vsync/protocols/site_views.py                                *)
+(* Python: src/vsync/protocols/site_views/agreement.py                      *)
 (****************************************************************************)
 EXTENDS Integers, FiniteSets
 

@@ -16,7 +16,7 @@ EXTENDS SiteViews
 
 CONSTANT
     \* @type: Int;
-    MaxSuspicions      \* how often one site may suspect another, all in all
+    MaxSuspicions      \* how often one site may suspect another in total
 
 VARIABLE
     \* @type: Int;
@@ -59,7 +59,7 @@ OVERRIDE_NextBallot(s) ==
     promised[s] + 1 + Cardinality({n \in DOMAIN Current(s).sites : \A i \in DOMAIN Current(s).sites :
                                     i <= n => Owner(Current(s), promised[s] + i) # s})
 
-(* Who has no view yet never gets one, as nobody joins.                     *)
+(* Whoever has no view yet never gets one, as nobody joins.                 *)
 \* @type: (PROCESS, Seq($siteView)) => Int;
 OVERRIDE_NextOf(s, views) == Len(known[s]) + 1
 

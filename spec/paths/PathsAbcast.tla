@@ -1,6 +1,6 @@
 ----------------------------- MODULE PathsAbcast -----------------------------
 (****************************************************************************)
-(* Abcast, over CbcastLists and Flush, as `vsync paths` follows it: see     *)
+(* Abcast, over CbcastLists and Flush, as `vsync dev paths` follows it: see *)
 (* StepsOfFlush.                                                            *)
 (*                                                                          *)
 (* The steps are those of MCAbcast, no more (StepsProp).                    *)

@@ -1,6 +1,7 @@
 --------------------------- MODULE PathsCbcastLists ---------------------------
 (****************************************************************************)
-(* CbcastLists over Flush, as `vsync paths` follows it: see StepsOfFlush.   *)
+(* CbcastLists over Flush, as `vsync dev paths` follows it: see             *)
+(* StepsOfFlush.                                                            *)
 (*                                                                          *)
 (* The steps are those of MCCbcastLists, no more (StepsProp).               *)
 (* Python: src/vsync/dev/paths/lists.py                                     *)

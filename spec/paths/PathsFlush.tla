@@ -1,6 +1,6 @@
 ----------------------------- MODULE PathsFlush -----------------------------
 (****************************************************************************)
-(* Flush as `vsync paths` follows it: see StepsOfFlush.                     *)
+(* Flush as `vsync dev paths` follows it: see StepsOfFlush.                 *)
 (*                                                                          *)
 (* The steps are those of MCFlush, no more (StepsProp).                     *)
 (* Python: src/vsync/dev/paths/flush.py                                     *)

@@ -1,7 +1,7 @@
 ----------------------------- MODULE PathsGbcast -----------------------------
 (****************************************************************************)
-(* Gbcast, over Abcast, CbcastLists and Flush, as `vsync paths` follows it: *)
-(* see StepsOfFlush.                                                        *)
+(* Gbcast, over Abcast, CbcastLists and Flush, as `vsync dev paths` follows *)
+(* it: see StepsOfFlush.                                                    *)
 (*                                                                          *)
 (* The steps are those of MCGbcast, no more (StepsProp).                    *)
 (* Python: src/vsync/dev/paths/gbcast.py                                    *)

@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* The steps of Flush and of its environment, each telling which action it  *)
 (* was and with which arguments, so that a path through the state graph is  *)
-(* a schedule that the implementation can follow: `vsync paths`.            *)
+(* a schedule that the implementation can follow: `vsync dev paths`.        *)
 (*                                                                          *)
 (* There is no fault of the network among them: the channels are FIFO.      *)
 (****************************************************************************)

@@ -1,9 +1,9 @@
 -------------------------- MODULE MCProveCbcastLists --------------------------
 (****************************************************************************)
-(* The tie between CbcastLists and what is proved of it for any size: on a  *)
+(* The link between CbcastLists and what is proved of it for any size: on a *)
 (* small instance, each step of CbcastLists is a step of PRCbcastLists, the *)
-(* system that `vsync prove causal_order` is about.  Below: what each of    *)
-(* its relations is, in the terms of CbcastLists.                           *)
+(* system that `vsync dev prove causal_order` is about.  Below: what each   *)
+(* of its relations is, in the terms of CbcastLists.                        *)
 (****************************************************************************)
 EXTENDS MCCbcastLists_Bugs
 
@@ -21,7 +21,7 @@ DeliveredBy == {<<e[1], At(e).message>> : e \in Happened("deliver")}
 SeenBy      == UNION {{p} \X CausalPast(p) : p \in Process}
 PastOf      == UNION {{At(e).message} \X At(e).past : e \in Happened("multicast")}
 
-(* All of them, in one variable: so TLC works each out once in a step.      *)
+(* All of them, in one variable: so TLC evaluates each once per step.       *)
 ShownNow ==
     [sent |-> SentBy,
      to |-> GoesTo,
@@ -40,8 +40,8 @@ Proved == INSTANCE PRCbcastLists WITH
 
 ASSUME Proved!Axioms
 
-(* Refinement: what it does is what the proof is about.  (This             *)
-(* is Proved!Spec; but TLC looks first whether anything was done.)          *)
+(* Refinement: what it does is what the proof is about.  (This is           *)
+(* Proved!Spec; but TLC first checks whether anything has changed.)         *)
 AllowedInProof == UNCHANGED Proved!variables \/ Proved!Next
 ProvedProp == Proved!Init /\ [][AllowedInProof]_Proved!variables
 =============================================================================

@@ -1,9 +1,9 @@
 ----------------------------- MODULE MCProveFlush -----------------------------
 (****************************************************************************)
-(* The tie between Flush and what is proved of it for any size: on a small  *)
+(* The link between Flush and what is proved of it for any size: on a small *)
 (* instance, each step of Flush is a step of PRFlush, the system that       *)
-(* `vsync prove flush` is about.  Below: what each of its relations is, in  *)
-(* the terms of Flush.  What Flush forgets is noted in two variables.       *)
+(* `vsync dev prove flush` is about.  Below: what each of its relations is, *)
+(* in the terms of Flush.  What Flush forgets is noted in two variables.    *)
 (****************************************************************************)
 EXTENDS MCFlush_Bugs
 
@@ -47,7 +47,7 @@ FlushesAt     == UNION {{<<p, x[1], x[2]>> : x \in flushes[p]} : p \in Process}
 ReadiesAt     == UNION {{<<p, x[1], x[2]>> : x \in readies[p]} : p \in Process}
 SettledViews  == {x \in Views \X Views : \E i \in CompleteViews : x[1] < i /\ i < x[2]}
 
-(* All of them, in one variable: so TLC works each out once in a step.      *)
+(* All of them, in one variable: so TLC evaluates each once per step.       *)
 ShownNow ==
     [agreed |-> AgreedOn,
      member |-> IsMember,
@@ -74,8 +74,8 @@ Proved == INSTANCE PRFlush WITH
 
 ASSUME Proved!Axioms
 
-(* Refinement: what it does is what the proof is about.  (This             *)
-(* is Proved!Spec; but TLC looks first whether anything was done.)          *)
+(* Refinement: what it does is what the proof is about.  (This is           *)
+(* Proved!Spec; but TLC first checks whether anything has changed.)         *)
 AllowedInProof == UNCHANGED Proved!variables \/ Proved!Next
 ProvedProp == Proved!Init /\ [][AllowedInProof]_Proved!variables
 =============================================================================

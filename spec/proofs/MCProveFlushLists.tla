@@ -1,7 +1,7 @@
 --------------------------- MODULE MCProveFlushLists ---------------------------
 (****************************************************************************)
-(* A part of the tie between CbcastLists and PRFlush, the system that       *)
-(* `vsync prove flush` is about: whatever comes to a process with a         *)
+(* A part of the link between CbcastLists and PRFlush, the system that      *)
+(* `vsync dev prove flush` is about: whatever comes to a process with a     *)
 (* multicast, of its sender or of others, PRFlush!Receive can bring it.     *)
 (* (Where a multicast goes to some members only, others hold what they do   *)
 (* not deliver; so the other steps differ.  MCProveFlush compares them.)    *)

@@ -1,10 +1,10 @@
 --------------------------- MODULE MCProveSiteViews ---------------------------
 (****************************************************************************)
-(* The tie between SiteViews and what is proved of it for any size: on a    *)
+(* The link between SiteViews and what is proved of it for any size: on a   *)
 (* small instance, each step of SiteViews is a step of PRSiteViews, the     *)
-(* system that `vsync prove site_views` is about.  Below: what each of its  *)
-(* relations is, in the terms of SiteViews.  What a site forgets when it    *)
-(* goes on, and what it has answered, is noted in a few variables.          *)
+(* system that `vsync dev prove site_views` is about.  Below: what each of  *)
+(* its relations is, in the terms of SiteViews.  What a site forgets when   *)
+(* it continues, and what it has answered, is noted in a few variables.     *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 
@@ -20,7 +20,7 @@ VARIABLES
 noted == <<installed, left, acceptedEver, answered, free, committed, shown>>
 
 (* The oldest site wants to exclude the youngest, and is suspected by the   *)
-(* next: so a take-over may find its proposal.                              *)
+(* next: so a takeover may find its proposal.                               *)
 Contested == {<<s1, s3>>, <<s2, s1>>}
 
 Ballots == 0..7
@@ -68,7 +68,7 @@ CurrentOf        == {<<s, Current(s)>> : s \in {t \in Site : known[t] # <<>>}}
 ProposedEver     ==
     {<<a[2], a[3], a[4]>> : a \in {e \in acceptedEver : e[3] > 0 /\ Owner(e[2], e[3]) = e[1]}}
 
-(* All of them, in one variable: so TLC works each out once in a step.      *)
+(* All of them, in one variable: so TLC evaluates each once per step.       *)
 ShownNow ==
     [current |-> CurrentOf,
      accepted |-> acceptedEver,
@@ -91,12 +91,12 @@ Proved == INSTANCE PRSiteViews WITH
 
 ASSUME Proved!Axioms
 
-(* Refinement: what it does is what the proof is about.  (This             *)
-(* is Proved!Spec; but TLC looks first whether anything was done.)          *)
+(* Refinement: what it does is what the proof is about.  (This is           *)
+(* Proved!Spec; but TLC first checks whether anything has changed.)         *)
 AllowedInProof == UNCHANGED Proved!variables \/ Proved!Next
 ProvedProp == Proved!Init /\ [][AllowedInProof]_Proved!variables
 
-(* Planted bug: a site answers a take-over with nothing, whatever it has    *)
+(* Planted bug: a site answers a takeover with nothing, whatever it has     *)
 (* accepted.                                                                *)
 AnswersNothing(views, b, proposal) == SitePacket("response", views, b, NoProposal, {})
 =============================================================================

@@ -1,9 +1,9 @@
 ----------------------------- MODULE RecordedTraces -----------------------------
 (****************************************************************************)
-(* Recorded traces, as the Trace modules read them.  This one holds none;   *)
-(* the checkers write a module of this name for each run, and have it found *)
-(* first.  (They are a definition and no constant of the configuration, for *)
-(* TLC evaluates such a constant anew wherever it is used.)                 *)
+(* Recorded traces, as the Trace modules read them. This module is empty:   *)
+(* for each run, the checkers generate a module of this name that is found  *)
+(* first. (The traces are a definition and not a constant of the            *)
+(* configuration, because TLC evaluates such a constant again at each use.) *)
 (*                                                                          *)
 (* Python: src/vsync/engines/recorded, src/vsync/engines/service.py         *)
 (****************************************************************************)
@@ -12,7 +12,7 @@ EXTENDS Naturals, Sequences
 (* The processes, or sites, of all the traces, as numbers.                  *)
 RecordedProcesses == 1..3
 
-(* The site at which each process lives, where the traces tell.             *)
+(* The site at which each process runs, where the traces say.               *)
 SiteOfRecorded == [p \in {} |-> 0]
 
 (* How many groups a trace has at most.                                     *)

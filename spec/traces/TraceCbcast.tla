@@ -1,27 +1,27 @@
 ------------------------------ MODULE TraceCbcast ------------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of Cbcast and Flush, many traces in one  *)
+(* Checks recorded protocol events of Cbcast and Flush, many traces in one  *)
 (* run: is each recorded step a step of the specification, taken with those *)
 (* arguments, and has it left the variables of its process as recorded?     *)
 (*                                                                          *)
 (* The network is the specification's own, so that a step that receives     *)
 (* what was never sent, or in another order, is not possible.  The views    *)
-(* that the sites agreed on are read from the trace; TraceSiteViews judges  *)
+(* that the sites agreed on are read from the trace; TraceSiteViews checks  *)
 (* how they came about.                                                     *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/cbcast.py writes the traces down, in  *)
-(* place of the module RecordedTraces.                                      *)
+(* Python: src/vsync/engines/recorded/cbcast.py generates the module        *)
+(* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS Cbcast, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line           \* how many of its lines have been judged
+    trace,         \* the number of the trace that is checked
+    line           \* how many of its lines have been checked
 
-(* Nobody founds the group in a trace: all join it.                         *)
+(* The group has no initial members in a trace: all join it.                *)
 NoFounders == <<>>
 
 TraceInit ==
@@ -61,7 +61,7 @@ Step(e) ==
             /\ UNCHANGED ordering
       [] e.action = "Flush!Crash"        -> Crash(e.p) /\ UNCHANGED ordering
 
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 Heard(e) ==
     [q \in Process |-> IF \E x \in e.heard : x[1] = q
                        THEN (CHOOSE x \in e.heard : x[1] = q)[2]
@@ -77,7 +77,7 @@ Differing(e) ==
                  <<"time",     e.layered => time'[e.p]  = e.after>>,
                  <<"heard",    e.layered => heard'[e.p] = Heard(e)>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Step(e)
@@ -98,5 +98,5 @@ Accept ==
     /\ UNCHANGED <<trace, vars, ordering>>
 
 TraceSpec ==
-    TraceInit /\ [][Judge \/ Accept]_<<trace, line, vars, ordering>>
+    TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, vars, ordering>>
 =============================================================================

@@ -1,6 +1,6 @@
 -------------------------- MODULE TraceFailureDetector --------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of FailureDetector, many traces in one   *)
+(* Checks recorded protocol events of FailureDetector, many traces in one   *)
 (* run: is each recorded step a step of the specification, taken with those *)
 (* arguments, and has it left the variables of its site as recorded?        *)
 (*                                                                          *)
@@ -13,34 +13,34 @@
 (*                                                                          *)
 (* Three steps are the environment's: Pass, for the time between two steps; *)
 (* Come, for what arrives (any packet counts as a heartbeat), and has to be *)
-(* taken before time goes on, MaxDelay being 0; and Pause, if a site did    *)
+(* taken before time continues, MaxDelay being 0; and Pause, if a site did  *)
 (* nothing for more than Slack although it was time for its heartbeat. Less *)
 (* than that may pass unnoticed: a heartbeat is sent when a period is over, *)
 (* BeatDueHere, and no later than Slack after that, which is what Period is *)
 (* here. To whom it goes and whether it arrives, those see who hear from    *)
 (* the site: AwayFromHere, in place of Targets.                             *)
 (*                                                                          *)
-(* Who is overloaded takes one thing after the other, and its heartbeats    *)
-(* may be as late as they like: IdleHere, in place of Idle. Of the time-    *)
-(* outs that the specification leaves to choose from the trace has one:     *)
+(* An overloaded site handles one input after the other, and its heartbeats *)
+(* may be arbitrarily late: IdleHere, in place of Idle. The trace says      *)
+(* which of the timeouts that the specification allows was chosen:          *)
 (* ChosenHere, in place of TimeOuts.                                        *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/failure_detector.py writes the traces *)
-(* down, in place of the module RecordedTraces.                             *)
+(* Python: src/vsync/engines/recorded/failure_detector.py generates the     *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS FailureDetector, RecordedTraces, TLC
 
 CONSTANTS
-    Slack,         \* for so long a site may be late without having been held up
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Slack,         \* for so long a site may be late without having been paused
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line           \* how many of its steps have been judged
+    trace,         \* the number of the trace that is checked
+    line           \* how many of its steps have been checked
 
 Recorded == Traces[trace].lines[line + 1]
 
-(* What tells the states apart: a step leaves no choice.                    *)
+(* What distinguishes the states: a step leaves no choice.                  *)
 Position == <<trace, line>>
 
 (****************************************************************************)
@@ -63,7 +63,7 @@ TraceInit ==
 (* The recorded step, by its name and arguments.                            *)
 (****************************************************************************)
 
-(* Something is under way from t, and arrives at once.                      *)
+(* Something is in flight from t, and arrives at once.                      *)
 Come(s, t) ==
     /\ net' = [net EXCEPT ![t][s] = Append(@, 0)]
     /\ UNCHANGED <<crashed, view, watching, since, paused>>
@@ -83,7 +83,7 @@ Step(e) ==
       [] e.action = "crash"                   -> Crash(e.s)
 
 (****************************************************************************)
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
 
 (* What is recorded of each site that is watched; beyond the cap, silences  *)
@@ -103,7 +103,7 @@ Differing(e) ==
                  <<"timeout",   Same(e.s, timeout',   e.timeout)>>,
                  <<"withdrawn", Same(e.s, withdrawn', e.withdrawn)>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Recorded} :
         /\ Step(e)
@@ -123,5 +123,5 @@ Accept ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, vars>>
 
-TraceSpec == TraceInit /\ [][Judge \/ Accept]_<<trace, line, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, vars>>
 =============================================================================

@@ -1,47 +1,46 @@
 ------------------------------ MODULE TraceGbcast ------------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of Gbcast and of what it stands on       *)
+(* Checks recorded protocol events of Gbcast and of what it stands on       *)
 (* (Abcast, CbcastLists, Flush), many traces in one run: is each recorded   *)
 (* step a step of the specification, taken with those arguments, and has it *)
 (* left the variables of its site as recorded?                              *)
 (*                                                                          *)
-(* Those who multicast are the sites.  The network is the specification's   *)
+(* The processes here are the sites.  The network is the specification's    *)
 (* own, so that a step that receives what was never sent, or in another     *)
-(* order, is not possible.  What a crash has lost is in its channels for    *)
-(* ever, and never arrives.  The views that the sites agreed on are read    *)
-(* from the trace; TraceSiteViews judges how they came about.               *)
+(* order, is not possible.  What a crash has lost is in its channels        *)
+(* forever, and never arrives.  The views that the sites agreed on are read *)
+(* from the trace; TraceSiteViews checks how they came about.               *)
 (*                                                                          *)
-(* A line has `now`, which is the variables that the step has left with     *)
-(* another value than that recorded for the site before; all others must be *)
-(* as they were.                                                            *)
+(* A line has `now`, the variables that the step has changed since the      *)
+(* previous line of the site; all others must be unchanged.                 *)
 (*                                                                          *)
-(* Histories are not recorded and decide nothing, but for the view that a   *)
-(* site is in.  The configuration therefore has InView in place of          *)
-(* CurrentView, and lets histories be: Unwritten, in place of what writes   *)
-(* them.  And it has quicker definitions of the same, in place of Number,   *)
-(* NextByNumber, NextOfRest and InTurn.                                     *)
+(* Histories are not recorded, and affect nothing but the view that a site  *)
+(* is in. The configuration therefore has InView in place of CurrentView,   *)
+(* and Unwritten in place of the operators that write histories. It also    *)
+(* has faster, equivalent definitions in place of Number, NextByNumber,     *)
+(* NextOfRest and InTurn.                                                   *)
 (*                                                                          *)
-(* Earlier versions of the protocols kept the numbers of messages that they *)
-(* had forgotten, and the counts of sites that were gone.  These decide     *)
-(* nothing, and are not compared.                                           *)
+(* Traces of earlier releases have the numbers of forgotten messages, and   *)
+(* the counts of sites that are gone. These affect nothing, and are not     *)
+(* compared.                                                                *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/gbcast.py writes the traces down, in  *)
-(* place of the module RecordedTraces.                                      *)
+(* Python: src/vsync/engines/recorded/gbcast.py generates the module        *)
+(* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS Gbcast, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line,          \* how many of its lines have been judged
+    trace,         \* the number of the trace that is checked
+    line,          \* how many of its lines have been checked
     begun          \* how many multicasts of each site have begun
 
-(* Nobody founds the system in a trace: all join it.                        *)
+(* The system has no initial members in a trace: all join it.               *)
 NoFounders == <<>>
 
-(* What tells the states apart: a step leaves no choice.                    *)
+(* What distinguishes the states: a step leaves no choice.                  *)
 Position == <<trace, line>>
 
 InView(p) == IF current[p] = 0 THEN NoView ELSE views[current[p]]
@@ -198,7 +197,7 @@ Counted(e) ==
                ELSE e.n = begun[e.p] + 1 /\ begun' = [begun EXCEPT ![e.p] = e.n]
 
 (****************************************************************************)
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
 
 (* What is held, each with its number: a copy that came without does not    *)
@@ -253,7 +252,7 @@ Differing(e) ==
                 <<"awaited",   as("awaited",   awaited'[e.p],   awaited[e.p])>>,
                 <<"settles",   as("settles",   settles'[e.p],   settles[e.p])>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Counted(e)
@@ -276,5 +275,5 @@ Accept ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, begun, all>>
 
-TraceSpec == TraceInit /\ [][Judge \/ Accept]_<<trace, line, begun, all>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, begun, all>>
 =============================================================================

@@ -1,64 +1,63 @@
 ------------------------------ MODULE TraceGroups ------------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of Groups, many traces in one run: is    *)
+(* Checks recorded protocol events of Groups, many traces in one run: is    *)
 (* each recorded step a step of the specification, taken with those         *)
 (* arguments, and has it left the variables of its site as recorded?        *)
 (*                                                                          *)
-(* What the sites agreed on is read from the trace: the changes between two *)
-(* site views, and the views, each element as the first site that applies   *)
-(* it shows it.  TraceSiteViews and TraceGbcast judge how that came about.  *)
+(* What the sites agreed on is read from the trace: the site views and the  *)
+(* changes between them, each as the first site that applies it records it. *)
+(* TraceSiteViews and TraceGbcast check how that agreement was reached.     *)
 (* Agree, a step of its own, adds the next element just before it is first  *)
-(* applied, and demands that                                                *)
-(*   a change was proposed by some site; GBCASTs of several sites may end   *)
-(*     one epoch, and then their changes are in one element;                *)
-(*   all sites have applied what was agreed on before changes; but not if a *)
-(*     site view follows, for its flush ends all epochs that are not over,  *)
-(*     and who is in it begins nothing;                                     *)
-(*   a site view is the one after the last, with those that remain in their *)
-(*     order, and before those that are new.                                *)
-(* Of what has been proposed nothing is taken away, for a site drops what   *)
-(* has become pointless; and who failed although it neither was a member    *)
-(* nor waited to be one is not told of.                                     *)
+(* applied, and requires that                                               *)
+(*   - each change was proposed by some site. GBCASTs of several sites may  *)
+(*     end one epoch, and then their changes are in one element;            *)
+(*   - before changes, all sites have applied the earlier elements. This is *)
+(*     not required if a site view follows, because its flush ends all open *)
+(*     epochs, and a flushing site begins nothing;                          *)
+(*   - a site view is the successor of the last, with the remaining sites   *)
+(*     in their order and before the new ones.                              *)
+(* Proposals are never removed here, because a site drops those that have   *)
+(* become pointless, and the failure of a process that was neither a member *)
+(* nor waiting to be one is not announced.                                  *)
 (*                                                                          *)
 (* A site that is excluded wrongly counts as crashed in the specification.  *)
-(* In a trace it goes on for a while, in the epoch in which it was last,    *)
-(* and what it multicasts comes to all of those who remain, or to none.     *)
-(* The same holds for what a site that crashed had begun.  The              *)
-(* configuration therefore has MayBeginHere, HandedHere and CompleteHere in *)
-(* place of MayBegin, Handed and Complete; with that there is no Lose.      *)
+(* In a trace it continues for a while, in the epoch in which it was last,  *)
+(* and what it multicasts comes to all of those who remain, or to none. The *)
+(* same holds for what a site that crashed had begun.  The configuration    *)
+(* therefore has MayBeginHere, HandedHere and CompleteHere in place of      *)
+(* MayBegin, Handed and Complete; with that there is no Lose.               *)
 (*                                                                          *)
 (* Names and credentials of the groups are read from the trace: NamedHere   *)
 (* and AcceptsHere.  A group that is gone is not recorded; in the           *)
 (* specification its last view has no members.  What processes see are      *)
-(* service events, which other judges judge: Unwritten, in place of Record. *)
-(* So it is not known here what an older member has been told when its site *)
-(* welcomes a newcomer: MayWelcomeHere.                                     *)
+(* service events, which other modules check: Unwritten, in place of        *)
+(* Record. So it is not known here what an older member has been told when  *)
+(* its site welcomes a newcomer: MayWelcomeHere.                            *)
 (* In which order a site proposes what it proposes at once is left to it:   *)
 (* OneOrder, in place of Orders.                                            *)
 (*                                                                          *)
-(* A line has `now`, which is the variables that the step has left with     *)
-(* another value than that recorded for the site before; all others must be *)
-(* as they were.                                                            *)
+(* A line has `now`, the variables that the step has changed since the      *)
+(* previous line of the site; all others must be unchanged.                 *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/groups.py writes the traces down, in  *)
-(* place of the module RecordedTraces.                                      *)
+(* Python: src/vsync/engines/recorded/groups.py generates the module        *)
+(* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS Groups, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line,          \* how many of its lines have been judged
+    trace,         \* the number of the trace that is checked
+    line,          \* how many of its lines have been checked
     begun          \* how many multicasts of each process have begun
 
-(* Each trace has founders of its own: TraceInit.                           *)
+(* Each trace has its own initial sites: TraceInit.                         *)
 NoSites == <<>>
 
-(* Sites are 1, 2, 3, ...; process 4 of site 3 is 3004; groups are beyond.  *)
-(* (What the configuration puts in place of a constant is evaluated anew    *)
-(* wherever that is used: so it is but the name of another definition.)     *)
+(* Sites are 1, 2, 3, ...; process 4 of site 3 is 3004; groups come after   *)
+(* those. (TLC evaluates the replacement of a constant again at each use,   *)
+(* so it is only the name of another definition.)                           *)
 FirstGroup     == 1000000
 RecordedLocals == DOMAIN SiteOfRecorded
 RecordedGroups == [i \in 1..GroupsRecorded |-> FirstGroup + i]
@@ -110,7 +109,7 @@ Excluded(s) ==
 
 MayBeginHere(s) == Working(s) /\ (applied[s] = Len(agreed) \/ Excluded(s))
 
-(* All who remain deliver m, or none: some have gone on without it.         *)
+(* All who remain deliver m, or none: some have continued without it.       *)
 Lost(m) ==
     /\ ~ Remains(m.from, m.epoch)
     /\ \E t \in m.awaited : applied[t] > m.epoch
@@ -130,7 +129,7 @@ CompleteHere(s) ==
             /\ ~ Remains(m.from, m.epoch)
             /\ m.had \cap NextMembers(m.epoch) = {}
 
-(* Of the calls of p, only a join is seen to be under way: what has been    *)
+(* Of the calls of p, only a join is seen to be in flight: what has been    *)
 (* proposed is never taken away here.                                       *)
 HasEndedHere(s, p) == \A j \in joining[s] : j.request.process # p
 
@@ -176,7 +175,7 @@ Listed(known) == {<<g, known[g]>> : g \in {x \in Group : known[x].members # <<>>
 
 OfKind(e, kind) == {m \in inflight : m.kind = kind /\ e.s \in m.awaited}
 
-(* A founder begins in the first view.                                      *)
+(* An initial site starts in the first view.                                *)
 Found(s, view) ==
     /\ applied[s] = 1 /\ sites[s] = view
     /\ UNCHANGED vars
@@ -270,7 +269,7 @@ TraceInit ==
     /\ history   = [p \in Process |-> <<>>]
 
 (****************************************************************************)
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
 Differing(e) ==
     LET as(name, after, before) ==
@@ -283,7 +282,7 @@ Differing(e) ==
                      <<"joining",   as("joining",  joining'[e.s],  joining[e.s])>>,
                      <<"asked",     as("asked",    asked'[e.s],    asked[e.s])>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Step(e)
@@ -304,5 +303,5 @@ Accept ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, begun, vars>>
 
-TraceSpec == TraceInit /\ [][Judge \/ Accept]_<<trace, line, begun, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, begun, vars>>
 =============================================================================

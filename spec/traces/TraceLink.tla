@@ -1,6 +1,6 @@
 -------------------------------- MODULE TraceLink --------------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of Link, many traces in one run: is each *)
+(* Checks recorded protocol events of Link, many traces in one run: is each *)
 (* recorded step a step of the specification, taken with those arguments,   *)
 (* and has it left the variables of its end as recorded?                    *)
 (*                                                                          *)
@@ -9,32 +9,31 @@
 (* LinkInit the sites begin one after the other, and do not know each other *)
 (* before they meet.                                                        *)
 (*                                                                          *)
-(* The network is the specification's own: what arrives is one of the       *)
-(* packets that the steps before have put there.  What becomes of each      *)
-(* datagram is read from the trace: one that is never received, be it lost, *)
-(* damaged, or sent to who had crashed, is lost right after it was sent,    *)
-(* and one that is received again is repeated there; both are steps of      *)
-(* Fault.                                                                   *)
+(* The network is the specification's own: only packets that earlier steps  *)
+(* have sent can arrive. The fate of each datagram is read from the trace.  *)
+(* One that is never received, because it was lost, damaged or sent to a    *)
+(* crashed site, is lost right after it was sent, and one that is received  *)
+(* twice is duplicated there. Both are steps of Fault.                      *)
 (*                                                                          *)
 (* A part of a message is recorded by its length and its checksum.  A line  *)
-(* has `now`, which is the variables that the step has left with another    *)
-(* value than that recorded for the end before; all others must be as they  *)
-(* were.  What is delivered is not recorded with the link: it is what the   *)
-(* site receives, and the judges of its protocols have FIFO channels.       *)
+(* has `now`, the variables that the step has changed since the previous    *)
+(* line of the end; all others must be unchanged.  What is delivered is not *)
+(* recorded with the link: it is what the site receives, and the Trace      *)
+(* modules of its protocols assume FIFO channels.                           *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/link.py writes the traces down, in    *)
-(* place of the module RecordedTraces.                                      *)
+(* Python: src/vsync/engines/recorded/link.py generates the module          *)
+(* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS Link, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line           \* how many of its steps have been judged
+    trace,         \* the number of the trace that is checked
+    line           \* how many of its steps have been checked
 
-(* What tells the states apart: a step leaves no choice.                    *)
+(* What distinguishes the states: a step leaves no choice.                  *)
 Position == <<trace, line>>
 
 TraceInit ==
@@ -88,7 +87,7 @@ Step(e) ==
       [] e.action = "repeat"           -> RepeatLast(e.p[1], e.q[1])
 
 (****************************************************************************)
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
 
 (* A queue changes at its ends: so many fragments are gone, these are new.  *)
@@ -112,7 +111,7 @@ Differing(e) ==
                         <<"oldest", oldest'[e.p][e.s] = e.oldest>>} : ~ x[2]}
           [] e.shown = "" -> {}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Step(e)
@@ -132,5 +131,5 @@ AcceptTrace ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, vars>>
 
-TraceSpec == TraceInit /\ [][Judge \/ AcceptTrace]_<<trace, line, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ AcceptTrace]_<<trace, line, vars>>
 =============================================================================

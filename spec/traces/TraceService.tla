@@ -1,18 +1,18 @@
 ----------------------------- MODULE TraceService -----------------------------
 (****************************************************************************)
-(* Judges recorded traces of service events by the formulas of VSProperties *)
+(* Checks recorded traces of service events by the formulas of VSProperties *)
 (* themselves, many traces in one run.                                      *)
 (*                                                                          *)
 (* A trace is read event by event, and the histories grow by the operators  *)
 (* of VSProperties, which no system that wrote a trace could influence.     *)
 (* Then each formula is evaluated: those about messages alone on all groups *)
-(* together, those about views on the projection onto each group.  As a     *)
+(* together, those about views on the projection onto each group. As a      *)
 (* formula that is false stays false, the first event that breaks it is     *)
-(* found by bisection.  Only Delivery Integrity is evaluated again and      *)
+(* found by bisection. Only Delivery Integrity is evaluated again and       *)
 (* again: whenever something is delivered that nobody has multicast so far, *)
-(* for nothing else can break it.  The verdict is printed: for each formula that becomes false the  *)
-(* event by which it does, and how many they are, so that it can be told    *)
-(* whether a verdict is complete.                                           *)
+(* for nothing else can break it. The verdict is printed: for each formula  *)
+(* that becomes false the event by which it does, and how many they are, so *)
+(* that it can be told whether a verdict is complete.                       *)
 (*                                                                          *)
 (* Python: src/vsync/engines/service.py, which merges the traces by causality *)
 (* (src/vsync/traces/merge.py) and writes them down, in place of the module  *)
@@ -33,10 +33,10 @@
 EXTENDS VSGroups, RecordedTraces, TLC
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
+    trace,         \* the number of the trace that is checked
     sent,          \* the messages that have been multicast so far, or in a gap
     scopes,        \* its groups, and NoGroup for all of them together
-    scope,         \* the one that is judged now
+    scope,         \* the one that is checked now
     phase,         \* "read", "evaluate", "search" or "done"
     length,        \* how many of its events have been read
     astray,        \* how far it is read when Delivery Integrity is first false
@@ -45,7 +45,7 @@ VARIABLES
 
 vars == <<history, log, trace, sent, scopes, scope, phase, length, astray, first>>
 
-(* What tells the states apart; all else follows from it.                   *)
+(* What distinguishes the states; all else follows from it.                 *)
 Position == <<trace, scope, phase, length, astray, first>>
 
 (* About messages alone.                                                    *)
@@ -113,8 +113,8 @@ Unfolded(traced, e) ==
       [] e[1] = "crash" -> <<e[1], e[2], NoGroup, e[3]>>
       [] OTHER -> e
 
-(* The events of the trace that is judged.  (They are no part of the state, *)
-(* for TLC goes through all of that in each.)                               *)
+(* The events of the trace that is checked. (They are not part of the       *)
+(* state, because TLC would traverse them in each state.)                   *)
 Events == Traces[trace].events
 
 (* The history of the process of an event, grown by that event.             *)

@@ -1,28 +1,28 @@
 ----------------------------- MODULE TraceSiteViews -----------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of SiteViews, many traces in one run: is *)
+(* Checks recorded protocol events of SiteViews, many traces in one run: is *)
 (* each recorded step a step of the specification, taken with those         *)
 (* arguments, and has it left the variables of its site as recorded?        *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/site_views.py writes the traces down, *)
-(* in place of the module RecordedTraces.                                   *)
+(* Python: src/vsync/engines/recorded/site_views.py generates the module    *)
+(* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
 EXTENDS SiteViews, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line           \* how many of its lines have been judged
+    trace,         \* the number of the trace that is checked
+    line           \* how many of its lines have been checked
 
-(* Each trace has founders of its own: TraceInit.                           *)
+(* Each trace has its own initial sites: TraceInit.                         *)
 NoFounders == <<>>
 
 (* Each trace also tells which site is an earlier incarnation of which.     *)
 EarlierHere(t) == {u \in Site : <<u, t>> \in Traces[trace].earlier}
 
-(* And which sites have left a witness, or were written off.                *)
+(* And which sites have left a witness, or were evicted.                    *)
 RemembersHere(s) == s \in Traces[trace].witnesses
 WrittenOffHere   == Traces[trace].writtenOff
 
@@ -30,13 +30,13 @@ WrittenOffHere   == Traces[trace].writtenOff
 ArrivingHere(sent, q, s) ==
     IF q \in Witnesses THEN DOMAIN sent[q][s] ELSE {1} \cap DOMAIN sent[q][s]
 
-(* A witness has answered the recorded question, of those under way.        *)
+(* A witness has answered the recorded question, of those in flight.        *)
 AnswersAsRecorded(e) ==
     \E i \in DOMAIN net[e.q][e.s] : \E packet \in {net[e.q][e.s][i]} :
         /\ e.asked = <<Len(packet.views), packet.ballot, packet.proposal>>
         /\ net'[e.q][e.s] = Removed(net[e.q][e.s], i)
 
-(* What tells the states apart: a step leaves no choice.                    *)
+(* What distinguishes the states: a step leaves no choice.                  *)
 Position == <<trace, line>>
 
 TraceInit ==
@@ -83,7 +83,7 @@ Step(e) ==
       [] e.action = "SiteViews!Cease"           -> Cease(e.s, e.q)
       [] e.action = "SiteViews!Crash"           -> Crash(e.s)
 
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 Differing(e) ==
     IF e.action = "SiteViews!Crash" THEN {}
     ELSE {x \in {<<"known",    IF e.known = NoSiteView THEN known'[e.s] = <<>>
@@ -94,7 +94,7 @@ Differing(e) ==
                  <<"found",    found'[e.s]    = e.found>>,
                  <<"replies",  replies'[e.s]  = e.replies>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Step(e)
@@ -114,5 +114,5 @@ Accept ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, vars>>
 
-TraceSpec == TraceInit /\ [][Judge \/ Accept]_<<trace, line, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, vars>>
 =============================================================================

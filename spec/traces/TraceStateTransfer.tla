@@ -1,6 +1,6 @@
 --------------------------- MODULE TraceStateTransfer ---------------------------
 (****************************************************************************)
-(* Judges recorded protocol events of StateTransfer, many traces in one     *)
+(* Checks recorded protocol events of StateTransfer, many traces in one     *)
 (* run: is each recorded step a step of the specification, taken with those *)
 (* arguments, and has it left the variables of its process as recorded?     *)
 (*                                                                          *)
@@ -11,13 +11,14 @@
 (* order, and when it sends what it took at a view is up to it.  A process  *)
 (* that leaves and joins again is another one here.                         *)
 (*                                                                          *)
-(* The order of events is read from the trace: the views, of those members  *)
-(* who share the state, and after each as many updates as those heard who   *)
-(* went on to the next.  Members may hear the updates of a view in          *)
-(* different orders: the n-th is the n-th of each.  That they are the same, *)
-(* the guarantee VirtualSynchrony judges, on service events.  What only     *)
-(* those heard who then crashed comes at the end of its view, is lost, and  *)
-(* all others pass over it.                                                 *)
+(* The order of events is read from the trace: the views, reduced to the    *)
+(* members that share the state, and after each view as many updates as the *)
+(* members that continued into the next one heard. Members may hear the     *)
+(* updates of a view in different orders; the n-th update here is the n-th  *)
+(* of each. That they are the same updates is checked by the guarantee      *)
+(* VirtualSynchrony, on service events. Updates that only crashed members   *)
+(* heard come at the end of their view and are lost; all other members skip *)
+(* them.                                                                    *)
 (*                                                                          *)
 (* The network is the specification's own, also between processes of one    *)
 (* site.  Two things are otherwise in a run.  Blocks in a bulk channel do   *)
@@ -25,34 +26,35 @@
 (* for such a channel are sent in one step, which is written down as one    *)
 (* step for each.                                                           *)
 (*                                                                          *)
-(* When a process crashes alone, its site goes on for it: it is told of     *)
-(* views, but not of updates, and takes no snapshots (`stopped`).  What it  *)
-(* has not handed over is lost, but for that it waits until the view        *)
-(* without the process.  Whose sites have failed is not followed here:      *)
-(* members may be told so of anybody.                                       *)
+(* When a process crashes alone, its site continues to act for it: it is    *)
+(* told of views, but not of updates, and takes no snapshots                *)
+(* (`stopped`).  What it has not handed over is lost, but for that it waits *)
+(* until the view without the process.  Whose sites have failed is not      *)
+(* followed here: members may be told so of anybody.                        *)
 (*                                                                          *)
-(* Applications cut a state as they like.  Into how many blocks is recorded *)
-(* (`snapshots`): it is cut here into as many.  What is in a block is not   *)
-(* recorded, nor is `state`, which the application has: they are followed   *)
-(* here, so that who hears an update too many, or misses one, does not come *)
-(* far; but whether the application's state is right, only the guarantee    *)
-(* StateAtJoin judges, on service events.  Of `buffered` the views are      *)
-(* compared, and the number of updates between them.                        *)
+(* Applications split a state as they like. The number of blocks is         *)
+(* recorded (`snapshots`), and the state is split into as many here. The    *)
+(* contents of the blocks are not recorded, nor is `state`, which only the  *)
+(* application has. They are tracked here, so that a member that hears an   *)
+(* extra update, or misses one, soon fails a step. Whether the              *)
+(* application's state is right is checked only by the guarantee            *)
+(* StateAtJoin, on service events. Of `buffered`, the views and the number  *)
+(* of updates between them are compared.                                    *)
 (*                                                                          *)
-(* Python: src/vsync/engines/recorded/state_transfer.py writes the traces   *)
-(* down, in place of the module RecordedTraces.                             *)
+(* Python: src/vsync/engines/recorded/state_transfer.py generates the       *)
+(* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
 EXTENDS StateTransfer, RecordedTraces, TLC
 
 CONSTANT
-    Telling        \* whether to tell how far each trace goes, and why no further
+    Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
-    line           \* how many of its steps have been judged
+    trace,         \* the number of the trace that is checked
+    line           \* how many of its steps have been checked
 
-(* Each group has a founder of its own: TraceInit.  Of windows, each step   *)
-(* that sends says which it has.                                            *)
+(* Each group has its own creator: TraceInit. Each step that sends a block  *)
+(* gives its window.                                                        *)
 NoFounders == <<>>
 NoUpdates  == <<>>
 Nobody     == 0
@@ -62,15 +64,15 @@ WithoutEnd == 1000000
 (* In place of definitions of the specification                             *)
 (****************************************************************************)
 
-(* The event that p is told of next; lost ones it may pass over, and its    *)
-(* site all updates, if p has left or crashed.                              *)
+(* The event that p is told of next. It may skip lost ones, and its site    *)
+(* skips all updates if p has left or crashed.                              *)
 ToHearOfKept(p) ==
     LET ends == Left(p) \/ Traces[trace].lines[line + 1].stopped
         passed(i) == i \in Traces[trace].lost \/ (ends /\ events[i].view = NoView)
     IN  IF heard[p] = 0 THEN {i \in DOMAIN events : p \in Newcomers(i)}
         ELSE {i \in DOMAIN events : i > heard[p] /\ \A j \in (heard[p] + 1)..(i - 1) : passed(j)}
 
-(* Into how many blocks p cuts its state at view k.                         *)
+(* Into how many blocks p splits its state at view k.                       *)
 Total(p, k) ==
     LET recorded == {x \in Traces[trace].totals : x[1] = p /\ x[2] = k}
     IN  IF recorded = {} THEN 1 ELSE (CHOOSE x \in recorded : TRUE)[3]
@@ -157,7 +159,7 @@ Step(e) ==
       [] e.action = "crash"                  -> Crash(e.p)
 
 (****************************************************************************)
-(* The variables that the step has left otherwise than recorded.            *)
+(* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
 Counts(e) == \A x \in e.cuts : x[2] = Total(e.p, x[1])
 
@@ -175,7 +177,7 @@ Differing(e) ==
                  <<"pending",   pending'[e.p]  = e.pending>>,
                  <<"asked",     asked'[e.p]    = e.asked>>} : ~ x[2]}
 
-Judge ==
+CheckLine ==
     /\ line < Len(Traces[trace].lines)
     /\ \E e \in {Traces[trace].lines[line + 1]} :
         /\ Step(e)
@@ -195,5 +197,5 @@ Accept ==
     /\ line' = line + 1
     /\ UNCHANGED <<trace, vars>>
 
-TraceSpec == TraceInit /\ [][Judge \/ Accept]_<<trace, line, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, vars>>
 =============================================================================

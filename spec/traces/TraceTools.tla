@@ -1,15 +1,15 @@
 ----------------------------- MODULE TraceTools ------------------------------
 (****************************************************************************)
-(* Judges the recorded steps of the tools.                                  *)
+(* Checks the recorded steps of the tools.                                  *)
 (*                                                                          *)
 (* A member that joins begins with the state of another one. So each step   *)
-(* is recorded with the variables before it, and is judged by itself: it    *)
+(* is recorded with the variables before it, and is checked by itself: it   *)
 (* has to be an action of its module from those to the variables after it.  *)
 (* Sets are recorded as sequences.                                          *)
 (*                                                                          *)
 (* CoordinatorCohort and Recovery speak of all processes at once. Here      *)
 (* their variables are what one process knows, and its decisions are        *)
-(* judged: to act or to wait, to end a call, to restart a group.            *)
+(* checked: to act or to wait, to end a call, to restart a group.           *)
 (*                                                                          *)
 (* Python: src/vsync/engines/recorded/tools.py,                             *)
 (* src/vsync/dev/tools/steps.py                                             *)
@@ -19,7 +19,7 @@ EXTENDS RecordedTraces, TLC
 CONSTANT Telling   \* whether each accepted step is printed
 
 VARIABLES
-    trace,         \* the number of the trace that is judged
+    trace,         \* the number of the trace that is checked
     place,         \* twice the number of accepted steps; one more when the next is set up
     state          \* the variables of the tool
 

@@ -12,7 +12,7 @@ TakesFirstProposal(p, m) ==
     /\ Ordered(m) /\ Number(p, m.id) = 0
     /\ \E q \in m.to : Proposed(p, m.id, q) > 0
 
-(* MCAbcast_IgnoresPending: what has no number yet holds up nothing.        *)
+(* MCAbcast_IgnoresPending: what has no number yet blocks nothing.          *)
 (* (JGroups, JGRP-1785: TOA delivers a message while one with a smaller     *)
 (* number is pending.)                                                      *)
 IgnoresPending(p, m) ==
@@ -36,8 +36,8 @@ UniformAtOnce(p, m) ==
 (* (Only the second process is excluded.)                                   *)
 SecondExcluded == \A i \in DOMAIN views : {p1, p3} \subseteq Members(views[i])
 
-(* MCAbcast_DeliversTwice: what has been delivered is not known for it when *)
-(* it comes again, as it does when the flush completes what a sender began. *)
+(* MCAbcast_DeliversTwice: a delivered message is not recognized when it    *)
+(* arrives again, as it does when the flush completes a sender's multicast. *)
 (* (JGroups, JGRP-1458: SEQUENCER delivers a message twice.)                *)
 DeliversTwice(p, m, delivered) ==
     /\ p \in m.to
@@ -70,15 +70,15 @@ AnyoneOrders(p, m) ==
 (* that one crashes, one member may know a number for the one, and none for *)
 (* the other.                                                               *)
 (* MCAbcastLive_BeginsAhead: what was multicast first, and comes later, has *)
-(* the greater number, and the two wait for each other for ever.            *)
+(* the greater number, and the two wait for each other forever.             *)
 BeginsAhead(p, to) == TRUE
 
 (* MCAbcast_KeepsNumbers: what a member knows of the number of a message is *)
-(* kept when the message is forgotten, for ever.                            *)
+(* kept when the message is forgotten, forever.                             *)
 KeepsNumbers(id, held) == TRUE
 
-(* MCAbcast_LosesTheUnnumbered: when the flush is complete, all give up the *)
-(* ABCASTs that have no number, their living senders too.                   *)
+(* MCAbcast_LosesTheUnnumbered: when the flush is complete, all drop the    *)
+(* ABCASTs that have no number, even their surviving senders.               *)
 OnlyNumbered(p) ==
     {m \in Queue(p) :
         /\ Number(p, m.id) > 0

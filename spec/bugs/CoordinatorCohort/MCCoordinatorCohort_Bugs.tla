@@ -11,8 +11,8 @@ NoCopy == {Caller}
 (* A cohort takes over before it has read what the coordinator sent last.   *)
 Hasty(p) == crashed
 
-(* Who is no participant says nothing: the caller waits for ever when all   *)
-(* participants have failed.                                                *)
+(* A member that is not a participant does not reply: the caller waits      *)
+(* forever when all participants have failed.                               *)
 Silent(p) == FALSE
 
 (* Cohorts send null replies: the caller gives up although one takes over.  *)

@@ -5,12 +5,12 @@
 (****************************************************************************)
 EXTENDS MCDiscovery
 
-(* Any majority may found a system: two nodes that restart make a second    *)
-(* one.                                                                     *)
+(* Any majority may bootstrap a system: two nodes that restart create a     *)
+(* second one.                                                              *)
 MajorityFounds(S) == 2 * Cardinality(S) > Cardinality(Node)
 
-(* A founder begins before all have pledged: what it has heard of them may  *)
-(* be old.                                                                  *)
+(* A node starts before all have pledged: what it has heard of them may be  *)
+(* stale.                                                                   *)
 BeginsAtOnce(S) == TRUE
 
 (* A node that restarts twice in one view gets the same incarnation twice.  *)

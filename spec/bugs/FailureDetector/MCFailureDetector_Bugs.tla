@@ -6,7 +6,7 @@
 (****************************************************************************)
 EXTENDS MCFailureDetector
 
-(* MCFailureDetector_NeverAdapts: the time-out stays what it was.           *)
+(* MCFailureDetector_NeverAdapts: the timeout stays what it was.            *)
 NeverAdapts(gap, broken) == {Floor}
 
 (* MCFailureDetector_Forgets: it is right for the last silence only.        *)
@@ -29,12 +29,12 @@ TrustsForGood(s, t) ==
     /\ withdrawn[s][t] = 0
     /\ waited[s][t] >= timeout[s][t]
 
-(* MCFailureDetector_CountsItsSleep: a site that was held up counts that as *)
+(* MCFailureDetector_CountsItsSleep: a site that was paused counts that as  *)
 (* silence of the others.                                                   *)
 CountsItsSleep(s) == TRUE
 
-(* MCFailureDetector_JudgesEachAlone: whoever is overdue is suspected at    *)
-(* once, also if others fell silent with him.                               *)
+(* MCFailureDetector_JudgesEachAlone: an overdue site is suspected at once, *)
+(* even if others fell silent with it.                                      *)
 JudgesEachAlone(s) == {t \in Watched(s) : Overdue(s, t)}
 
 (* MCFailureDetector_SinglesOut: a site that hears nobody suspects the one  *)
@@ -42,10 +42,11 @@ JudgesEachAlone(s) == {t \in Watched(s) : Overdue(s, t)}
 SinglesOut(s) ==
     {t \in Watched(s) : Overdue(s, t) /\ \A u \in SilentWith(s, t) : Overdue(s, u)}
 
-(* MCFailureDetector_ExcusesNobody: who is heard again speaks for himself.  *)
+(* MCFailureDetector_ExcusesNobody: a site that is heard again excuses no   *)
+(* others.                                                                  *)
 ExcusesNobody(s, u) == {}
 
-(* MCFailureDetector_BeatsToTrusted: a heartbeat is sent only to those who   *)
-(* are not suspected; so who suspects each other does so for ever.          *)
+(* MCFailureDetector_BeatsToTrusted: heartbeats go only to sites that are   *)
+(* not suspected, so two sites that suspect each other do so forever.       *)
 BeatsToTrusted(t) == ((view[t] \ {t}) \cap Observers) \ suspected[t]
 =============================================================================

@@ -17,10 +17,10 @@ InstallsAtOnce(p) == current[p] < known[p]
 (* MCFlush_ForwardsNothing: it keeps to itself what it holds.               *)
 ForwardsNothing(k, unstable) == Packet("flush", k, {}, <<>>)
 
-(* MCFlush_ListensToExcluded: it takes packets from who is excluded.        *)
+(* MCFlush_ListensToExcluded: it accepts packets from excluded processes.   *)
 ListensToExcluded(p, q, packet) == FALSE
 
-(* MCFlush_NeverBlocks: it multicasts although a view is on its way.         *)
+(* MCFlush_NeverBlocks: it multicasts during a view change.                  *)
 NeverBlocks(p) == current[p] = 0
 
 (* MCFlush_AwaitsAllButYoungest: it does not wait for the Flush of the       *)

@@ -10,7 +10,7 @@ EXTENDS MCGbcast
 (* have told what they hold of it.                                          *)
 EndsAtOnce(p) == closing[p]
 
-(* MCGbcast_TellsNothing: who closes an epoch tells only its GBCAST.        *)
+(* MCGbcast_TellsNothing: whoever closes an epoch tells only its GBCAST.    *)
 TellsNothing(k, e, messages) ==
     Packet("close", k, {m \in messages : m.time.kind = "gbcast"}, <<e>>)
 

@@ -26,7 +26,7 @@ AcceptsAnyone(request) == TRUE
 (* MCGroups_OldestOnly: only the site that decides keeps a request.         *)
 OldestOnly(s, request) == Decides(s, request.group)
 
-(* MCGroups_AsksOnce: who comes into the group later is not asked.          *)
+(* MCGroups_AsksOnce: whoever comes into the group later is not asked.      *)
 AsksOnce(s, p, x) == FALSE
 
 (* MCGroups_KeepsRefused: only the site that refuses forgets the request.   *)
@@ -35,12 +35,12 @@ KeepsRefused(request, known, changes, S) ==
     /\ request.process \notin Members(known[request.group]) \cup Gone(changes, NoGroup)
     /\ SiteOf[request.process] \in S
 
-(* MCGroups_AddsTwice: who is a member already is added once more.          *)
+(* MCGroups_AddsTwice: whoever is a member already is added once more.      *)
 AddsTwice(view, new, gone, joiners) ==
     LET next == Without(view.members, gone) \o joiners
     IN  IF view.members = <<>> \/ next = view.members THEN view ELSE View(view.id + 1, next)
 
-(* MCGroups_JoinersFirst: who joins stands before those who are older.      *)
+(* MCGroups_JoinersFirst: whoever joins stands before those who are older.  *)
 JoinersFirst(view, new, gone, joiners) ==
     LET next == Without(joiners, Members(view)) \o Without(view.members, gone)
     IN  IF next = view.members THEN view ELSE View(view.id + 1, next)
@@ -61,7 +61,7 @@ WaitsItself(s) ==
         /\ waiting[q] = <<>>
         /\ q \in Members(directory[s][x[1]]) /\ <<x[1], q>> \notin unwelcomed[s]}
 
-(* MCGroups_OutlivesItself: a group goes on with those whom nobody has      *)
+(* MCGroups_OutlivesItself: a group continues with those whom nobody has    *)
 (* welcomed.                                                                *)
 OutlivesItself(unseen, x) == {}
 
@@ -73,8 +73,8 @@ KeepsNumber(view, new, gone, joiners) ==
 (* MCGroups_DeliversToAll: a site delivers to each of its processes.        *)
 DeliversToAll(s, to) == Local(s) \ failed
 
-(* MCGroups_OnlyTheFirst: of the messages that travel together, a site      *)
-(* delivers those of others only as far as the first.                       *)
+(* MCGroups_OnlyTheFirst: of a batch from another site, a site delivers     *)
+(* only the first message.                                                  *)
 OnlyTheFirst(s, m, p, id) == p \in Recipients(s, m.to) /\ (s = m.from \/ id = m.ids[1])
 
 (* MCGroups_TellsLate: a newcomer is told the directory as it is when it is *)
@@ -126,7 +126,7 @@ SpeaksForFailed(s, p) == p \in Local(s)
 (* not only that of the oldest.                                             *)
 HasMember(s, x) == \E p \in Members(directory[s][x]) : SiteOf[p] = s
 
-(* MCGroups_AnyoneInforms: whoever knows the directory tells it to who does *)
-(* not, not only the oldest site.                                           *)
+(* MCGroups_AnyoneInforms: any site that knows the directory sends it, not  *)
+(* only the oldest.                                                         *)
 AnyoneInforms(s) == Knows(s) /\ ~ (Members(sites[s]) \subseteq informed[s])
 =============================================================================

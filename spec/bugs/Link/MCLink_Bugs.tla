@@ -26,17 +26,17 @@ TakesOldIncarnation(p, packet) ==
 NeverTooOld(p, packet) == TRUE
 
 (* MCLink_ForgetsThatItForgot: nothing is kept of an end that is forgotten, *)
-(* so that its packets begin the link anew.  Akka, pull request 23617: the  *)
-(* mark of a refused incarnation is lost when an endpoint is made anew.     *)
+(* so that its packets begin the link again.  Akka, pull request 23617: the *)
+(* mark of a refused incarnation is lost when an endpoint is made again.    *)
 ForgetsThatItForgot(q) == q[2]
 
 (* MCLink_SameIncarnation: a site begins again under the number that it had *)
-(* before, for the number was not kept; both sides count on where they are, *)
-(* or begin again.  Akka, issue 24847: numbers out of step after a restart. *)
+(* before, for the number was not kept; both sides continue counting, or    *)
+(* restart.  Akka, issue 24847: numbers out of step after a restart.        *)
 SameIncarnation(s) == IF begun[s] = 0 THEN 1 ELSE begun[s]
 
-(* MCLink_WindowTooLarge: numbers go round, and the window is larger than   *)
-(* half of them.                                                            *)
+(* MCLink_WindowTooLarge: sequence numbers wrap around, and the window is   *)
+(* larger than half of their range.                                         *)
 WindowTooLarge(n) == n % 3
 
 (* MCLink_NumbersGoRound: the window is half of the numbers, as the         *)
@@ -51,7 +51,7 @@ AcknowledgesTheHighest(r) == Max({r.taken} \cup {x[1] : x \in r.early})
 
 (* MCLink_AcknowledgesNewsOnly: a fragment that comes again is dropped and  *)
 (* not acknowledged; if the first acknowledgement was lost, its sender      *)
-(* tries for ever.  nim-eth (uTP), pull request 462.                        *)
+(* tries forever.  nim-eth (uTP), pull request 462.                         *)
 AcknowledgesNewsOnly(packet, r) ==
     packet.fragments # <<>> /\ Places(packet.number, r.taken) # {}
 

@@ -1,7 +1,6 @@
 ------------------------ MODULE MCSiteViews_AnyBallot -------------------------
 (****************************************************************************)
-(* A planted bug: who takes over does so under the next ballot, whosever it *)
-(* is.                                                                      *)
+(* A planted bug: a site takes over under the next ballot, whoever owns it. *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

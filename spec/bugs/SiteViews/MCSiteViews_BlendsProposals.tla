@@ -1,6 +1,6 @@
 --------------------- MODULE MCSiteViews_BlendsProposals ---------------------
 (****************************************************************************)
-(* A planted bug: who takes over makes one view of the proposal that it     *)
+(* A planted bug: whoever takes over makes one view of the proposal that it *)
 (* found and of what it wants itself, where there should be two, one after  *)
 (* the other. (Derecho, issue 126: the deltas of two leaders are blended    *)
 (* into one view. That it had to adopt what it found was missing there as   *)

@@ -1,10 +1,10 @@
 --------------------- MODULE MCSiteViews_ExcludesSilently --------------------
 (****************************************************************************)
-(* A planted bug: only who commits a view shows it to those whom it         *)
-(* excludes.  The coordinator crashes, and its packet to one of them is     *)
+(* A planted bug: only the site that commits a view sends it to those whom  *)
+(* it excludes.  The coordinator crashes, and its packet to one of them is  *)
 (* lost.  That site suspects the coordinator and tells the next one, which  *)
 (* is still in the old view, and then installs the new one; the excluded    *)
-(* site waits for it for ever.                                              *)
+(* site waits for it forever.                                               *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

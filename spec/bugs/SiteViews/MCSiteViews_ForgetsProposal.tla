@@ -1,7 +1,7 @@
 --------------------- MODULE MCSiteViews_ForgetsProposal ---------------------
 (****************************************************************************)
-(* A planted bug: who takes over proposes what it wants, whatever it found; *)
-(* and that may have been committed otherwise.                              *)
+(* A planted bug: whoever takes over proposes what it wants, whatever it    *)
+(* found; and that may have been committed otherwise.                       *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

@@ -1,6 +1,6 @@
 ---------------------- MODULE MCSiteViews_JoinersFirst -----------------------
 (****************************************************************************)
-(* A planted bug: who joins is put first, as if it were the oldest.         *)
+(* A planted bug: whoever joins is put first, as if it were the oldest.     *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

@@ -1,8 +1,8 @@
 ------------------------ MODULE MCSiteViews_OutageBugs ------------------------
 (****************************************************************************)
-(* Planted bugs: how a site is thrown out that works, or a majority is      *)
-(* blocked that works.  Each is put in place of a definition by a           *)
-(* configuration, MCSiteViews_<Bug>.cfg.                                    *)
+(* Planted bugs that exclude a running site, or block a running majority.   *)
+(* Each is put in place of a definition by a configuration,                 *)
+(* MCSiteViews_<Bug>.cfg.                                                   *)
 (****************************************************************************)
 EXTENDS MCSiteViews_Outage
 
@@ -19,11 +19,11 @@ CompletesAll(s, proposal) == FALSE
 NeverWaits(s) == FALSE
 
 (* MCSiteViews_KeepsTheDead: a new incarnation says nothing of the earlier  *)
-(* ones of its machine.                                                     *)
+(* ones of its host.                                                        *)
 KeepsTheDead(changes) == Whom(changes, "fail")
 
-(* MCSiteViews_SuspectsTheMessenger: who reports a failure is suspected     *)
-(* himself.                                                                 *)
+(* MCSiteViews_SuspectsTheMessenger: a site that reports a failure is       *)
+(* suspected itself.                                                        *)
 SuspectsTheMessenger(s, q, changes) ==
     {c \in changes : c.change # "fail"}
         \cup (IF q = s THEN {} ELSE {c \in {Fail(q)} : Open(known[s], c)})

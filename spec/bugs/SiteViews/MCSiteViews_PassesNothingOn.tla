@@ -1,8 +1,8 @@
 --------------------- MODULE MCSiteViews_PassesNothingOn ---------------------
 (****************************************************************************)
 (* A planted bug: a view whose sender is not in it is not passed on.  A     *)
-(* coordinator that completes its own exclusion ceases, its last packet to  *)
-(* one site is lost, and that site stays behind for ever.                   *)
+(* coordinator that completes its own exclusion shuts down, its last packet *)
+(* to one site is lost, and that site stays behind forever.                 *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

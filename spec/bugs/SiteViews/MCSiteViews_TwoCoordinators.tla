@@ -1,7 +1,7 @@
 --------------------- MODULE MCSiteViews_TwoCoordinators ---------------------
 (****************************************************************************)
-(* A planted bug: whoever holds itself for the oldest leads, without taking *)
-(* over.  So there are two proposals under one ballot.                      *)
+(* A planted bug: a site that considers itself the oldest leads without     *)
+(* taking over, so there are two proposals under one ballot.                *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 

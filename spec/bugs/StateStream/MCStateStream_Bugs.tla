@@ -30,7 +30,7 @@ MarkerCounts(Q) == Waiting = {} \/ In({"stream", "loaded"}) \ Q # {}
 (* A joiner that has left to join again does not count as waiting.          *)
 ForgetsRejoiner == In({"marker", "stream"})
 
-(* A joiner joins again at once: two of them are each other's donor for     *)
-(* ever.                                                                    *)
+(* A joiner joins again at once: two of them are each other's donor         *)
+(* forever.                                                                 *)
 RejoinsAtOnce == TRUE
 =============================================================================

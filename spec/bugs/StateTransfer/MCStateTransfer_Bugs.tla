@@ -2,8 +2,8 @@
 (****************************************************************************)
 (* Planted bugs: what goes wrong with StateTransfer if one of its decisions *)
 (* is wrong.  Each is put in place of a definition by a configuration,      *)
-(* MCStateTransfer_<Bug>.cfg, and must be found there.  Most of them were   *)
-(* real, in one form or another; where, stands with each.                   *)
+(* MCStateTransfer_<Bug>.cfg, and must be found there.  Most of them have   *)
+(* occurred in real systems, which their comments name.                     *)
 (****************************************************************************)
 EXTENDS MCStateTransfer
 
@@ -22,13 +22,13 @@ TakesAnyBlock(p, q, packet) == ~ complete[p]
 
 (* MCStateTransfer_AsksFromStart: when a bulk channel breaks, the donor is  *)
 (* asked for all blocks, of which the joiner takes those only that it has   *)
-(* not, so that nothing is acknowledged: it waits for ever.  (The two ends  *)
+(* not, so that nothing is acknowledged: it waits forever.  (The two ends   *)
 (* disagree on the offset: RedisLabs/raft 162, logcabin/logcabin 174.)      *)
 AsksFromStart(bs) == 0
 
-(* MCStateTransfer_GoesOnElsewhere: a joiner keeps the blocks of a donor    *)
-(* that has failed, and asks the next for those after them, which has cut   *)
-(* its state otherwise.                                                     *)
+(* MCStateTransfer_GoesOnElsewhere: a joiner keeps the blocks of a failed   *)
+(* donor and asks the next donor for the rest, although that one has split  *)
+(* its state differently.                                                   *)
 GoesOnElsewhere(p) == blocks[p]
 
 (* MCStateTransfer_TakesFromAnyone: a late block of a donor that has failed *)
@@ -40,12 +40,12 @@ TakesFromAnyone(p, q, packet) == ~ complete[p] /\ packet.number = Len(blocks[p])
 TakesItAlong(p) == {}
 
 (* MCStateTransfer_DeliversAtOnce: what comes for a joiner is delivered     *)
-(* although it has no state.  (percona/galera 307: a joiner goes on with    *)
+(* although it has no state.  (percona/galera 307: a joiner continues with  *)
 (* what was queued although its state transfer did not come about.)         *)
 DeliversAtOnce(p) == FALSE
 
-(* MCStateTransfer_ServesAllAtOnce: joiners are served side by side: one    *)
-(* has the old state when an older one, who has not, founds a new one.      *)
+(* MCStateTransfer_ServesAllAtOnce: joiners are served concurrently: one    *)
+(* has the old state when an older one, which has not, starts a new one.    *)
 ServesAllAtOnce(p, j) == TRUE
 
 (* MCStateTransfer_KeepsLatestOnly: a snapshot is dropped at the next view, *)
@@ -78,7 +78,7 @@ NeverTooEarly(p, packet) == TRUE
 (* joiner waits for it.                                                     *)
 WaitsForEver(p) == FALSE
 
-(* MCStateTransfer_GivesUpEarly: the joiner founds a new state as soon as   *)
+(* MCStateTransfer_GivesUpEarly: the joiner starts a new state as soon as   *)
 (* its donor has failed.                                                    *)
 GivesUpEarly(p) ==
     \/ sources[p] = <<>>

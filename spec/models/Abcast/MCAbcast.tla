@@ -44,7 +44,7 @@ MulticastNext(p, script) ==
                                            ELSE MulticastInOrder(p, n, to, script[i].kind)
             /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> to]}
 
-(* p2 may get the answer of p3 before what p3 has answered to.              *)
+(* p2 may get the reply of p3 before the message that p3 has replied to.    *)
 Answered(p) ==
     MulticastNext(p, <<Begun(p1, {p2}, "abcast"), Begun(p1, {p3}, "cbcast"), Begun(p3, {p2}, "abcast")>>)
 
@@ -97,27 +97,28 @@ Next ==
 
 Spec == Init /\ [][Next]_all
 
-(* What has a number waits for nothing that has none.                       *)
+(* A message with a number never waits for one without.                     *)
 CausesNumberedInv ==
     \A p \in Process : \A m \in Queue(p) : Number(p, m.id) > 0 =>
         \A x \in Queue(p) : x.id \in {y.id : y \in m.time.after} => Number(p, x.id) > 0
 
 (* Refinement: what Abcast does is what the service allows.  (This is       *)
-(* Service!MulticastSpec; but TLC looks first whether anything was done.)   *)
+(* Service!MulticastSpec; but TLC first checks whether anything has         *)
+(* changed.)                                                                *)
 Service == INSTANCE MulticastService WITH Ordering <- "causal"
 Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
 ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
 
-(* What p knows of numbers concerns messages that it holds: so it is        *)
-(* bounded, as they are.                                                    *)
+(* p knows numbers only of messages that it holds, so that knowledge is     *)
+(* bounded as they are.                                                     *)
 NumbersHeldInv ==
     \A p \in Process : \A held \in {{m.id : m \in received[p]}} :
         /\ {x.id : x \in proposals[p]} \subseteq held
         /\ {x[1] : x \in noted[p]} \subseteq held
         /\ released[p] \subseteq held
 
-(* What is held for stable has been delivered wherever it had to be, unless *)
-(* by one that crashed.                                                     *)
+(* A message that is considered stable has been delivered by all its        *)
+(* destinations that have not crashed.                                      *)
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in m.to : \E i \in Places(q, "deliver") : history[q][i].message = m.id

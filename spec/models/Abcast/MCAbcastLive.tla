@@ -1,7 +1,7 @@
 ---------------------------- MODULE MCAbcastLive -----------------------------
 (****************************************************************************)
-(* Liveness of Abcast, under fairness: whatever a process can do on its own *)
-(* account it does at last.                                                 *)
+(* Liveness of Abcast, under fairness: each process eventually takes its    *)
+(* enabled steps.                                                           *)
 (****************************************************************************)
 EXTENDS MCAbcast_Bugs, ListLiveness
 
@@ -15,11 +15,11 @@ LiveSpec == Spec /\ Fairness
 (* Planted bugs, put in place of a definition by MCAbcastLive_<Bug>.cfg     *)
 (****************************************************************************)
 
-(* MCAbcastLive_WaitsForTheSender: a view is not installed before all that  *)
-(* is pending has its number, and nobody completes what a sender that has   *)
-(* failed began.  (JGroups: the delivery queue of TOA blocked by messages   *)
-(* of members that had left, pull request 74; JGRP-1821 on SEQUENCER2: one  *)
-(* that crashes with a number of its own has all later messages wait.)      *)
+(* MCAbcastLive_WaitsForTheSender: a view is not installed before every     *)
+(* pending message has its number, and nobody completes the multicast of a  *)
+(* failed sender. (JGroups: the delivery queue of TOA blocked by messages   *)
+(* of members that had left, pull request 74; JGRP-1821 on SEQUENCER2: a    *)
+(* member that crashes with a sequence number blocks all later messages.)   *)
 WaitsForTheSender(p) ==
     /\ \E k \in (current[p] + 1)..known[p] : HasReadies(p, k)
     /\ \A m \in Queue(p) : Number(p, m.id) > 0

@@ -19,7 +19,7 @@ SometimesCompletedInv ==
 (* A uniform message is released.                                           *)
 SometimesReleasedInv == \A p \in Process : released[p] = {}
 
-(* Two processes go on together and have delivered two ABCASTs, of one      *)
+(* Two processes continue together and have delivered two ABCASTs, of one   *)
 (* sender or of two.                                                        *)
 GoneWith(pairs(_)) ==
     \E p, q \in Process : p # q /\
@@ -36,7 +36,8 @@ SometimesBothInv ==
         \E c \in Successive(p, 0, Len(history[p]) + 1, Abcasts) :
             c[1][1] # c[2][1] /\ {c[1], c[2]} \subseteq DeliveredBetween(q, 0, Len(history[q]) + 1)
 
-(* One who has crashed, or was excluded, has delivered two uniform ABCASTs. *)
+(* A process that has crashed or was excluded has delivered two uniform     *)
+(* ABCASTs.                                                                 *)
 SometimesUniformsOfTheGoneInv ==
     ~ \E p \in Process :
         /\ p \in crashed \/ p \notin Members(LastView)

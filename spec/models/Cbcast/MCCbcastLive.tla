@@ -1,7 +1,7 @@
 ----------------------------- MODULE MCCbcastLive -----------------------------
 (****************************************************************************)
-(* Liveness of Cbcast and of Flush below it, under fairness: whatever a     *)
-(* process can do it does at last; and who has crashed is noticed at last   *)
+(* Liveness of Cbcast and of Flush below it, under fairness: each process   *)
+(* eventually takes its enabled steps, and each crash is eventually noticed *)
 (* (FlushEnvironment!Notice).                                               *)
 (****************************************************************************)
 EXTENDS MCCbcast
@@ -11,7 +11,7 @@ Fairness ==
 
 LiveSpec == Spec /\ Fairness /\ WF_<<vars, ordering>>(Notice /\ UNCHANGED ordering)
 
-(* Membership Precision.  In the end all members of the last view work, and *)
+(* Membership Precision.  Eventually all members of the last view work, and *)
 (* have installed it.                                                       *)
 MembershipPrecision ==
     <>[](\A p \in Members(LastView) : p \notin crashed /\ current[p] = Len(views))
@@ -24,14 +24,14 @@ SelfDelivery ==
         [](\A i \in Places(p, "multicast") : DeliveredAll(p, history[p][i].message))
 
 (* Termination of Delivery.  What one member of the last view has delivered *)
-(* in it, all of them deliver at last.                                      *)
+(* in it, all of them deliver eventually.                                   *)
 TerminationOfDelivery ==
     <>[](\A p, q \in Members(LastView) :
         \A i \in Places(p, "deliver") :
             history[p][i].view = LastView => DeliveredAll(q, history[p][i].message))
 
-(* What must be violated: where nobody notices that a member has crashed,   *)
-(* the first does not hold.                                                 *)
+(* What must be violated: if nobody notices that a member has crashed, the  *)
+(* first property does not hold.                                            *)
 UnnoticedSpec == Spec /\ Fairness
 
 =============================================================================

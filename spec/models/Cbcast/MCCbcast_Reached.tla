@@ -1,7 +1,7 @@
 --------------------------- MODULE MCCbcast_Reached ---------------------------
 (****************************************************************************)
-(* States that must be reached: each formula says that something never happens, *)
-(* and must be violated, by an action that brings it about.                 *)
+(* States that must be reached: each formula says that something never      *)
+(* happens, and must be violated, by an action that causes it.              *)
 (****************************************************************************)
 EXTENDS MCCbcast
 
@@ -13,7 +13,7 @@ SometimesWaitsStep ==
         /\ ~ Deliverable(m, SenderRank(m), time[p])
 SometimesWaits == [][SometimesWaitsStep]_<<vars, ordering>>
 
-(* A view ends, and a message is given up whose cause nobody has any more.  *)
+(* A view ends, and a message whose cause nobody has any more is dropped.   *)
 SometimesGivenUpStep ==
     ~ \E p \in Process : \E m \in received[p] :
         /\ current'[p] # current[p]

@@ -64,14 +64,15 @@ Next ==
 Spec == Init /\ [][Next]_all
 
 (* Refinement: what CbcastLists does is what the service allows.  (This is  *)
-(* Service!MulticastSpec; but TLC looks first whether anything was done.)   *)
+(* Service!MulticastSpec; but TLC first checks whether anything has         *)
+(* changed.)                                                                *)
 Service == INSTANCE MulticastService WITH Ordering <- "causal"
 Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
 ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
 
-(* No message outlives its causes.  What a process that works has delivered *)
-(* was caused by what someone who works holds, or is about to receive, as   *)
-(* long as a destination that works lacks it.                               *)
+(* No message survives its causes. Each cause of a message that a running   *)
+(* process has delivered is held by a running process, or is about to reach *)
+(* one, as long as a running destination lacks it.                          *)
 SomewhereYet(id) ==
     \E r \in Process \ crashed :
         \/ \E m \in received[r] : m.id = id
@@ -86,20 +87,20 @@ SupportedInv ==
             => \/ \E i \in Places(q, "deliver") : history[q][i].message = c[1]
                \/ SomewhereYet(c[1])
 
-(* Whatever p has others wait for is a message that it holds: so the        *)
-(* ordering information is bounded, as what is held is.                     *)
+(* p makes others wait only for messages that it holds, so the ordering     *)
+(* information is bounded as those are.                                     *)
 NamedInv ==
     \A p \in Process \ crashed : \A x \in context[p] : \E m \in received[p] : m.id = x.id
 
-(* What p remembers of deliveries concerns those who are still there, or    *)
-(* will be: so it is bounded, however many have come and gone.              *)
+(* p remembers delivery counts only of current and future members, so they  *)
+(* are bounded, however many members have come and gone.                    *)
 RememberedInv ==
     \A p \in Process \ crashed : \A q \in Process :
         time[p][q] > 0 \/ heard[p][q] # Nothing \/ (\E r \in Process : heard[p][r][q] > 0)
         => \E k \in DOMAIN views : k >= current[p] /\ q \in Members(views[k])
 
-(* What is held for stable has been delivered wherever it had to be, unless *)
-(* by one that crashed.                                                     *)
+(* A message that is considered stable has been delivered by all its        *)
+(* destinations that have not crashed.                                      *)
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in m.to : \E i \in Places(q, "deliver") : history[q][i].message = m.id

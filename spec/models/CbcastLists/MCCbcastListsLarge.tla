@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* Stability as in large views, with few members. The first multicasts to   *)
 (* the second, which multicasts to the third, and may carry the first       *)
-(* message along. In the end, nobody keeps anything.                        *)
+(* message along. Eventually, nobody keeps anything.                        *)
 (****************************************************************************)
 EXTENDS MCCbcastLists
 
@@ -11,15 +11,16 @@ Two == 2
 Chain == <<<<p1, {p2}>>, <<p2, {p3}>>, <<p3, {p1}>>>>
 Script == SubSeq(Chain, 1, MaxMulticasts)
 
-(* Nothing Is Kept. When no member can do anything, and all work, none      *)
-(* holds a message, or has somebody left to tell.                           *)
+(* Nothing Is Kept. When no member can take a step, and all are running,    *)
+(* none holds a message or has somebody left to tell.                       *)
 NothingKeptInv ==
     (/\ net = Quiet(Process)
      /\ crashed \cap Members(LastView) = {}
      /\ \A p \in Members(LastView) : ~ ENABLED (Reaction(p) /\ UNCHANGED lists))
     => \A p \in Members(LastView) : received[p] = {} /\ lent[p] = {}
 
-(* A member is told that a message is stable by another than its sender.    *)
+(* A member is told that a message is stable by a member other than its     *)
+(* sender.                                                                  *)
 SometimesPassedOnInv ==
     ~ \E p, q \in Process : \E i \in DOMAIN net[p][q] :
         net[p][q][i].type = "stability" /\ \E id \in net[p][q][i].time[2] : id[1] # p
@@ -28,7 +29,7 @@ SometimesPassedOnInv ==
 (* tells those to whom a message was carried.                               *)
 TellsDestinationsOnly(p, m) == {<<m.id, q>> : q \in m.to \ {p}}
 
-(* The planted bug of MCCbcastListsLarge_RecallsAtOnce: whatever was lent   *)
-(* is said to be stable.                                                    *)
+(* The planted bug of MCCbcastListsLarge_RecallsAtOnce: every piggybacked   *)
+(* message is reported as stable.                                           *)
 RecallsAtOnce(p, q) == {x[1] : x \in {y \in lent[p] : y[2] = q}}
 =============================================================================

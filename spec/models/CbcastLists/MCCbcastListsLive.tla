@@ -1,7 +1,7 @@
 -------------------------- MODULE MCCbcastListsLive --------------------------
 (****************************************************************************)
-(* Liveness of CbcastLists, under fairness: whatever a process can do on    *)
-(* its own account it does at last.                                         *)
+(* Liveness of CbcastLists, under fairness: each process eventually takes   *)
+(* its enabled steps.                                                       *)
 (****************************************************************************)
 EXTENDS MCCbcastLists, ListLiveness
 

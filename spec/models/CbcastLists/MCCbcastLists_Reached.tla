@@ -11,7 +11,8 @@ SometimesWaitsInv ==
         /\ Present(p, m) /\ p \in m.to
         /\ \E x \in m.time.after : p \in x.to /\ ~ HasDelivered(time[p], x.id)
 
-(* A multicast carries what others than its destinations are to have.       *)
+(* A multicast piggybacks a message for processes other than its own        *)
+(* destinations.                                                            *)
 SometimesCarriesInv ==
     ~ \E p, q \in Process : \E i \in DOMAIN net[p][q] :
         /\ net[p][q][i].type = "data"

@@ -1,9 +1,9 @@
 -------------------------- MODULE MCFailureDetector --------------------------
 (****************************************************************************)
-(* Bounds for model checking FailureDetector.  What a site knows of another *)
-(* depends on no third one, so a pair is a model of any number of sites; a  *)
-(* third is there where it is the same site in a new incarnation, and where *)
-(* one that was held up itself might suspect several.                       *)
+(* Bounds for model checking FailureDetector. What a site knows of another  *)
+(* depends on no third site, so a pair is a model of any number of sites. A *)
+(* third site is present where it is a new incarnation of the same site,    *)
+(* and where a paused site might suspect several others.                    *)
 (*                                                                          *)
 (* The views are one sequence, and reach all who run within a tick.         *)
 (****************************************************************************)
@@ -11,10 +11,10 @@ EXTENDS FailureDetector, TLC
 
 CONSTANTS
     s1, s2, s3,
-    Observers,     \* those whose detectors are looked at; the others only beat
+    Observers,     \* the sites whose detectors are checked; the others only beat
     Views,         \* the views, in their order
-    Sleepers,      \* those that may be held up
-    MaxPauses,     \* how often they are, all in all
+    Sleepers,      \* those that may be paused
+    MaxPauses,     \* how many pauses there are in total
     Mortals,       \* those that may crash
     MaxCrashes,
     MaxDoubts      \* how often an observer may have a suspicion from others
@@ -87,7 +87,8 @@ DoubtSome(s, t) ==
     /\ Spend("doubts")
     /\ UNCHANGED told
 
-(* A site that another one does not hear has to go, as long as that is so.  *)
+(* A site that another one does not hear is blamed, for as long as that     *)
+(* lasts.                                                                   *)
 BlameSome(s, t) ==
     /\ spent.doubts < MaxDoubts
     /\ blamed[s] = {}

@@ -1,18 +1,18 @@
 ------------------------ MODULE MCFailureDetectorViews ------------------------
 (****************************************************************************)
 (* FailureDetector and SiteViews composed: the detector is the environment  *)
-(* that suspects and trusts.  Each step of the composition is one of the    *)
-(* detector, or nothing to it, and one of SiteViews, or nothing to it; and  *)
-(* SiteViews never keeps the detector from a suspicion (LegalInv).  So each *)
-(* run of the detector is a legal environment of SiteViews.                 *)
+(* that suspects and trusts. Each step of the composition is a step of the  *)
+(* detector or a stuttering step, and likewise for SiteViews, and SiteViews *)
+(* never keeps the detector from a suspicion (LegalInv). So each run of the *)
+(* detector is a legal environment of SiteViews.                            *)
 (*                                                                          *)
 (* The two share what both speak of: who has crashed; a site's view; and    *)
 (* whom it suspects, which is whose failure it wants.  A step of the one    *)
 (* that changes this is a step of the other too.                            *)
 (*                                                                          *)
-(* To keep the states few, if Eager, only the heartbeats of some pairs may  *)
-(* be slow, and all others come at once; and, if Prompt, time goes on only  *)
-(* when the sites have nothing to say about views.                          *)
+(* Two reductions keep the state space small. If Eager, only the heartbeats *)
+(* of some pairs may be slow, and all others arrive at once. If Prompt,     *)
+(* time passes only when no packet about views is pending.                  *)
 (****************************************************************************)
 EXTENDS SiteViews, TLC
 
@@ -20,11 +20,11 @@ CONSTANTS
     s1, s2, s3, x,
     Period, MaxDelay, MaxPause, Floor, Cap, Margin, Apart,
     Slow,             \* pairs <<t, s>>: the heartbeats from t to s may be slow,
-    MaxSlow,          \* for so many ticks, all in all
+    MaxSlow,          \* for so many ticks in total
     Mortals,          \* those that may crash
     MaxCrashes,
     Prompt,           \* whether agreement is faster than time
-    Eager             \* whether to keep the states few: see Next
+    Eager             \* whether to keep the state space small: see Next
 
 VARIABLES blamed, silence, waited, longest, timeout, withdrawn, since, paused, beats,
           slow              \* the ticks for which heartbeats were slow
@@ -144,7 +144,8 @@ LegalInv ==
         /\ Detector!Due(s) # {} => ENABLED Suspect(s, Detector!Due(s))
         /\ \A t \in Suspected(s) : beats[t][s] # <<>> => ENABLED Trust(s, {t})
 
-(* Each step of the composition is one of the detector, or nothing to it.   *)
+(* Each step of the composition is a step of the detector, or stutters for  *)
+(* it.                                                                      *)
 DetectorStep ==
     \/ UNCHANGED Detector!vars
     \/ Detector!Tick
@@ -154,7 +155,7 @@ DetectorStep ==
         \/ \E t \in Site : Detector!Attend(s, t)
 DetectorStepProp == [][DetectorStep]_Detector!vars
 
-(* And one of SiteViews, or nothing to it.                                  *)
+(* The same holds for SiteViews.                                            *)
 ViewsStep ==
     \/ UNCHANGED vars
     \/ \E s \in Site, Q \in SUBSET Site : Suspect(s, Q) \/ Trust(s, Q)
@@ -171,7 +172,7 @@ MembershipInv ==
 
 (* What must be reached.                                                    *)
 
-(* A site that works is excluded, as its heartbeats were too slow.          *)
+(* A running site is excluded, because its heartbeats were too slow.        *)
 SometimesWrongExclusionStep ==
     ~ \E s, q \in Site : CeaseBoth(s, q)
 SometimesWrongExclusionProp == [][SometimesWrongExclusionStep]_allVars

@@ -1,26 +1,26 @@
 ----------------------- MODULE MCFailureDetector_Reached -----------------------
 (****************************************************************************)
 (* States that must be reached: each formula says that something never      *)
-(* happens, and must be violated, by an action that brings it about.        *)
+(* happens, and must be violated, by an action that causes it.              *)
 (****************************************************************************)
 EXTENDS MCFailureDetector
 
-(* A site is suspected that works.                                          *)
+(* A running site is suspected.                                             *)
 SometimesWrongStep ==
     ~ \E s \in Site : ~ Due(s) \subseteq crashed /\ Suspect(s, Due(s))
 SometimesWrong == [][SometimesWrongStep]_vars
 
-(* The suspicion is withdrawn, and the site works indeed.                   *)
+(* The suspicion is withdrawn, and the site is indeed running.              *)
 SometimesWithdrawnStep ==
     ~ \E s, t \in Site : t \notin crashed /\ Trust(s, t)
 SometimesWithdrawn == [][SometimesWithdrawnStep]_vars
 
-(* A time-out grows.                                                        *)
+(* A timeout grows.                                                         *)
 SometimesGrowsStep ==
     ~ \E s, t \in Site : timeout'[s][t] > timeout[s][t]
 SometimesGrows == [][SometimesGrowsStep]_vars
 
-(* A silence is borne that was taken for a failure before.                  *)
+(* A silence that was once mistaken for a failure is now tolerated.         *)
 SometimesBorneStep ==
     ~ \E s, t \in Site :
         /\ withdrawn[s][t] > 0 /\ silence[s][t] >= Floor
@@ -39,8 +39,8 @@ SometimesOldStep ==
         /\ Discard(s, t)
 SometimesOld == [][SometimesOldStep]_vars
 
-(* A site that was held up for longer than a time-out goes on, and all that *)
-(* it heard from nobody meanwhile.                                          *)
+(* A site that was paused for longer than a timeout resumes, having heard   *)
+(* from nobody in the meantime.                                             *)
 SometimesSleptStep ==
     ~ \E s \in Site :
         /\ paused[s] = 1 /\ paused'[s] = 0
@@ -52,8 +52,8 @@ SometimesDoubtedStep ==
     ~ \E s, t \in Site : silence[s][t] < timeout[s][t] /\ Trust(s, t)
 SometimesDoubted == [][SometimesDoubtedStep]_vars
 
-(* If the cap is no longer than the silences that come about, then a site   *)
-(* is wrongly suspected more often than they have margins.                  *)
+(* If the cap does not exceed the silences that occur, a site is wrongly    *)
+(* suspected more often than the margins allow.                             *)
 SometimesBeyondCapInv ==
     \A s, t \in Site : Margin * withdrawn[s][t] <= Gap
 =============================================================================

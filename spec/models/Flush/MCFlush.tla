@@ -39,7 +39,8 @@ Service == INSTANCE VirtualSynchrony WITH Ordering <- "none"
 ServiceProp == Service!Spec
 GuaranteesInv == Service!GuaranteesInv
 
-(* Who delivers a message is told that it comes from him whom it names.     *)
+(* The sender that is reported with a delivery is the one that the message  *)
+(* names.                                                                   *)
 Told ==
     [p \in Process |-> [i \in DOMAIN history[p] |->
         IF history[p][i].event # "deliver" THEN history[p][i]

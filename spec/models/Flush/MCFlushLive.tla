@@ -1,20 +1,20 @@
 ------------------------------ MODULE MCFlushLive ------------------------------
 (****************************************************************************)
-(* Progress of Flush.  What it rests on is said of machines, detectors and  *)
-(* the network alone, never of what the protocol has brought about:         *)
+(* Progress of Flush. The assumptions concern only hosts, detectors and the *)
+(* network, never results of the protocol:                                  *)
 (*                                                                          *)
-(*   machines    do at last whatever they can, unless they crash;           *)
-(*   detectors   notice at last who has crashed, and then the sites agree   *)
-(*               on a view without it (Notice, in FlushEnvironment); they   *)
-(*               suspect only so many that work;                            *)
-(*   the network is FIFO, and loses nothing.                                *)
+(*   - processes eventually take their enabled steps, unless they crash;    *)
+(*   - detectors eventually notice a crash, and the sites then agree on a   *)
+(*     view without that process (Notice, in FlushEnvironment); they        *)
+(*     suspect only a bounded number of running processes;                  *)
+(*   - the network is FIFO, and loses nothing.                              *)
 (*                                                                          *)
 (* There may be a second failure, or a wrong suspicion, at any point of the *)
 (* change that the first one has begun.                                     *)
 (****************************************************************************)
 EXTENDS MCFlush
 
-(* What a process does on its own account.                                  *)
+(* What a process does on its own initiative.                               *)
 Reaction(p) ==
     \/ React(p)
     \/ \E m \in received[p] : Deliver(p, m)
@@ -27,14 +27,14 @@ LiveSpec == Spec /\ Fairness /\ WF_vars(Notice)
 (* Where nobody notices that a member has crashed.                          *)
 UnnoticedSpec == Spec /\ Fairness
 
-(* Membership Precision.  In the end all who are in the last view work,     *)
-(* have installed it, and may multicast.                                    *)
+(* Membership Precision. Eventually all members of the last view are        *)
+(* running, have installed it, and may multicast.                           *)
 MembershipPrecision ==
     <>[](\A p \in Members(LastView) : p \notin crashed /\ current[p] = Len(views) /\ ~ Blocked(p))
 
-(* Termination of Delivery, and Self Delivery.  What one of them has        *)
-(* multicast, or has delivered, in whichever view, all of them deliver who  *)
-(* were in that view.                                                       *)
+(* Termination of Delivery, and Self Delivery. A message that one of them   *)
+(* has multicast or delivered, in any view, is delivered by all of them     *)
+(* that were in that view.                                                  *)
 TerminationOfDelivery ==
     <>[](\A p, q \in Members(LastView) : \A i \in Places(p, "multicast") \cup Places(p, "deliver") :
             q \in Members(history[p][i].view) =>
@@ -51,9 +51,9 @@ ReadyOnce(p, k) ==
     /\ \A q \in Continuing(k) : <<q, k>> \in flushes[p]
     /\ \A j \in (current[p] + 1)..(k - 1) : <<p, j>> \notin readies[p]
 
-(* MCFlushLive_ShunsTheMessenger: who writes of a view that a process has   *)
-(* not been told of is taken for excluded, and not listened to.  So a       *)
-(* failure that one has heard of first makes the others deaf to that one.   *)
+(* MCFlushLive_ShunsTheMessenger: a process treats the sender of a packet   *)
+(* about an unknown view as excluded, and ignores it. So the others ignore  *)
+(* the member that hears of a failure first.                                *)
 ShunsTheMessenger(p, q, packet) ==
     \/ packet.view > known[p]
     \/ q \notin Members(views[known[p]])

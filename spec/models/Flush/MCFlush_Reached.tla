@@ -1,7 +1,7 @@
 --------------------------- MODULE MCFlush_Reached ---------------------------
 (****************************************************************************)
-(* States that must be reached: each formula says that something never happens, *)
-(* and must be violated, by an action that brings it about.                 *)
+(* States that must be reached: each formula says that something never      *)
+(* happens, and must be violated, by an action that causes it.              *)
 (****************************************************************************)
 EXTENDS MCFlush
 

@@ -40,7 +40,7 @@ OneEach(p) ==
            \/ p = p2 /\ MulticastAlone(p, n, Members(CurrentView(p)))
         /\ lists' = lists \cup {[id |-> <<p, n>>, to |-> Members(CurrentView(p))]}
 
-(* p3 crashes, who has nothing to say.                                      *)
+(* p3, which multicasts nothing, crashes.                                   *)
 CrashOfThird == crashed = {} /\ Crash(p3)
 
 Next ==
@@ -52,13 +52,14 @@ Next ==
 Spec == Init /\ [][Next]_all
 
 (* Refinement: what Gbcast does is what the service allows.  (This is       *)
-(* Service!MulticastSpec; but TLC looks first whether anything was done.)   *)
+(* Service!MulticastSpec; but TLC first checks whether anything has         *)
+(* changed.)                                                                *)
 Service == INSTANCE MulticastService WITH Ordering <- "causal"
 Allowed == UNCHANGED Service!multicasts \/ Service!MulticastNext
 ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
 
-(* What is held for stable has been delivered wherever it had to be, unless *)
-(* by one that crashed.                                                     *)
+(* A message that is considered stable has been delivered by all its        *)
+(* destinations that have not crashed.                                      *)
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in m.to : \E i \in Places(q, "deliver") : history[q][i].message = m.id

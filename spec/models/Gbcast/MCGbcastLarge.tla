@@ -1,12 +1,13 @@
 ---------------------------- MODULE MCGbcastLarge ----------------------------
 (****************************************************************************)
-(* GBCASTs as in large views, with few members. The first one gathers.      *)
+(* GBCASTs as in large views, with few members. The first one is the        *)
+(* gatherer.                                                                *)
 (****************************************************************************)
 EXTENDS MCGbcastLive
 
 Two == 2
 
-(* In place of Audiences, which keeps the states few.                       *)
+(* In place of Audiences, which keeps the state space small.                *)
 ContactsOnly(p) == {Contacts(p)}
 
 (* The third member makes a multicast of one of the Kinds, and one of the   *)
@@ -35,7 +36,7 @@ SometimesSettlesEarlyInv ==
 (* Planted bugs, put in place of a definition by MCGbcastLarge_<Bug>.cfg    *)
 (****************************************************************************)
 
-(* MCGbcastLarge_HandsOverNothing: who has no GBCAST just settles.          *)
+(* MCGbcastLarge_HandsOverNothing: whoever has no GBCAST just settles.      *)
 HandsOverNothing(p) == {}
 
 (* MCGbcastLarge_ForgetsItsProposals: a member hands over to the            *)

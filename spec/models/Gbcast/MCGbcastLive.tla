@@ -1,7 +1,7 @@
 ---------------------------- MODULE MCGbcastLive -----------------------------
 (****************************************************************************)
-(* Liveness of Gbcast, under fairness: whatever a process can do on its own *)
-(* account it does at last.                                                 *)
+(* Liveness of Gbcast, under fairness: each process eventually takes its    *)
+(* enabled steps.                                                           *)
 (****************************************************************************)
 EXTENDS MCGbcast, ListLiveness
 
@@ -15,9 +15,10 @@ LiveSpec == Spec /\ Fairness
 (* Planted bugs, put in place of a definition by MCGbcastLive_<Bug>.cfg     *)
 (****************************************************************************)
 
-(* MCGbcastLive_NeverSettles: who is closing an epoch waits for all members *)
-(* of the view, and the flush does not excuse one that fails in mid-close.  *)
-(* (JGroups, JGRP-1426: a FLUSH gets stuck, and no member can join.)        *)
+(* MCGbcastLive_NeverSettles: whoever is closing an epoch waits for all     *)
+(* members of the view, and the flush does not excuse one that fails in     *)
+(* mid-close. (JGroups, JGRP-1426: a FLUSH gets stuck, and no member can    *)
+(* join.)                                                                   *)
 NeverSettles(p) == AllSettled(p)
 
 (* MCGbcastLive_OnlyDestinationsClose: an epoch is closed by those only to  *)

@@ -3,9 +3,8 @@
 (* Bounds for model checking Groups: what the processes ask for, once each, *)
 (* which of them fail, how many sites crash and which join.                 *)
 (*                                                                          *)
-(* The multicasts are asked for at the beginning, and may begin at any time *)
-(* after it: so the idea that a client has of a group may be as old as can  *)
-(* be.                                                                      *)
+(* The multicasts are requested at the start, and may begin at any later    *)
+(* time, so a client's view of a group may be arbitrarily stale.            *)
 (****************************************************************************)
 EXTENDS Groups, TLC
 
@@ -29,7 +28,7 @@ VARIABLE
 
 mcVars == <<vars, done>>
 
-(* Who is where; and what each shows.  Only "good" will do.                 *)
+(* Whoever is where; and what each shows.  Only "good" will do.             *)
 HomesOf3 == a :> s1 @@ b :> s2 @@ c :> s3
 HomesOfD == a :> s1 @@ b :> s2 @@ d :> s3
 HomesOf2 == a :> s1 @@ b :> s2
@@ -75,8 +74,8 @@ FromAtoBoth    == {<<a, {g, h}>>}
 FromAtoGDtoH   == {<<a, {g}>>, <<d, {h}>>}
 FromBtoGandD   == {<<b, {g, d}>>}
 
-(* What travels together: pairs <<processes, to>>, which another model may  *)
-(* give.  A process that comes twice multicasts twice.                      *)
+(* The batches: pairs <<processes, to>>, which another model may override.  *)
+(* A process that occurs twice multicasts twice.                            *)
 Gathered      == {}
 BBCtoG        == {<<<<b, b, c>>, {g}>>}
 Numbered(P)   ==
@@ -110,9 +109,8 @@ Init ==
 Spec == Init /\ [][Next]_mcVars
 
 (****************************************************************************)
-(* The guarantees, each of them of each group: judged on the projection of  *)
-(* the logs onto it.  Those about messages alone are judged on all groups   *)
-(* together.                                                                *)
+(* The guarantees, for each group: checked on the projection of the logs    *)
+(* onto it. Those about messages alone are checked on all groups together.  *)
 (****************************************************************************)
 Of(h0) == INSTANCE VSProperties WITH history <- h0
 
@@ -133,16 +131,16 @@ RankByAgeInv         == \A x \in Group : \A h0 \in {InGroupOnly(x)} : Of(h0)!Ran
 
 MessagesInv == DeliveryIntegrity /\ NoDuplication
 
-(* Admission.  Nobody is a member who neither created the group nor showed  *)
-(* credentials with which one may join it.                                  *)
+(* Admission. Every member has either created the group or shown valid      *)
+(* credentials.                                                             *)
 AdmissionInv ==
     \A s \in Site \ crashed : \A x \in Group : \A p \in Members(directory[s][x]) :
         \/ p \in Members(Standing[x])
         \/ <<p, x>> \in Creates
         \/ Credentials(p) \in Admits[x]
 
-(* Failures Seen.  When all has been said and done, and who has crashed is  *)
-(* excluded, then no group has a member that failed.                        *)
+(* Failures Seen. When nothing is left to do, and the crashed sites are     *)
+(* excluded, no group has a member that has failed.                         *)
 AllDone ==
     /\ inflight = {}
     /\ Members(LastSites) \cap crashed = {}

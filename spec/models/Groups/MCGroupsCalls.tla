@@ -1,8 +1,8 @@
 ----------------------------- MODULE MCGroupsCalls -----------------------------
 (****************************************************************************)
-(* Calls of one process in a row, at a site that is idle or busy: whatever  *)
-(* the others do meanwhile, they come to the same as if it had waited for   *)
-(* the end of each.  And a call of `flush` returns when all have delivered. *)
+(* Consecutive calls of one process, at an idle or a busy site: whatever    *)
+(* the others do, the outcome is as if it had waited for each call to end.  *)
+(* And a call of `flush` returns when all have delivered.                   *)
 (*                                                                          *)
 (* A call that cannot be done is refused, at once.                          *)
 (****************************************************************************)
@@ -59,8 +59,8 @@ CallsNext ==
 
 CallsSpec == CallsInit /\ [][CallsNext]_callVars
 
-(* Calls in Order.  When all has been said and done, those are in the group *)
-(* who are there if each call waits for the end of the one before.          *)
+(* Calls in Order. When nothing is left to do, the members are those that   *)
+(* would be there if each call had waited for the previous one.             *)
 CallsInOrderInv ==
     NothingToDo /\ (\A p \in Process : made[p] = Len(Calls[p])) =>
         \A s \in Site : Members(directory[s][g]) = Outcome
@@ -91,7 +91,7 @@ FlushInv ==
 (****************************************************************************)
 
 (* MCGroupsCalls_PutTogether, MCGroupsCalls_LeavesTooEarly: a process makes *)
-(* its next call while the last is still under way.                         *)
+(* its next call while the last is still in flight.                         *)
 AtAnyTime(s, p) == TRUE
 
 (* MCGroupsCalls_LeavesItAlone: a member takes in its successor, and leaves *)

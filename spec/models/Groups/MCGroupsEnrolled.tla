@@ -15,9 +15,9 @@ EnrolledNext ==
 
 EnrolledSpec == Init /\ [][EnrolledNext]_mcVars
 
-(* Enrolment.  When all has been said and done, who was enrolled is in the  *)
-(* group, unless it has failed, or a site on which that depended, or all    *)
-(* others.                                                                  *)
+(* Enrolment. When nothing is left to do, an enrolled process is in the     *)
+(* group, unless it has failed, or a site that the enrolment depended on,   *)
+(* or all other members.                                                    *)
 EnrolmentInv ==
     AllDone => \A x \in Enrols : \A s \in Site \ crashed :
         \/ <<"enrol", x>> \notin done

@@ -1,7 +1,7 @@
 ---------------------------- MODULE MCGroupsLive ----------------------------
 (****************************************************************************)
-(* Liveness of Groups, under fairness: what a site can do it does at last,  *)
-(* what it proposes is agreed on, and who has crashed is excluded.          *)
+(* Liveness of Groups, under fairness: a site eventually takes its enabled  *)
+(* steps, what it proposes is agreed on, and crashed sites are excluded.    *)
 (****************************************************************************)
 EXTENDS MCGroups
 
@@ -24,8 +24,8 @@ JoinAnsweredProp ==
 (* Whoever waits for a welcome is welcomed, or its group is gone.           *)
 WelcomedProp == \A p \in Process : waiting[p] # <<>> ~> waiting[p] = <<>>
 
-(* And it comes about: who asks is in the group at last, if it showed the   *)
-(* right credentials, and neither it nor its site nor the group fails.      *)
+(* A process that asks is eventually in the group, if it showed the right   *)
+(* credentials, and neither it nor its site nor the group fails.            *)
 Admitted(p, x) == p \in Members(directory[SiteOf[p]][x])
 JoinAdmittedProp ==
     \A x \in Joins :

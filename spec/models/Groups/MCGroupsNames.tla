@@ -24,7 +24,7 @@ NamesNext ==
 
 NamesSpec == Init /\ [][NamesNext]_mcVars
 
-(* One Group a Name.  No two groups that there are have one name.           *)
+(* One Group a Name. No two existing groups have the same name.             *)
 OneGroupANameInv ==
     \A s \in Site \ crashed : \A x, y \in Group :
         /\ x # y
@@ -33,8 +33,8 @@ OneGroupANameInv ==
         => Named(x) # Named(y)
 
 (* Kill.  Those to whom a kill has come, and who were members of the group, *)
-(* have stopped; so when all is done, a group in which nobody joins anew is *)
-(* gone.                                                                    *)
+(* have stopped; so when all is done, a group in which nobody joins again   *)
+(* is gone.                                                                 *)
 KilledInv ==
     AllDone => \A x \in Kills : <<"kill", x>> \in done =>
         \A s \in Site \ crashed : directory[s][x[2]].members = <<>>

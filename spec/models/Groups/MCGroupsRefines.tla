@@ -6,11 +6,11 @@
 (* its members; and each of its steps is one of one process.  Therefore:    *)
 (*   each process has a site of its own here;                               *)
 (*   messages of clients are left out: the service has none;                *)
-(*   who leaves a group has crashed, as far as the service can tell, and    *)
-(*     does not come back;                                                  *)
-(*   who multicasts to its group is taken to deliver that itself at once    *)
-(*     (here its site does so later, but in the same view; that it does so  *)
-(*     at all is what AtomicityInv says).                                   *)
+(*   whoever leaves a group has crashed, as far as the service can tell,    *)
+(*     and does not come back;                                              *)
+(*   whoever multicasts to its group is taken to deliver that itself at     *)
+(*     once (here its site does so later, but in the same view; that it     *)
+(*     does so at all is what AtomicityInv says).                           *)
 (****************************************************************************)
 EXTENDS MCGroups
 
@@ -78,7 +78,7 @@ OfH == INSTANCE VirtualSynchrony WITH
 ServiceOfGProp == OfG!Spec
 ServiceOfHProp == OfH!Spec
 
-(* Planted bug MCGroupsRefines_GoesOnEarly: a site goes on from its epoch   *)
+(* Planted bug MCGroupsRefines_GoesOnEarly: a site continues from its epoch *)
 (* without having delivered what is left of it.                             *)
 GoesOnEarly(s) == TRUE
 

@@ -53,7 +53,7 @@ SometimesSecondDonorStep ==
         /\ Inform(s, m.known)
 SometimesSecondDonorProp == [][SometimesSecondDonorStep]_mcVars
 
-(* All who knew the directory fail, and it begins anew.                     *)
+(* All who knew the directory fail, and it starts over.                     *)
 SometimesAnewStep ==
     ~ \E s \in Site : ~ Knows(s) /\ TellDirectory(s)
 SometimesAnewProp == [][SometimesAnewStep]_mcVars

@@ -1,9 +1,9 @@
 -------------------------------- MODULE MCLink --------------------------------
 (****************************************************************************)
-(* Bounds for model checking Link.  There are two sites: what a pair of     *)
-(* ends does depends on no other pair, for an end keeps its links apart.    *)
-(* The bounds are on the messages, the crashes, and the packets in flight;  *)
-(* losses are without bound, and so are repetitions where there is room.    *)
+(* Bounds for model checking Link. There are two sites: a pair of ends      *)
+(* depends on no other pair, because an end keeps its links apart. The      *)
+(* bounds are on the messages, the crashes, and the packets in flight.      *)
+(* Losses are unbounded, and so are duplications where there is room.       *)
 (****************************************************************************)
 EXTENDS Link
 
@@ -47,14 +47,15 @@ CrashSome(p) ==
     /\ Crash(p)
     /\ spent' = [spent EXCEPT !.crashes = @ + 1]
 
-(* That a site has failed may be said of one that runs.                     *)
+(* A running site may be declared failed.                                   *)
 ForgetSome(p, q) ==
     /\ q[2] <= begun[q[1]]
     /\ q \notin up \/ spent.forgets < MaxForgets
     /\ Forget(p, q)
     /\ spent' = [spent EXCEPT !.forgets = @ + (IF q \in up THEN 1 ELSE 0)]
 
-(* Who is to send is told of the end that runs now; others hear of it.      *)
+(* A sender is told of the current incarnation; others learn of it from     *)
+(* packets.                                                                 *)
 MeetSome(p, q) ==
     /\ \/ <<p[1], q[1]>> \in Talks /\ q \in up
        \/ \E i \in DOMAIN net[q[1]][p[1]] :
@@ -66,8 +67,8 @@ AcceptNext(p, q) ==
     /\ Len(accepted[p][q]) < Len(Lengths)
     /\ Accept(p, q, Content(p, q, Len(accepted[p][q]) + 1))
 
-(* The channels have room for so many packets; who wants to send one more   *)
-(* waits until one has arrived or is lost.                                  *)
+(* The channels have a bounded capacity. A sender waits until a packet has  *)
+(* arrived or is lost.                                                      *)
 RetransmitSome(p, q) ==
     \E n \in Outstanding(p, q) : Retransmit(p, q, n) /\ InFlight
 
@@ -90,10 +91,10 @@ React(p, q) ==
     \/ Greet(p, q) /\ InFlight
     \/ ReceiveSome(p, q)
 
-(* To keep the states few, what has come in order is taken at once: that    *)
-(* commutes with all that others do, and what p itself may do after it, it  *)
-(* may do before it as well, but for a crash that comes in between, which   *)
-(* is as if it came before the packet did.                                  *)
+(* To keep the state space small, a fragment that has arrived in order is   *)
+(* taken at once. That commutes with all steps of others, and whatever p    *)
+(* may do afterwards it may also do before, except that a crash in between  *)
+(* is as if it came before the packet.                                      *)
 Due(p, q) ==
     \E x \in receiver[p][q].early : InOrder(x[1], receiver[p][q])
 
@@ -106,7 +107,7 @@ Next ==
 
 Spec == Init /\ [][Next]_mcVars
 
-(* Refinement: over a lossy network, Link is what a FIFO network is.        *)
+(* Refinement: over a lossy network, Link implements a FIFO network.        *)
 Channel == INSTANCE Channels WITH
     Guarantee <- "fifo", End <- Address, gone <- Gone, net <- UnderWay
 ChannelProp == Channel!Spec

@@ -3,8 +3,8 @@
 (* Liveness of Link: what is accepted between two ends that stay up, and do *)
 (* not forget each other, is delivered, and room comes again for more.      *)
 (*                                                                          *)
-(* Of the network it needs that what is sent again and again arrives at     *)
-(* last; any number may be lost.  The messages go one way.                  *)
+(* It needs only that a packet that is retransmitted forever eventually     *)
+(* arrives; any number may be lost. The messages go one way.                *)
 (****************************************************************************)
 EXTENDS MCLink
 
@@ -22,11 +22,11 @@ NewsArrives(p, q) ==
         /\ net[q[1]][p[1]][i].acknowledgement > sender[p][q].acknowledged
         /\ Receive(p, q, i)
 
-(* What the receiver lacks has to arrive, and what it has already, too:     *)
-(* only that has a lost acknowledgement sent again.                         *)
-(* At a time there is one link from a site to another, so that it does not  *)
-(* matter that these speak of some p and q at the sites s and t.  TLC takes *)
-(* each SF apart, so that they have to be few.                              *)
+(* Both the fragments that the receiver lacks and those that it already has *)
+(* must arrive: only a duplicate makes it repeat a lost acknowledgement.    *)
+(* There is one link at a time from a site to another, so it does not       *)
+(* matter that these formulas quantify over p and q at the sites s and t.   *)
+(* TLC expands each SF, so there must be few of them.                       *)
 Fairness ==
     /\ WF_mcVars(\E p, q \in Address : Assemble(p, q) /\ UNCHANGED spent)
     /\ WF_mcVars(\E p \in Address, s \in Site : Discard(p, s) /\ UNCHANGED spent)
@@ -45,7 +45,7 @@ DeliveryProp ==
     \A p, q \in Address : \A k \in DOMAIN Lengths :
         (Len(accepted[p][q]) >= k) ~> (~ Joined(p, q) \/ Len(delivered[q][p]) >= k)
 
-(* Back-pressure ends.                                                      *)
+(* Backpressure ends.                                                       *)
 RoomProp ==
     \A p, q \in Address : ~ MaySend(p, q) ~> (~ Joined(p, q) \/ MaySend(p, q))
 

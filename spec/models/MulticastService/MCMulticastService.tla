@@ -1,7 +1,7 @@
 -------------------------- MODULE MCMulticastService --------------------------
 (****************************************************************************)
 (* Bounds for model checking the service with lists itself: its guards      *)
-(* bring about every guarantee.                                             *)
+(* imply every guarantee.                                                   *)
 (****************************************************************************)
 EXTENDS MulticastService
 
@@ -47,7 +47,7 @@ AnyOrder(p, m) == TRUE
 (* MCMulticastService_AnySet *)
 AnySet(p, i) == TRUE
 
-(* To be reached: a process goes on, and has delivered a message.           *)
+(* To be reached: a process continues, and has delivered a message.         *)
 SometimesGoneOnInv ==
     ~ \E p \in Process \ crashed : \E t \in Transitions(p) : DeliveredBetween(p, t[1], t[2]) # {}
 
@@ -56,8 +56,8 @@ SometimesBothInv ==
     ~ \E p, q \in Process : p # q /\
         \E c \in DeliveryOrder(p, 0, Len(history[p]) + 1, Abcasts) : {c[1], c[2]} \subseteq DeliveredBy(q)
 
-(* To be reached: two processes go on together that delivered two ABCASTs,  *)
-(* while one who crashed had delivered them the other way round.            *)
+(* To be reached: two processes that delivered two ABCASTs continue         *)
+(* together, while a crashed one had delivered them in the opposite order.  *)
 SometimesOnlyWeakStep ==
     ~ \E p, q \in Process :
         /\ InstallTogether(p)

@@ -3,7 +3,7 @@
 (* Bounds for model checking SiteViews: how many suspicions, right or       *)
 (* wrong, how many crashes, and which changes are asked for where.  With    *)
 (* these bounded, the ballots and the views are bounded too: a site takes   *)
-(* over only when it suspects anew, and a view is proposed only when a      *)
+(* over only when it suspects again, and a view is proposed only when a     *)
 (* change is wanted.                                                        *)
 (****************************************************************************)
 EXTENDS SiteViews, TLC
@@ -13,12 +13,12 @@ CONSTANTS
     x, y,             \* processes
     Asks,             \* pairs <<s, change>>: what the sites may be asked for
     MaxCrashes,
-    MaxSuspicions,    \* how often one site may suspect another, all in all,
+    MaxSuspicions,    \* how often one site may suspect another in total,
     MaxErrors,        \* and how often wrongly
     MaxTrusts,        \* and how often a wrong suspicion is withdrawn
     MaxFaults,        \* packets that the network loses or doubles, if "lossy"
     Doubts,           \* pairs <<s, t>>: s may come to suspect t
-    Eager             \* whether to keep the states few: see Idle
+    Eager             \* whether to keep the state space small: see Idle
 
 VARIABLE
     spent             \* what the environment has spent of these
@@ -89,13 +89,12 @@ Environment ==
        /\ Spend("faults")
        /\ UNCHANGED <<crashed, sites, decided, history>>
 
-(* To keep the states few, packets are handled at once that leave all else  *)
-(* as it was: those that are of no use, and acknowledgements, of which to   *)
-(* have more forbids nothing.  Each such step commutes with every other     *)
-(* (or, if the sender has crashed and the packet might be lost, allows all  *)
-(* that its loss allows), so no decision and no install is missed.  For     *)
-(* what must happen in the end a lost packet matters, so there Eager is     *)
-(* FALSE.                                                                   *)
+(* To keep the state space small, packets that change nothing else are      *)
+(* handled at once: stale ones, and acknowledgements, more of which never   *)
+(* disable an action. Each such step commutes with every other (or, if the  *)
+(* sender has crashed and the packet might be lost, allows all that its     *)
+(* loss allows), so no decision and no install is missed. For liveness a    *)
+(* lost packet matters, so there Eager is FALSE.                            *)
 Idle(s, q, packet) ==
     /\ Working(s)
     /\ \/ Stale(s, packet)
@@ -176,13 +175,13 @@ SometimesCompletesFoundInv ==
 SometimesCompletesOwnExclusionInv ==
     ~ \E s \in Site : JustCommitted(s) /\ s \notin Sites(accepted[s].view)
 
-(* A take-over of a take-over completes what the first one had proposed.    *)
+(* A takeover of a takeover completes what the first one had proposed.      *)
 SometimesSecondTakeOverStep ==
     ~ \E s \in Site : /\ found[s].ballot > FirstBallot
                       /\ \E view \in {found[s].view} : Propose(s, view)
 SometimesSecondTakeOverProp == [][SometimesSecondTakeOverStep]_vars
 
-(* A site that works is excluded, and ceases.                               *)
+(* A running site is excluded, and shuts down.                              *)
 SometimesWrongExclusionStep ==
     ~ \E s, q \in Site : Cease(s, q)
 SometimesWrongExclusionProp == [][SometimesWrongExclusionStep]_vars
@@ -212,7 +211,7 @@ SometimesStopsInv ==
 (* The sites have gone through three changes.                               *)
 SometimesFourViewsInv == Cardinality(decided) < 4
 
-(* A site gives up its take-over for a later one, and says so.              *)
+(* A site gives up its takeover for a later one, and says so.               *)
 SometimesGivesUpStep ==
     ~ \E s, q \in Site : /\ Working(s) /\ Leads(s)
                          /\ promised[s] > FirstBallot

@@ -20,8 +20,8 @@ FarBehind ==
     /\ s3 \in crashed \/ Len(known[s3]) = 1
     /\ crashed # {} => Cardinality(decided) = 4
 
-(* A planted bug: who is excluded installs first all views before that one, *)
-(* though some may be forgotten.                                            *)
+(* A planted bug: whoever is excluded installs first all views before that  *)
+(* one, though some may be forgotten.                                       *)
 OnlyByTheNext(s, packet) ==
     /\ known[s] # <<>>
     /\ News(s, packet)

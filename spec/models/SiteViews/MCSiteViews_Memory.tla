@@ -1,11 +1,10 @@
 ------------------------- MODULE MCSiteViews_Memory --------------------------
 (****************************************************************************)
-(* Sites crash at any point, more than half of them too, and their machines *)
-(* come back as witnesses. Or they stay away, and an operator writes them   *)
-(* off.                                                                     *)
+(* Sites crash at any point, even a majority of them, and their hosts come  *)
+(* back as witnesses. Or they stay down, and an operator evicts them.       *)
 (*                                                                          *)
-(* A witness is asked when nothing is under way between it and who asks; so *)
-(* it is asked again if its answer is lost.                                 *)
+(* A witness is asked when nothing is in flight between it and the          *)
+(* coordinator, so it is asked again if its answer is lost.                 *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 
@@ -13,7 +12,7 @@ CONSTANT
     Mortal         \* the sites that may crash
 
 VARIABLE
-    lost           \* the sites that the operator has written off
+    lost           \* the sites that the operator has evicted
 
 memoryVars == <<mcVars, lost>>
 
@@ -51,9 +50,9 @@ MemoryNext ==
 
 MemorySpec == Init /\ lost = {} /\ [][MemoryNext]_memoryVars
 
-(* Who Is Left Goes On. When nobody can do anything more, and nobody is     *)
-(* suspected wrongly, all sites that work are in one view of their own;     *)
-(* however few they are.                                                    *)
+(* Survivors Continue. When no step is enabled, and nobody is suspected     *)
+(* wrongly, all running sites are in one view of their own, however few     *)
+(* they are.                                                                *)
 GoesOnInv ==
     /\ net = Quiet(Site)
     /\ SuspicionsRight
@@ -61,7 +60,7 @@ GoesOnInv ==
     /\ \A s \in Live : ~ ENABLED (Coordinate(s) \/ Recover(s))
     => \A s \in Live : Sites(Current(s)) = Live /\ wanted[s] = {}
 
-(* Those Left Agree. What only the sites knew that are written off is lost. *)
+(* Survivors Agree. What only the evicted sites knew is lost.               *)
 LeftAgreeInv ==
     \A s, t \in Live : \A k \in DOMAIN known[s] \cap DOMAIN known[t] : known[s][k] = known[t][k]
 

@@ -1,20 +1,20 @@
 ------------------------- MODULE MCSiteViews_Outage --------------------------
 (****************************************************************************)
-(* The network fails altogether for some time, or a machine stands still,   *)
-(* and works again: nobody is excluded who works, and whoever works is in   *)
-(* one view, if more than half of the founders never crashed.               *)
+(* The whole network fails for some time, or a host is paused, and then     *)
+(* recovers. No running site is excluded, and all running sites end in one  *)
+(* view, if more than half of the initial sites never crashed.              *)
 (*                                                                          *)
-(* The premises speak of machines, the network and the detectors only.  A   *)
-(* detector suspects whom it does not hear; and it trusts again whom it     *)
-(* hears, and who fell silent with him, before the site does anything with  *)
-(* what has come.                                                           *)
+(* The premises concern only hosts, the network and the detectors. A        *)
+(* detector suspects the sites that it does not hear. When it hears one     *)
+(* again, it trusts that site and those that fell silent with it, before    *)
+(* the packet is handled.                                                   *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 
 CONSTANTS
     Outages,       \* the sets of sites that may fall silent, once or more: MaxFaults
     OneByOne,      \* whether a site is told of the silent ones one by one
-    Together       \* whether who fell silent together is trusted together
+    Together       \* whether sites that fell silent together are trusted together
 
 VARIABLE
     silent         \* the sites from which nothing arrives, and to which nothing does
@@ -28,19 +28,19 @@ ThirdAlone == {{s3}}
 Mortal(s)     == TRUE
 SecondOnly(s) == s = s2
 
-(* The third machine crashes in a loop: s4 and s5 are s3 once more.         *)
+(* The third host crashes in a loop: s4 and s5 are s3 once more.            *)
 InALoop(t)     == IF t = s4 THEN {s3} ELSE IF t = s5 THEN {s3, s4} ELSE {}
 ReturnsToFirst == {<<s1, Join(s4)>>, <<s1, Join(s5)>>}
 
-(* The first machine crashes, and is back before anybody has missed it.     *)
+(* The first host crashes, and is back before anybody has missed it.        *)
 FirstReturns(t)  == IF t = s4 THEN {s1} ELSE {}
 ReturnsToSecond  == {<<s2, Join(s4)>>}
 
-(* One Site a Machine.                                                      *)
+(* One Site per Host.                                                       *)
 OneSiteAMachineInv ==
     \A v \in decided : \A t \in Sites(v) : Earlier(t) \cap Sites(v) = {}
 
-(* Whom s does not hear: one who crashed, stands still, or is cut off.      *)
+(* The sites that s does not hear: crashed, paused or partitioned ones.     *)
 Unheard(s) ==
     Sites(Current(s)) \cap (crashed \cup (IF s \in silent THEN Site \ {s} ELSE silent))
 
@@ -63,15 +63,15 @@ Miss(s) ==
         \E R \in (IF OneByOne THEN {{t} : t \in Q} ELSE {Q}) : Suspect(s, R)
     /\ UNCHANGED <<spent, silent>>
 
-(* s hears from one whom it suspects, and trusts him again, and all others  *)
-(* that fell silent when he did.                                            *)
+(* s hears from a site that it suspects, and trusts it again, with all      *)
+(* others that fell silent at the same time.                                *)
 HearAgain(s) ==
     /\ Working(s)
     /\ ~ Suspected(s) \subseteq Unheard(s)
     /\ Trust(s, IF Together THEN Suspected(s) ELSE Suspected(s) \ Unheard(s))
     /\ UNCHANGED <<spent, silent>>
 
-(* What has come from q is handled after the detector has heard him.        *)
+(* A packet from q is handled after the detector has heard q.               *)
 Heard(s, q) ==
     IF q = s THEN TRUE
     ELSE IF {s, q} \cap silent # {} THEN FALSE
@@ -103,12 +103,12 @@ OutageNext ==
 
 OutageSpec == Init /\ silent = {} /\ [][OutageNext]_outageVars
 
-(* No Working Site Is Thrown Out.                                           *)
+(* No Running Site Is Excluded.                                             *)
 NobodyExcludedProp == [][~ \E s, q \in Site : Cease(s, q)]_vars
 
-(* All Who Work Are in One View.  When nothing is under way, and nobody can *)
-(* do anything, though the network works and more than half of the founders *)
-(* do, then the view is what is the case.                                   *)
+(* All Running Sites Are in One View. When nothing is in flight and no step *)
+(* is enabled, although the network works and more than half of the initial *)
+(* sites are running, the view is accurate.                                 *)
 MostNeverCrashed == Majority(Site \ crashed, Range(Founders))
 AllInOneViewInv ==
     /\ silent = {}

@@ -1,17 +1,17 @@
 ------------------------ MODULE MCSiteViews_Stranded -------------------------
 (****************************************************************************)
-(* The third site is cut off and excluded. Meanwhile a machine is added,    *)
-(* the first one restarts, and the second is taken away: nobody is left who *)
-(* knew the third. The cut may end at any time.                             *)
+(* The third site is partitioned and excluded. Meanwhile a host is added,   *)
+(* the first one restarts, and the second is removed, so that no remaining  *)
+(* site knew the third. The partition may heal at any time.                 *)
 (*                                                                          *)
-(* After each event, there is time for a new view. Once, a site that would  *)
-(* join is dismissed, too; it goes on asking.                               *)
+(* After each event, there is time for a new view. Once, a joining site is  *)
+(* dismissed too; it keeps asking.                                          *)
 (****************************************************************************)
 EXTENDS MCSiteViews
 
 VARIABLES
     stage,         \* how many of the events have happened
-    away,          \* the sites that are cut off
+    away,          \* the sites that are partitioned
     dismissed      \* whether a site was dismissed without a cause
 
 story == <<stage, away, dismissed>>

@@ -1,9 +1,9 @@
 --------------------------- MODULE MCStateTransfer ---------------------------
 (****************************************************************************)
 (* Bounds for model checking StateTransfer: how many views and updates the  *)
-(* service orders, who joins, how many crash, are excluded although they    *)
-(* work, or leave; how often a bulk channel breaks, and how often one who   *)
-(* has left fails before it has handed over its state.                      *)
+(* service orders, whoever joins, how many crash, are excluded although     *)
+(* they are running, or leave; how often a bulk channel breaks, and how     *)
+(* often one who has left fails before it has handed over its state.        *)
 (****************************************************************************)
 EXTENDS StateTransfer
 
@@ -14,7 +14,7 @@ CONSTANTS
     MaxViews,          \* how many views there are at most
     MaxUpdates,        \* how many updates at most
     MaxCrashes,        \* how many processes crash at most
-    MaxExclusions,     \* how many are excluded at most although they work
+    MaxExclusions,     \* how many are excluded at most although they are running
     MaxLeaves,         \* how many leave at most
     MaxForfeits,       \* how many times the state of one who left is lost
     MaxBreaks          \* how many times a bulk channel breaks at most
@@ -32,14 +32,15 @@ all == <<vars, breaks, forfeits>>
 
 Init == TransferInit /\ breaks = 0 /\ forfeits = 0
 
-(* Members cut their states differently: p2 puts all into its first block.  *)
+(* Members split their states differently: p2 puts all into its first       *)
+(* block.                                                                   *)
 CutByMember(p, s) == IF p = p2 THEN <<s.state, <<>>>> ELSE Blocks(s.state)
 
 (* Those who were members, and are none any more.                           *)
 Gone == {p \in Process : \E i \in DOMAIN events : p \in Members(events[i].view)} \ Members(LastView)
 
-(* The next view loses one member, or takes on some joiners, or both.  Who  *)
-(* has crashed, or is taken to have, has failed for all.                    *)
+(* The next view loses one member, or gains some joiners, or both. A        *)
+(* process that has crashed, or is believed to have, has failed for all.    *)
 OrderView ==
     LET new(p)  == p \notin crashed /\ \A i \in DOMAIN events : p \notin Members(events[i].view)
         excluded == Cardinality(failed \ crashed) < MaxExclusions
@@ -85,25 +86,25 @@ Next ==
 
 Spec == Init /\ [][Next]_all
 
-(* Kept While There.  No state is founded anew while somebody works, in the *)
-(* group or not, who had the state when the founder joined.  Of founders    *)
-(* that is known without a look at the protocol.                            *)
+(* Kept While There. No new state is started while a running process, in    *)
+(* the group or not, had the state when the joiner joined. For the initial  *)
+(* members, that is known without looking at the protocol.                  *)
 KeptWhileThereProp ==
     [][\A p \in Process :
         Found(p) => \A e \in Range(Founders) : Elder(e, p) => e \in crashed \cup failed]_all
 
 (****************************************************************************)
-(* Liveness: whatever a process can do it does at last.                     *)
+(* Liveness: each process eventually takes its enabled steps.               *)
 (****************************************************************************)
 Fairness == \A p \in Process : WF_all(React(p) /\ UNCHANGED <<breaks, forfeits>>)
 
 LiveSpec == Spec /\ Fairness
 
-(* The premise, of crashes alone: at last all know who has crashed.  Who    *)
-(* leaves, and when, is left open.                                          *)
+(* The premise concerns only crashes: eventually all know who has crashed.  *)
+(* Whoever leaves, and when, is left open.                                  *)
 Precise == <>[](crashed \subseteq failed /\ Members(LastView) \cap failed = {})
 
-(* Then all its members have their state at last, and nothing is left.      *)
+(* Then all its members have their state eventually, and nothing is left.   *)
 CompletionProp == Precise => <>[](\A p \in Members(LastView) : complete[p])
 NothingLeftBehindProp == Precise => <>[]AtRest
 

@@ -1,7 +1,7 @@
 ----------------------- MODULE MCStateTransfer_Reached -----------------------
 (****************************************************************************)
 (* States that must be reached: each formula says that something never      *)
-(* happens, and must be violated, by an action that brings it about.        *)
+(* happens, and must be violated, by an action that causes it.              *)
 (****************************************************************************)
 EXTENDS MCStateTransfer
 
@@ -61,7 +61,7 @@ SometimesEarlyInv ==
     \A p, q \in Process :
         net[q][p] # <<>> /\ Member(p) /\ net[q][p][1].type = "ask" => ToldOf(p, net[q][p][1])
 
-(* A joiner founds a new state, and a younger one gets that.                *)
+(* A joiner starts a new state, and a younger one gets that.                *)
 SometimesFoundedStep ==
     ~ \E p \in Process : Completes(p) /\ blocks[p] # <<>> /\ origin[p] > 0
 SometimesFoundedProp == [][SometimesFoundedStep]_all

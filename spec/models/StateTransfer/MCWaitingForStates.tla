@@ -1,21 +1,21 @@
 -------------------------- MODULE MCWaitingForStates --------------------------
 (****************************************************************************)
 (* Processes that wait for the states of several groups: nobody waits in a  *)
-(* circle.                                                                  *)
+(* cycle.                                                                   *)
 (*                                                                          *)
-(* StateTransfer is about one group.  Here each process has founded one,    *)
-(* and of each transfer only this is left: a process joins a group, and its *)
-(* founder has to take a snapshot of its state there.  All joins have one   *)
-(* order, and each process comes to their places in this order.             *)
+(* StateTransfer is about one group. Here each process has created one, and *)
+(* a transfer is reduced to this: a process joins a group, and the group's  *)
+(* creator has to take a snapshot of its state there. All joins have one    *)
+(* order, and each process reaches them in this order.                      *)
 (*                                                                          *)
-(* While a process waits for a state, all that comes after its join waits,  *)
-(* from all its groups: a cause may come through one group, and its effect  *)
-(* through another.  So do the snapshots that it has to take for others.    *)
-(* What comes before a join does not wait for the state of that join: so a  *)
-(* snapshot waits for earlier joins only.                                   *)
+(* While a process waits for a state, all its events after the join are     *)
+(* buffered, from all its groups, because a cause may arrive through one    *)
+(* group and its effect through another. So are the snapshots that it has   *)
+(* to take for others. Events before a join do not wait for the state of    *)
+(* that join, so a snapshot waits only for earlier joins.                   *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.2 (join_and_xfer).             *)
-(* Python: src/vsync/protocols/state_inbox.py                               *)
+(* Python: src/vsync/protocols/state_transfer/inbox.py                      *)
 (****************************************************************************)
 EXTENDS VSTypes
 
@@ -32,8 +32,8 @@ vars == <<joins, has>>
 (* The joins whose states p must have before it comes to the n-th join.     *)
 Before(p, n) == {i \in 1..(n - 1) : joins[i].joiner = p}
 
-(* The founder of the group has come to the place of the n-th join, and has *)
-(* taken its snapshot.                                                      *)
+(* The creator of the group has reached the n-th join, and has taken its    *)
+(* snapshot.                                                                *)
 Taken(n) == Before(joins[n].founder, n) \subseteq has
 
 (* The n-th join can be completed.                                          *)
@@ -63,6 +63,6 @@ Spec == Init /\ [][Next]_vars /\ \A n \in 1..MaxJoins : WF_vars(Get(n))
 (* What must be reached: as many join as may, and each gets its state.      *)
 SometimesAllServedInv == ~ (Len(joins) = MaxJoins /\ has = DOMAIN joins)
 
-(* All joins are completed at last.                                         *)
+(* All joins are completed eventually.                                      *)
 AllServedProp == \A n \in 1..MaxJoins : n \in DOMAIN joins ~> n \in has
 =============================================================================

@@ -1,6 +1,6 @@
 -------------------------- MODULE MCVirtualSynchrony --------------------------
 (****************************************************************************)
-(* Bounds for model checking the service itself: its guards bring about every *)
+(* Bounds for model checking the service itself: its guards imply every     *)
 (* guarantee.                                                               *)
 (****************************************************************************)
 EXTENDS VirtualSynchrony
@@ -30,7 +30,7 @@ BoundedSpec == Init /\ [][BoundedNext]_service
 AnySet(p, i) == TRUE
 
 (* To be reached: a process delivers a message whose sender has crashed, in *)
-(* the same view as another, and both go on.                                *)
+(* the same view as another, and both continue.                             *)
 SometimesTogetherStep ==
     ~ \E p, q \in Process : \E i \in Places(p, "install") :
         /\ p # q
