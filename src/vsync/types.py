@@ -63,9 +63,6 @@ class WireStruct(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
     """
 
 
-Travels = WireStruct  # TEMPORARY
-
-
 class Address(int, FormerAttrsClass):
     """The 8-byte name of a site, a process or a group. No address is ever reused.
 

@@ -22,7 +22,7 @@ ONE, TWO, THREE, FOUR = (Address.of_site(number) for number in (1, 2, 3, 4))
 def schedule(accepts: Address, other: Address) -> list[Move]:
     """The moves in which this site accepts the coordinator's proposal, and the other one does not get it."""
     return [
-        moves.Found(sites=(ONE, TWO, THREE)),
+        moves.Bootstrap(sites=(ONE, TWO, THREE)),
         moves.StartSite(site=FOUR, contacts=(ONE,)),
         moves.Arrive(source=FOUR, destination=ONE),
         moves.Arrive(source=ONE, destination=accepts),

@@ -28,7 +28,7 @@ VARIABLE
 
 mcVars == <<vars, done>>
 
-(* Whoever is where; and what each shows.  Only "good" will do.             *)
+(* Who is where; and what each shows.  Only "good" will do.                 *)
 HomesOf3 == a :> s1 @@ b :> s2 @@ c :> s3
 HomesOfD == a :> s1 @@ b :> s2 @@ d :> s3
 HomesOf2 == a :> s1 @@ b :> s2

@@ -1,7 +1,7 @@
 --------------------------- MODULE MCStateTransfer ---------------------------
 (****************************************************************************)
 (* Bounds for model checking StateTransfer: how many views and updates the  *)
-(* service orders, whoever joins, how many crash, are excluded although     *)
+(* service orders, who joins, how many crash, are excluded although         *)
 (* they are running, or leave; how often a bulk channel breaks, and how     *)
 (* often one who has left fails before it has handed over its state.        *)
 (****************************************************************************)

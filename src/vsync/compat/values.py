@@ -23,6 +23,8 @@ MODULES: dict[str, str] = {
     "state_transfer": "protocols.state_transfer",
     "link_format": "wire.link_format",
     "runtime.codec": "wire.codec",
+    "dev.mutants.site_views": "learn.mutants.site_views",
+    "dev.mutants.state_transfer": "learn.mutants.state_transfer",
     "protocols.state_blocks": "protocols.state_transfer.blocks",
     "protocols.state_inbox": "protocols.state_transfer.inbox",
     "protocols.state_member": "protocols.state_transfer.member",
@@ -145,6 +147,7 @@ NAMES: dict[str, dict[str, object]] = {
         "SiteViewsMachine.judge": "update_suspicions",
         "SiteViewsMachine.written_off": "evicted",
     },
+    "protocols.site_views.witness": {"WRITTEN_OFF": "EVICTED"},
     "protocols.state_transfer.member": {
         "MemberMachine.buffered": property(_buffered),
         "MemberMachine.keep": _keep,

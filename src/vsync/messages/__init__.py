@@ -22,6 +22,5 @@ Payload = SiteMessage | Packet | TransferPacket | FlushPacket | Heartbeat | Unhe
 
 Gathered = MessageBatch  # TEMPORARY
 Propounded = ViewProposal  # TEMPORARY
-ViewProposal.__name__ = "Propounded"  # TEMPORARY
 
 keep_old_names(__name__)

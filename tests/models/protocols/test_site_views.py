@@ -26,7 +26,7 @@ def settle(world: World) -> None:
 def test_the_history_of_views_is_bounded() -> None:
     """However often sites come and go, a site keeps only two views and the present incarnations."""
     world, stay = World(), tuple(Address(number, 1) for number in (1, 2, 3))
-    world.make(moves.Found(sites=stay))
+    world.make(moves.Bootstrap(sites=stay))
     for incarnation in range(1, 16):
         guest = Address(4, incarnation)
         world.make(moves.StartSite(site=guest, contacts=stay[:1]))

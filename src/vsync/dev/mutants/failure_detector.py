@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import FailureDetectorEffect, SendToSite
+from vsync.learn.mutants.planting import Planting, mutant
 from vsync.protocols.failure_detector import FailureDetectorMachine, Record
 from vsync.types import Address
 

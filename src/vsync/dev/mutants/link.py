@@ -14,8 +14,8 @@ from typing import Any
 from msgspec.structs import replace
 
 import vsync.wire.link_format
-from vsync.dev.mutants.planting import Planting, mutant
 from vsync.effects import LinkEffect, ResumeSending, SendDatagram
+from vsync.learn.mutants.planting import Planting, mutant
 from vsync.protocols.link import LinkMachine, Links, links
 from vsync.site.linked_site import LinkedSite
 from vsync.types import Address

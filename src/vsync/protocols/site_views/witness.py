@@ -14,6 +14,7 @@ from typing import Any, Final
 from msgspec import Struct
 
 from vsync.actions import action, as_json
+from vsync.compat import keep_old_names
 from vsync.effects import SendToSite, SiteViewsEffect
 from vsync.errors import RemoteProtocolError
 from vsync.messages import Accepted, Commitment, Interrogation, Proposal, Refusal, Response, ViewProposal
@@ -24,7 +25,6 @@ from vsync.types import Address, SiteView
 #: The labels of the trace marks that list the ``sites`` given to ``SiteViewsMachine.count_on``.
 WITNESSES: Final = "counts on witnesses"
 EVICTED: Final = "writes off"
-WRITTEN_OFF = EVICTED  # TEMPORARY
 
 
 class Votes(Struct, frozen=True):
@@ -78,3 +78,6 @@ class WitnessMachine:
         """The variables under their TLA+ names. Of ``known``, only the last view is given."""
         votes = self.votes
         return {"known": as_json(votes.known[-1]), "promised": votes.promised, "accepted": as_json(votes.accepted)}
+
+
+keep_old_names(__name__)
