@@ -1,5 +1,6 @@
 """The launcher starts, restarts and ends programs."""
 
+import asyncio
 import os
 import sys
 
@@ -8,6 +9,7 @@ import pytest
 import vsync
 from support.node_clusters import Live, cluster_test, until
 from vsync import tools
+from vsync.testing import simulate
 
 
 @cluster_test(worlds=("real", "real daemons"))
@@ -38,3 +40,16 @@ async def test_only_registered_programs_are_started(live: Live) -> None:
         await until(lambda: len(set(runs)) == 3 and file.exists() and file.read_text())
     with pytest.raises(ProcessLookupError):
         os.kill(int(file.read_text()), 0)
+
+
+def test_a_program_starts_where_the_fewest_run() -> None:
+    """Two programs that keep running go to different nodes."""
+
+    async def main(node: vsync.Node) -> list[str]:
+        async with tools.Launcher(node, {"wait": lambda node: asyncio.Event().wait()}) as launcher:
+            await launcher.until(lambda: len(launcher.members) == 2)
+            started = [await tools.launch(node, "wait") for _ in range(2 * (node.number == 1))]
+            await asyncio.sleep(1)
+            return started
+
+    assert len(set(simulate(main, nodes=2).results[1])) == 2

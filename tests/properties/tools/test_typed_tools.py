@@ -1,18 +1,11 @@
 """mypy and pyright infer the results of the tools, and reject their wrong use."""
 
-import json
-import os
-import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-import vsync
+from support.type_checkers import mypy_errors, pyright_errors, surprises
 from vsync import tools
-
-SOURCE = Path(vsync.__file__).parents[1]
 
 PROGRAM = """\
 from typing import Any, assert_type
@@ -102,32 +95,12 @@ async def values(node: vsync.Node, service: tools.Service) -> None:
 """
 
 
-def run_checker(folder: Path, *arguments: str) -> str:
-    command, environment = [sys.executable, "-m", *arguments, "program.py"], os.environ | {"PYTHONPATH": str(SOURCE)}
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
-    assert done.returncode == 1, done.stdout + done.stderr
-    return done.stdout
-
-
-def mypy_errors(folder: Path) -> dict[int, str]:
-    output = run_checker(folder, "mypy", "--strict", "--follow-imports=silent", "--cache-dir", os.devnull)
-    return {int(line): text for line, text in re.findall(r"(?m)^program.py:(\d+): error: (.*)", output)}
-
-
-def pyright_errors(folder: Path) -> dict[int, str]:
-    (folder / "pyrightconfig.json").write_text(json.dumps({"extraPaths": [str(SOURCE)]}))
-    output = json.loads(run_checker(folder, "pyright", "--outputjson", "--pythonpath", sys.executable))
-    return {each["range"]["start"]["line"] + 1: each["message"] for each in output["generalDiagnostics"]}
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("errors", [mypy_errors, pyright_errors])
 def test_a_type_checker_reports_exactly_the_mistakes(errors, tmp_path: Path) -> None:
     """Each line that is marked as an error is reported, and no other."""
     (tmp_path / "program.py").write_text(PROGRAM, encoding="utf-8")
-    lines, reported = dict(enumerate(PROGRAM.splitlines(), 1)), errors(tmp_path)
-    marked = {number for number, line in lines.items() if line.endswith("# error")}
-    assert {lines[number]: reported.get(number) for number in marked ^ reported.keys()} == {}
+    assert surprises(tmp_path, errors(tmp_path)) == {}
 
 
 def test_generic_classes_can_be_subscripted_at_run_time() -> None:
