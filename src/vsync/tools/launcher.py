@@ -57,6 +57,7 @@ class Launcher(Service):
         self.programs = dict(programs)
         self.processes: list[Node] = []
         self._limit = limit
+        self._launched = 0  # how many programs are running for ``launch``
         self._member.background += [partial(self._supervise, self._known(name)) for name in always]
         self.entry(self._load, name="load")
         self.entry(self._start, name="start", seconds=None)
@@ -67,14 +68,18 @@ class Launcher(Service):
         return name
 
     def _load(self, request: Request[str]) -> int | None:
-        return len(self._member.entries.tasks) if request.body in self.programs else None
+        return self._launched if request.body in self.programs else None
 
     async def _start(self, request: Request[tuple[Address, str]]) -> None:
         launcher, name = request.body
         if launcher == self.me:
-            if len(self._member.entries.tasks) > self._limit:
+            if self._launched >= self._limit:
                 raise Refused(f"the launcher has reached its limit of {self._limit} programs")
-            await self._run(self._known(name), request)
+            self._launched += 1
+            try:
+                await self._run(self._known(name), request)
+            finally:
+                self._launched -= 1
 
     async def _supervise(self, name: str) -> None:
         time, backoff = asyncio.get_running_loop().time, 0.0
