@@ -9,10 +9,9 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any, Final
 
-from vsync.dev.mutants import site_views, state_transfer  # noqa: F401
 from vsync.effects import TakeState
 from vsync.errors import InputError
-from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups  # noqa: F401
+from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
 from vsync.learn.mutants.planting import MUTANTS, Patch, Planting
 from vsync.learn.world import LessonWorld
 from vsync.messages import Message

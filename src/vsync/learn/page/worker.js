@@ -26,7 +26,7 @@ async function started({ pyodide: folder, pins }) {
 import gc, glob, re, site, sys, zipfile
 gc.disable()
 sys.dont_write_bytecode = True
-unused = re.compile("vsync/(cli|engines|examples|node|prove|testing|tools|dev/(bench|fuzz|live|paths|recorded|tools))/")
+unused = re.compile("vsync/(cli|dev|engines|examples|node|prove|testing|tools)/")
 for wheel in map(zipfile.ZipFile, glob.glob("/tmp/*.whl")):
     wheel.extractall(site.getsitepackages()[0], [name for name in wheel.namelist() if not unused.match(name)])
 from vsync.learn.answers import answer
