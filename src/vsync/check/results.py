@@ -52,7 +52,6 @@ class Status(enum.StrEnum):
     VIOLATED = "violated"
     FOLLOWS = "follows"
     NOT_CHECKED = "not judged"
-    NOT_JUDGED = NOT_CHECKED  # TEMPORARY
 
     @property
     def label(self) -> str:

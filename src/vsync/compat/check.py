@@ -36,6 +36,7 @@ MODULES: dict[str, str] = {
     "traces.names": "traces.message_numbers",
     "check.names": "traces.message_numbers",
     "engines.clocked": "engines.node_steps",
+    "show.chart": "dev.bench.chart",
     "show.under_way": "show.in_flight",
 }
 
@@ -62,5 +63,5 @@ NAMES: dict[str, dict[str, object]] = {
     },
     "check.live": {"LiveJudge": "LiveChecker", "LiveChecker.judgement": "result"},
     "show.notebook": {"Trace.judgement": "check_result"},
-    "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult"},
+    "check.results": {"Judgement": "CheckResult", "TlcJudgement": "TlcCheckResult", "Status.NOT_JUDGED": "NOT_CHECKED"},
 }

@@ -129,6 +129,6 @@ def test_the_command_counts_by_operator(tmp_path: Path, capsys: pytest.CaptureFi
     trace = SERVICE / "two_groups.jsonl"
     assert main(["negatives", str(trace), "--each", "1", "--keep", str(tmp_path / "kept"), "--cores", "1"]) == 0
     said = capsys.readouterr().out
-    assert "both" in said
+    assert "the checker and TLC agree on all" in said
     assert all(name in said for name in OPERATORS)
     assert not (tmp_path / "kept").exists()
