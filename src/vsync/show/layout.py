@@ -376,7 +376,8 @@ def _group_of(event: ServiceEvent) -> str:
 def _in_order(shown: Sequence[ServiceEvent], record: Record, group: str | None) -> list[str]:
     """Returns the processes in the order of their columns: the first members by age, then the others as they appear."""
     present = {event.process for event in shown}
-    first = next((e for e in record.events if isinstance(e, Installed) and e.group == (group or e.group)), None)
+    installs = (e for e in record.events if isinstance(e, Installed) and e.group == (group or e.group))
+    first = min(installs, key=lambda install: install.view.id, default=None)
     oldest = [name for name in first.view.members if name in present] if first else []
     return list(dict.fromkeys([*oldest, *(event.process for event in shown)]))
 

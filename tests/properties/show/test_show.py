@@ -175,6 +175,13 @@ def test_a_killed_process_ends_below_its_last_event() -> None:
     assert max(spot.y for spot in diagram.spots) < killed.bottom < diagram.height
 
 
+def test_the_first_member_has_the_first_column() -> None:
+    """That does not depend on whose log comes first in the file."""
+    views = [("q", 3, "q"), ("p", 1, "p"), ("p", 2, "pq")]
+    record = Record(numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views]))
+    assert laid_out(record, record.events).lines[0].process == "p"
+
+
 def test_the_sides_of_a_partition_do_not_end() -> None:
     """Each excludes the other, but both install a new view."""
     views = [("p", 1, "pq"), ("q", 1, "pq"), ("p", 2, "p"), ("q", 3, "q")]
