@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from models.protocols.test_failure_detector import FailureDetectorSearch
-from models.protocols.test_link import LinkSearch
-from models.protocols.test_site_views import SiteViewsSearch
-from models.protocols.test_state_transfer import StateTransferSearch
+from support.failure_detector_search import FailureDetectorSearch
+from support.link_search import LinkSearch
 from support.multicast_models import CbcastSearch, FewKinds, OrderingSearch
 from support.mutant_search import Kill, first_kill
 from support.site_model import SystemSearch
+from support.site_views_search import SiteViewsSearch
 from support.state_machine import Search
-from vsync.dev.mutants.planting import Mutant
+from support.state_transfer_search import StateTransferSearch
+from vsync.learn.mutants.planting import Mutant
 
 #: The state machines, by the names that mutants have for them, each with the steps of a run.
 KILLERS: dict[str, tuple[type[Search], int]] = {

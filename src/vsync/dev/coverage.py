@@ -219,7 +219,3 @@ class RunCoverage:
 
 def _unexplained(missing: Sequence[Part], explanations: Sequence[Explanation]) -> tuple[Part, ...]:
     return tuple(dict.fromkeys(part for part in missing if not any(each.matches(part) for each in explanations)))
-
-
-def checked_traces(explained: Explained) -> list[Path]:  # TEMPORARY
-    return [*sorted((traces_directory() / "scenarios").rglob("*.jsonl")), *(traces_directory() / n for n in explained.traces)]  # noqa: E501  # fmt: skip

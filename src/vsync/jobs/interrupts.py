@@ -116,8 +116,3 @@ def _in_main_thread() -> bool:
 
 def _exit(number: int, _: FrameType | None) -> None:
     raise SystemExit(128 + number)
-
-
-held_back = deferred_signals  # TEMPORARY
-let_through = deliver_deferred  # TEMPORARY
-ended_by_signals = exit_on_signals  # TEMPORARY

@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 
 from models.mutant_killers import KILLERS
-from models.protocols import test_site_views_takeover as test_take_over
+from support import takeover
 from support.groups_oracle import GROUP_RULES
 from support.linked_sites import forgets, keeps_order
 from support.list_oracle import LIST_RULES
@@ -124,7 +124,7 @@ def serves_the_oldest_first() -> None:
 SEEN_BY: dict[str, Callable[[], None]] = {
     "forgets_numbers_in_a_flush": scenario_holds("abcast/flush_keeps_a_number"),
     "corrects_no_cache": scenario_holds("groups/stale_cache"),
-    "forgets_what_was_found": test_take_over.test_a_take_over_completes_the_proposal_that_it_is_told_of,
+    "forgets_what_was_found": lambda: takeover.check_takeover(accepts=takeover.THREE, other=takeover.TWO),
     "never_forgets_an_end": forgets,
     "takes_blocks_as_they_come": scenario_holds("state_transfer/block_of_a_crashed_donor_is_late"),
     "the_oldest_joiner_is_not_the_first": serves_the_oldest_first,

@@ -36,7 +36,7 @@ def test_an_abcast_that_waits_for_nobody_is_noticed(monkeypatch: pytest.MonkeyPa
 
     def at_once(self: AbcastMachine) -> list[ProcessEffect] | None:
         m = next(filter(self.deliverable, self.queue()), None)
-        return act_on_messages(self) if m is None else self.deliver_in_order(m)
+        return act_on_messages(self) if m is None else self.complete_in_order(m)
 
     monkeypatch.setattr(AbcastMachine, "act_on_messages", at_once)
     assert before()["abcast", False] == 1

@@ -70,4 +70,4 @@ def test_only_service_events_of_an_older_version_are_checked() -> None:
         broken = {name for _, name in each.service.first_events}
         assert broken == ({"PrimaryComponentMembership"} if path.stem == "coordinator_crashes" else set())
         assert each.protocol is None
-        assert "Version 1 of the protocols" in each.unusable
+        assert "version 1 of the protocols" in each.unusable

@@ -53,4 +53,5 @@ def test_what_a_site_keeps_is_measured_whole() -> None:
     before = snapshot(linked)
     linked.site.groups.joining.update(dict.fromkeys(range(500)))
     assert table_sizes(linked)["groups.joining"] >= 500
-    assert [name for name, part in snapshot(linked).items() if part != before[name]] == ["groups"]
+    changed = {name for name, part in snapshot(linked).items() if part != before[name]}
+    assert changed - {"_layers"} == {"groups"}  # the layers contain all state machines

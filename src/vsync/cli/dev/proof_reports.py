@@ -17,7 +17,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.locate import spec_directory
-from vsync.prove.induction import Answer, Kind, Question, Report, Verdict, judge, refute
+from vsync.prove.induction import Answer, Kind, Question, Report, Verdict, check_proof, refute
 from vsync.prove.language import Proof
 from vsync.prove.proofs import PROOFS
 from vsync.prove.questions import number_of_questions
@@ -99,7 +99,7 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
         try:
             for place, proof in enumerate(proofs):
                 meter.note(proof.name)
-                judge(proof, on_answer=recorder(place), **bounds)
+                check_proof(proof, on_answer=recorder(place), **bounds)
         except KeyboardInterrupt:
             pass  # the reports count the missing answers
     return reports

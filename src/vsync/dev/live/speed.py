@@ -48,7 +48,6 @@ class System:
     sockets: str = ""  # a folder, if each member has a daemon
     python: tuple[str, ...] = PYTHON  # runs the daemons
     port: int = PORT  # at the hosts; it also tells apart the sockets of clusters that run at once
-    outlives_a_member = property(lambda self: self.survives_a_crash)  # TEMPORARY
 
     def of_release(self, python: Path) -> System:
         """This system of vsync, with the members and daemons of the release that is installed for another Python.
@@ -122,5 +121,4 @@ def percentiles(by_member: Sequence[Sequence[float]]) -> tuple[float, float]:
     return took[len(took) // 2], took[len(took) * 99 // 100]
 
 
-LONE_MESSAGES = LATENCY_MESSAGES  # TEMPORARY
 VSYNC: Final = System("vsync", (*PYTHON, member.__file__))

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from vsync.dev.fuzz.planted import BUGS, Bug
-from vsync.dev.mutants import cbcast, failure_detector, link, site_views, state_transfer
-from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups
+from vsync.dev.mutants import cbcast, failure_detector, link
+from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer
 from vsync.learn.mutants.planting import MUTANTS, Mutant, Patch, Planting
 
 __all__ = ["CODE", "MODULES", "MUTANTS", "chosen"]

@@ -44,13 +44,13 @@ class WorkloadRun:
 
 
 def run_workload(name_and_seed: tuple[str, int], *, record_steps: bool = False) -> WorkloadRun:
-    """Run a workload with a seed. It fails if it raises, or if a node logs an error or a traceback."""
+    """Run a workload with a seed. It fails if it raises, if a node logs an error, or if an entry raises."""
     name, seed = name_and_seed
     errors: list[str] = []
     counts = Counter[str]()
 
     def collect(record: logging.LogRecord) -> bool:
-        if record.levelno >= logging.ERROR or "traceback" in getattr(record, "fields", ()):
+        if record.levelno >= logging.ERROR or {"entry", "traceback"} <= set(getattr(record, "fields", ())):
             errors.append(record.getMessage())
         return False
 

@@ -11,7 +11,6 @@ from vsync.node.local import PYTHON
 
 HERE: Final = Path(__file__).parent
 BASELINE: Final = System("baseline", (*PYTHON, str(HERE / "baseline.py")), survives_a_crash=False)
-FLOOR = BASELINE  # TEMPORARY
 
 
 def installed(folder: Path) -> list[System]:

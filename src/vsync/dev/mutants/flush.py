@@ -1,3 +1,0 @@
-"""TEMPORARY, for mypy: this module is vsync.learn.mutants.flush."""
-
-from vsync.learn.mutants.flush import *  # noqa: F403
