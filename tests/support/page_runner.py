@@ -74,15 +74,24 @@ class PageRunner:
 
     def run(self) -> None:
         """Run all blocks. Raises AssertionError if one fails, or is of a kind that cannot be tested."""
-        for folder in ("traces", "spec"):
+        self._prepare_folder()
+        for index, block in enumerate(self.page.blocks):
+            self._run(block, self.page.blocks[index + 1 :])
+
+    def _prepare_folder(self) -> None:
+        if "<!-- in a copy of the checkout -->" in self.page.text:
+            for folder in ("docs", "spec", "src", "traces"):
+                shutil.copytree(ROOT / folder, folder)
+            shutil.copy(ROOT / "pyproject.toml", ".")
+            self.shell.run('export PYTHONPATH="$PWD/src"')
+            return
+        for folder in ("spec", "traces"):
             Path(folder).symlink_to(ROOT / folder)
         shutil.copy(examples_directory() / "cars.py", ".")
         for name in re.findall(r"<!-- files from: (\S+) -->", self.page.text):
             for block in Page(self.page.path.parent / name).blocks:
                 if block.title:
                     self._write(block)
-        for index, block in enumerate(self.page.blocks):
-            self._run(block, self.page.blocks[index + 1 :])
 
     def _run(self, block: Block, later: list[Block]) -> None:
         kind, _, argument = block.comment.partition(": ")
