@@ -46,6 +46,8 @@ API_PAGES = {
     "vsync": "nodes",
 }
 """The page in `reference/api` for each public module; the first matching prefix counts."""
+FIRST = ("run", "Node", "Group", "Service", "Client", "simulate", "search", "Cluster", "check_file", "Application")
+"""The entry points, which precede the other names of their modules."""
 
 
 def updated(text: str) -> str:
@@ -71,7 +73,8 @@ def first_paragraph(docstring: str | None) -> str:
 
 
 def sentence(text: str) -> str:
-    """Return a help text as Markdown, in which options, patterns and placeholders keep their characters."""
+    """Return a help text as Markdown, with options in code font and special characters escaped."""
+    text = re.sub(r"(`[^`]*`)|(?<![\w-])(--[a-z][a-z0-9-]*)", lambda found: found[1] or f"`{found[2]}`", text)
     parts = re.split(r"(`[^`]*`)", text)
     return "".join(part if part.startswith("`") else re.sub(r"([*<\[])", r"\\\1", part) for part in parts)
 
@@ -94,8 +97,8 @@ def api(page: str) -> str:
     names, rows = public_names(), {}
     for module in APPLICATIONS:
         if next(API_PAGES[prefix] for prefix in API_PAGES if module.startswith(prefix)) == page:
-            for name in names[module]:  # a name that several modules export is listed once
-                key = name, id(getattr(import_module(module), name))
+            for name in sorted(names[module], key=lambda name: FIRST.index(name) if name in FIRST else len(FIRST)):
+                key = name, id(getattr(import_module(module), name))  # a name that two modules export is listed once
                 rows.setdefault(key, (f"`{module}.{name}`", _summary(module, name)))
     return table(["Name", "Summary"], rows.values())
 

@@ -57,10 +57,12 @@ def _directive(module: str, name: str) -> str:
     """Return the instruction for mkdocstrings to document one name, with only its public members."""
     value, options = getattr(import_module(module), name), {}
     if inspect.isclass(value):
-        members = public_members(value)
+        members = [member for member in public_members(value) if member != "exit_code"]
         options = {
             "filters": [f"^({'|'.join(members)})$"],
             "inherited_members": True,
+            "show_attribute_values": False,
+            "show_if_no_docstring": False,  # such attributes are described in the docstring of their class
             "merge_init_into_class": has_public_constructor(value),
         }
     return f"::: {module}.{name}\n    options: {json.dumps(options)}"
