@@ -26,10 +26,9 @@ import attrs
 from rich.table import Table
 from rich.text import Text
 
-from vsync.cli.checked import STYLES
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.options import positive, refuse_alone, refuse_beside
-from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.outcome import STYLES, Exit, Outcome
 from vsync.cli.scenario_timeline import timeline_of
 from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import SpecCheckResult, check_by_spec
@@ -71,8 +70,6 @@ class ScenarioReport:
     golden: str = ""
     trace: Path | None = None
     error: str = ""
-
-    performance = property(lambda self: self.result)  # TEMPORARY
 
     @property
     def failures(self) -> tuple[str, ...]:
@@ -176,12 +173,6 @@ def compare_with_golden(report: ScenarioReport) -> ScenarioReport:
     if not golden.is_file():
         return attrs.evolve(report, golden=f"there is no golden trace {golden.name}: write it with --write-golden")
     return attrs.evolve(report, golden=golden_difference(golden, report.result.lines) or SAME)
-
-
-Played = ScenarioReport  # TEMPORARY
-meant = select_scenarios  # TEMPORARY
-played_of = report_on  # TEMPORARY
-compared = compare_with_golden  # TEMPORARY
 
 
 def _write_golden(report: ScenarioReport) -> ScenarioReport:

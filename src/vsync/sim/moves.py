@@ -335,7 +335,6 @@ MOVES: dict[str, type[Any]] = {
     "crash_process": CrashProcess, "crash_site": CrashSite, "crash_during": CrashDuring,
     "suspect": Suspect, "trust": Trust,
 }  # fmt: skip
-Found = Bootstrap  # TEMPORARY
 _DIGEST = "digest "
 _NAMES = {kind: name for name, kind in MOVES.items()}
 

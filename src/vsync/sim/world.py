@@ -151,7 +151,6 @@ class World:
         self.flushed = self._processes.flushed
         self._site_views: dict[int, SiteView] = {}  # all site views so far, by number
         self._snapshots: list[tuple[TakeState, Blocks]] = []  # to pass to the site after its step
-        self._cut = self._snapshots  # TEMPORARY
         self._pending: list[Pending] = []
 
     # -- Queries --------------------------------------------------------------------------------
@@ -251,9 +250,9 @@ class World:
             self._perform(owner, self.sites[owner].timer_fired(timer, self.now_ms))
 
     def _request(self, move: Request) -> None:
-        self._carry_out(move.process.at, self._asked(self._site(move.process.at), move))
+        self._carry_out(move.process.at, self._call(self._site(move.process.at), move))
 
-    def _asked(self, site: Site, move: Request) -> list[SiteEffect]:
+    def _call(self, site: Site, move: Request) -> list[SiteEffect]:
         """Pass the request of a process to its site."""
         match move:
             case moves.Multicast(process=process):
@@ -428,7 +427,7 @@ class World:
     def _rare_effect(self, site: Address, effect: LinkedEffect) -> None:
         match effect:
             case TakeState():
-                self._take_state(effect)
+                self._snapshots.append((effect, self._processes.snapshot(effect)))
             case GiveState():
                 self._processes.restore(effect)
             case StateLost():
@@ -445,9 +444,6 @@ class World:
                     self.monitors[site, ticket](effect)
             case Cease():
                 self._remove_site(site)
-
-    def _take_state(self, effect: TakeState) -> None:
-        self._snapshots.append((effect, self._processes.snapshot(effect)))
 
     # -- Crashes --------------------------------------------------------------------------------
 
