@@ -36,6 +36,7 @@ def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[P
     """A function that runs a page in an empty folder. Afterwards, the page's processes and modules are gone."""
     (folder := tmp_path / "page").mkdir()
     monkeypatch.chdir(folder)
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
     monkeypatch.syspath_prepend(folder)
     shell = Shell(folder, tmp_path / "transcript")
     yield lambda page: PageRunner(page, shell).run()
