@@ -69,9 +69,6 @@ ALIASES: Final = {"go-on": "force-quorum"} | {
 }
 """Released spellings that still work but are not listed: an old name, and commands that needed no `dev`."""
 
-EVERYDAY = COMMANDS  # TEMPORARY
-BEFORE_DEV = ALIASES  # TEMPORARY
-
 
 def full_name(command: str) -> str:
     """Return what one types after `vsync` to run the command."""

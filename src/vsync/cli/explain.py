@@ -145,10 +145,6 @@ def render_explanation(found: Explanation) -> Group:
     return Group(*explanation_lines(found))
 
 
-def told(found: Explanation) -> Text:  # TEMPORARY
-    return Text("\n".join(line.plain for line in explanation_lines(found)))  # TEMPORARY
-
-
 def _first_violation(check_result: CheckResult, name: str) -> Violation:
     if not check_result.violations:
         raise InputError(f"{name}: the trace violates no guarantee, so there is nothing to minimise")

@@ -23,7 +23,7 @@ from vsync.learn.exercises import EXERCISES
 from vsync.learn.export import exported
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.pages import slides_of, steps_of
-from vsync.learn.server import Server, graded_apart
+from vsync.learn.server import Server, grade_in_subprocess
 from vsync.locate import docs_directory
 from vsync.traces.adapters.lines import lines_of
 from vsync.traces.writer import whole_file
@@ -126,7 +126,7 @@ def _exercise(name: str | None, given: Path | None, terminal: Terminal) -> Outco
         terminal.show(Text(f"Fill in {file}. Then run 'vsync learn exercise {name}' again to grade it."))
         return outcome
     code = "".join(line for _, line in lines_of(str(file)))
-    grade = json.loads(graded_apart(json.dumps({"do": "grade", "exercise": name, "code": code})))
+    grade = json.loads(grade_in_subprocess(json.dumps({"do": "grade", "exercise": name, "code": code})))
     frame = grade["frame"] or {"moves": [], "violations": []}
     exit = next(each for each in Exit if each.verdict == grade["verdict"])
     terminal.show(Text(f"{grade['printed']}{file}: {exit.label}. {grade['sentence']}"))

@@ -154,10 +154,6 @@ def check_models(
         )
 
 
-checked = check_models  # TEMPORARY
-chosen = select_models  # TEMPORARY
-
-
 def exit_of(results: Iterable[ModelResult]) -> Exit:
     """Return the exit code for results."""
     return Exit.worst(map(_exit, results))

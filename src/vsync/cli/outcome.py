@@ -25,7 +25,6 @@ class Exit(enum.IntEnum):
     HOLDS = 0
     VIOLATED = 1
     NOT_CHECKED = 2
-    NOT_JUDGED = NOT_CHECKED  # TEMPORARY
 
     @property
     def verdict(self) -> str:

@@ -58,7 +58,7 @@ def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     assert "states = 3" in text
     (spec / "models.toml").write_text(text.replace("states = 3", "states = 4"))
     assert vsync("models", *where) == 1
-    assert "expected 4 distinct states, came 3" in " ".join(vsync.err.split())
+    assert "TLC found 3 distinct states, but 4 are pinned" in " ".join(vsync.err.split())
 
 
 @pytest.mark.java
@@ -69,7 +69,7 @@ def test_an_unknown_model_suggests_a_similar_one(vsync: CommandLine, spec: Path,
     assert "did you mean CounterSmall" in vsync.err
     (tmp_path / "empty").mkdir()
     assert vsync("models", "--spec-directory", tmp_path / "empty") == 2
-    assert "expected a models.toml" in vsync.err
+    assert "there is no models.toml" in vsync.err
     (spec / "Counter.tla").write_text("---- MODULE Counter ----\n(((\n====\n")
     assert vsync("models", "--spec-directory", spec) == 2, "what does not parse is not checked"
 

@@ -77,14 +77,14 @@ def test_a_full_disk_is_reported(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "words",
     [
-        ("simulate", "--seed", "2", "--drawn"),
-        ("simulate", "--seed", "2", "--json"),
-        ("check", "--all", str(traces_directory())),
-        ("check", "--json", str(traces_directory())),
+        ("simulate", "--seed", "2", "--multicasts", "100"),
+        ("simulate", "--seed", "2", "--multicasts", "100", "--json"),
+        ("check", "--all", str(TRACES / "good" / "just_legal")),
+        ("check", "--json", str(TRACES / "good" / "just_legal")),
     ],
 )
 def test_a_closed_pipe_ends_the_command_quietly(words: tuple[str, ...]) -> None:
-    """If the reader closes the pipe, no error is printed, but the exit code is 2."""
+    """If the reader closes the pipe, no error is printed, but the exit code is 2. Each output overfills the pipe."""
     command = subprocess.Popen(as_process(*words), stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     assert command.stdout is not None
     command.stdout.readline()
