@@ -70,8 +70,8 @@ def draw(
 
 
 def _changes(before: Sequence[tuple[str, ...]], now: Sequence[tuple[str, ...]]) -> list[str]:
-    came = [f"+ {_tuple(t)}" for t in now if t not in before]
-    return came + [f"- {_tuple(t)}" for t in before if t not in now]
+    added = [f"+ {_tuple(t)}" for t in now if t not in before]
+    return added + [f"- {_tuple(t)}" for t in before if t not in now]
 
 
 def _tuple(names: tuple[str, ...]) -> str:

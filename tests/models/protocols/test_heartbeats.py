@@ -71,6 +71,7 @@ def test_an_oldest_site_that_receives_nothing_is_excluded(number: int, waits: bo
     assert sites.site(SITES[1]).views.current.sites == tuple(sites.linked)[1:]
 
 
+@pytest.mark.slow
 def test_a_partition_between_two_idle_sites_is_eventually_detected() -> None:
     """Each site probes the others in turn."""
     sites = running()
@@ -103,6 +104,7 @@ def test_only_the_crashed_site_is_excluded(crashed: list[int]) -> None:
     all_are_in_one_view_but(sites, *(SITES[number] for number in crashed))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crashed", [[], [0], [7]])
 def test_all_running_sites_continue_after_an_outage(crashed: list[int]) -> None:
     """The whole network is down for three seconds."""

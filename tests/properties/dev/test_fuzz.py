@@ -56,6 +56,7 @@ def test_each_planted_bug_is_found(bug: Bug) -> None:
     assert report.inputs < ENOUGH
 
 
+@pytest.mark.slow
 def test_a_finding_is_repeated_by_its_number() -> None:
     """Seed and number alone give the input again."""
     with BUGS["any_version"].applied():

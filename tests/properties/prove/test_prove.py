@@ -111,6 +111,7 @@ def test_an_action_that_can_never_be_taken_is_no_proof() -> None:
     assert report.verdict is Verdict.REFUTED
 
 
+@pytest.mark.slow
 def test_a_lemma_has_to_follow_from_the_invariants() -> None:
     """And so has what is said to follow from the guards of an action: else it could be used to prove anything."""
     wrong = Invariant("AllMarked", "all is marked", lambda s: forall(THING)(lambda t: s.marked(t)))
@@ -173,6 +174,7 @@ def test_each_proof_has_planted_mistakes_and_rests_on_invariants_that_exist(proo
         assert set(invariant.because) <= names, invariant.name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
 def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
     """What TLC compares with the specification is what z3 is asked about; `vsync prove --write` makes it so."""
@@ -262,6 +264,7 @@ def test_the_clock_bounds_a_question_only_if_asked_to() -> None:
     assert all(answer.timed_out for answer in report.answers if answer.verdict is Verdict.UNKNOWN)
 
 
+@pytest.mark.slow
 def test_z3_takes_as_many_steps_each_time() -> None:
     """So it reaches its bound on every host, or on none."""
     counts = [[answer.steps for answer in check_proof(TOY).answers] for _ in range(2)]

@@ -150,6 +150,7 @@ def test_mutated_input_is_rejected_or_canonical(packet, other, seed, way):
         assert broken_rule(decode(changed)) is None
 
 
+@pytest.mark.slow
 @given(packets)
 @settings(max_examples=50)
 def test_truncated_or_extended_input_is_rejected(packet):

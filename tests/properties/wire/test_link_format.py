@@ -70,6 +70,7 @@ def test_a_packet_round_trips(packet: LinkPacket) -> None:
     assert data.endswith(part)
 
 
+@pytest.mark.slow
 @given(packet=packets(), at=st.integers(0, DATAGRAM_BYTES_MAX), bits=st.integers(1, 255))
 def test_a_byte_that_is_changed_is_noticed(packet: LinkPacket, at: int, bits: int) -> None:
     """A datagram with one changed byte is refused."""
