@@ -27,7 +27,7 @@ class Nodes(Timed):
         self.down: set[Channel] = set()
         self.held: list[Move] = []  # what has not arrived, because a channel is down
         self.incarnations = dict.fromkeys(range(1, hosts + 1), 1)
-        self.make(moves.Found(sites=tuple(self.site(machine) for machine in self.incarnations)))
+        self.make(moves.Bootstrap(sites=tuple(self.site(machine) for machine in self.incarnations)))
 
     def site(self, machine: int) -> Address:
         """The present site of a machine."""

@@ -17,7 +17,7 @@ from vsync.check.checker import TraceChecker
 from vsync.check.properties import GUARANTEES
 from vsync.protocols.state_transfer import Limits
 from vsync.sim.moves import AddMember, CallFlush, CreateGroup, JoinGroup, LeaveGroup, Move, Multicast
-from vsync.sim.world import Line, News, World
+from vsync.sim.world import Line, Pending, World
 from vsync.traces.format import Header, TraceReader
 from vsync.traces.writer import TraceWriter, encoded, header_fields
 from vsync.types import Address
@@ -109,7 +109,7 @@ class WatchedWorld(World):
         """The symbolic name of a group, as the site of a process knows it."""
         return self.sites[Address.parse(p).at].groups.directory[Address.parse(group)].name
 
-    def make(self, move: Move, **notes: Any) -> list[News]:
+    def make(self, move: Move, **notes: Any) -> list[Pending]:
         """Make a move, and tell the oracle what the application asks for in it."""
         match move:
             case Multicast(process=process, payload=str(payload)):

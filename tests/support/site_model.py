@@ -117,7 +117,7 @@ class SystemSearch(Search):
         """
         self.majority_may_be_lost = majority_may_be_lost
         initial = tuple(self.next_site(number) for number in range(1, sites + 1))
-        self.make(moves.Found(sites=initial))
+        self.make(moves.Bootstrap(sites=initial))
         for index, number in enumerate(processes):
             process = self.next_process(initial[(number - 1) % sites])
             self.make(moves.StartProcess(process=process))

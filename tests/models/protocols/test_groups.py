@@ -130,7 +130,7 @@ def test_a_name_is_free_in_the_view_after() -> None:
 def test_a_site_that_crashes_while_it_kills_takes_the_members_with_it() -> None:
     """If a site crashes before it tells its members of a kill, they are still in no later view."""
     world = World(recording=False)
-    world.make(moves.Found(sites=(ONE,)))
+    world.make(moves.Bootstrap(sites=(ONE,)))
     world.make(moves.StartProcess(process=A))
     world.make(moves.JoinGroup(process=A, name="g", create=True))
     assert world.memberships() == [(A, G)]

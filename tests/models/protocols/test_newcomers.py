@@ -36,7 +36,7 @@ class Run:
     def __init__(self) -> None:
         self.events: list[Line] = []
         self.world = World(recording=False, on_line=self.events.append, limits=Limits(bulk_bytes_min=0))
-        self.world.make(moves.Found(sites=(ONE, TWO, THREE)))
+        self.world.make(moves.Bootstrap(sites=(ONE, TWO, THREE)))
         for process in (A, B, C):
             self.world.make(moves.StartProcess(process=process))
         for process, name in ((A, "g"), (C, "h")):

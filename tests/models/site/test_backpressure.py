@@ -29,7 +29,7 @@ class Run:
         self.delivered: dict[str, list[str]] = {}
         self.most_held = 0
         self.world = World(recording=False, on_line=self.see)
-        self.world.make(moves.Found(sites=(FAST, OTHER, SLOW)))
+        self.world.make(moves.Bootstrap(sites=(FAST, OTHER, SLOW)))
         for site in (FAST, OTHER, SLOW):
             self.world.make(moves.StartProcess(process=site.process(1)))
             self.world.make(moves.JoinGroup(process=site.process(1), name="all"))

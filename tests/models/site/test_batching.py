@@ -92,7 +92,7 @@ def test_a_cbcast_is_not_delayed(sites: Sites) -> None:
 def test_plain_calls_are_batched_whether_or_not_steps_are_recorded(recording: bool) -> None:
     """Fifty ABCASTs in a row need two rounds of ordering."""
     world = World(recording=recording, on_line=lambda line: None)
-    world.make(moves.Found(sites=(ADA.at, EVE.at)))
+    world.make(moves.Bootstrap(sites=(ADA.at, EVE.at)))
     for process in (ADA, EVE):
         world.make(moves.StartProcess(process=process))
         world.make(moves.JoinGroup(process=process, name="g"))
@@ -204,7 +204,7 @@ def test_a_crashing_process_delivers_the_rest_of_its_batch() -> None:
     lines: list[dict] = []
     world, site = World(recording=False, on_line=lines.append), Address.of_site(1)
     stays, stops = site.process(1), site.process(2)
-    world.make(moves.Found(sites=(site,)))
+    world.make(moves.Bootstrap(sites=(site,)))
     for process in (stays, stops):
         world.make(moves.StartProcess(process=process))
         world.make(moves.JoinGroup(process=process, name="g"))

@@ -32,7 +32,7 @@ class Run:
         self.told: dict[str, list[Any]] = {}
         self.safe: list[str] = []
         self.world = World(recording=False, on_line=self._see, limits=Limits(bulk_bytes_min=0))
-        self.world.make(moves.Found(sites=(ONE, TWO, THREE)))
+        self.world.make(moves.Bootstrap(sites=(ONE, TWO, THREE)))
         for process in (P, Q, R):
             self.world.make(moves.StartProcess(process=process))
         for process, name, with_state in ((P, "g", False), (Q, "g", False), (R, "h", False), (Q, "h", True)):
@@ -230,7 +230,7 @@ def test_a_process_reads_what_it_has_been_told(run: Run) -> None:
 def test_a_new_site_does_not_say_that_there_is_no_group() -> None:
     """A site that is in the view and has not been told the groups says so."""
     world, answers = World(recording=False), set()
-    world.make(moves.Found(sites=(ONE, TWO)))
+    world.make(moves.Bootstrap(sites=(ONE, TWO)))
     world.make(moves.StartProcess(process=P))
     world.make(moves.CreateGroup(process=P, name="printer"))
     while arriving := world.network.arriving():
@@ -249,7 +249,7 @@ def test_credentials_are_shown_to_nobody() -> None:
     """Neither a lookup nor what a site keeps, sends or records has the credentials, or lets anybody use them."""
     lines: list[Line] = []
     world = World(on_line=lines.append)
-    world.make(moves.Found(sites=(ONE, TWO)))
+    world.make(moves.Bootstrap(sites=(ONE, TWO)))
     for process in (P, Q):
         world.make(moves.StartProcess(process=process))
     world.make(moves.CreateGroup(process=P, name="g", credentials="sesame"))

@@ -135,6 +135,6 @@ def test_a_system_that_is_bootstrapped_again_is_not_dismissed_by_the_old_one(hos
             del sites.linked[Address.of_site(machine)]
         sites.run(3000)
     initial = tuple(Address.of_site(machine, 2) for machine in hosts)
-    sites.found(initial)
+    sites.bootstrap(initial)
     sites.run(20_000)
     assert sites.linked.keys() >= set(initial)

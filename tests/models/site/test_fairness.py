@@ -31,7 +31,7 @@ class Distant(Timed):
         self.far_ms = far_ms
         self.on_line: Callable[[Line], None] = lambda line: None
         super().__init__(World(recording=False, on_line=lambda line: self.on_line(line)))
-        self.make(moves.Found(sites=(ONE, TWO, THREE)))
+        self.make(moves.Bootstrap(sites=(ONE, TWO, THREE)))
         for process in (A, B, C):
             self.make(moves.StartProcess(process=process))
             self.make(moves.JoinGroup(process=process, name="g"))
@@ -87,7 +87,7 @@ def test_a_process_that_waits_for_a_state_does_not_stop_its_neighbours() -> None
     """What a waiting process asks for fills no queue but its own."""
     world = World(recording=False, limits=Limits(bulk_bytes_min=0))
     waits, neighbour = ONE.process(2), ONE.process(1)
-    world.make(moves.Found(sites=(ONE, TWO)))
+    world.make(moves.Bootstrap(sites=(ONE, TWO)))
     for process in (neighbour, waits, B):
         world.make(moves.StartProcess(process=process))
     for process, name, with_state in ((neighbour, "g", False), (B, "h", False), (waits, "h", True)):

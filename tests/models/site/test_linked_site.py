@@ -219,7 +219,7 @@ def test_a_minority_blocks_and_resumes() -> None:
     """The minority installs no view, and resumes after healing if the majority has installed none either."""
     world = World()
     sites = tuple(Address(number, 1) for number in (1, 2, 3))
-    world.make(moves.Found(sites=sites))
+    world.make(moves.Bootstrap(sites=sites))
     isolate(world, moves.Cut)
     for other in sites[:2]:
         world.make(moves.Suspect(site=sites[2], suspected=other))
@@ -240,7 +240,7 @@ def test_a_minority_is_excluded_and_learns_of_it() -> None:
     """If the majority excludes the minority, the minority learns of it after healing, and stops."""
     world = World()
     sites = tuple(Address(number, 1) for number in (1, 2, 3))
-    world.make(moves.Found(sites=sites))
+    world.make(moves.Bootstrap(sites=sites))
     isolate(world, moves.Cut)
     for site in sites[:2]:
         world.make(moves.Suspect(site=site, suspected=sites[2]))

@@ -49,7 +49,7 @@ class Run:
     def __init__(self) -> None:
         self.told: list[tuple[Any, ...]] = []
         self.world = World(recording=False, on_line=self._see)
-        self.world.make(moves.Found(sites=(ONE, TWO, THREE)))
+        self.world.make(moves.Bootstrap(sites=(ONE, TWO, THREE)))
         for process, name in ((CALLER, "g"), (OTHER, "h"), (BUSY, "busy")):
             self.world.make(moves.StartProcess(process=process))
             self.world.make(moves.CreateGroup(process=process, name=name))
