@@ -92,7 +92,6 @@ class TimerSet(Struct, frozen=True, kw_only=True, gc=False):
 
 Pending = Sent | BulkOpened | TimerSet
 """A consequence of a move that a later move has to complete."""
-News = Pending  # TEMPORARY
 
 
 class World:
