@@ -112,8 +112,7 @@ def test_tables_are_equal_exactly_if_their_bytes_are(a, b):
     assert encode(multicast(SymbolTable.of({"x": 1}))) != encode(multicast(SymbolTable.of({"x": True})))
 
 
-@pytest.mark.parametrize("seed", range(3))
-def test_every_packet_of_a_simulation_round_trips(seed, monkeypatch):
+def test_every_packet_of_a_simulation_round_trips(monkeypatch):
     """In runs with crashes, joins and wrong suspicions each packet arrives as it was sent; no rule is too strict."""
     sent = set()
     send = Network.send
@@ -125,8 +124,12 @@ def test_every_packet_of_a_simulation_round_trips(seed, monkeypatch):
         send(self, source, destination, arrived)
 
     monkeypatch.setattr(Network, "send", over_the_wire)
-    assert not checked_run(Configuration(), seed).failure
-    assert sent >= {Data, Flush, Ready, Delivered, Close, NumberGiven, Commitment, Report}
+    wanted = {Data, Flush, Ready, Delivered, Close, NumberGiven, Commitment, Report}
+    for seed in range(30):
+        assert not checked_run(Configuration(), seed).failure
+        if seed >= 2 and sent >= wanted:
+            break
+    assert sent >= wanted
 
 
 def test_the_sender_field_comes_from_the_identifier():

@@ -1,1 +1,0 @@
-from vsync.learn.mutants.site_views import *  # noqa: F403 # TEMPORARY

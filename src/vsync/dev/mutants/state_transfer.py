@@ -1,1 +1,0 @@
-from vsync.learn.mutants.state_transfer import *  # noqa: F403 # TEMPORARY
