@@ -1,10 +1,9 @@
 """Decides with z3 whether an order exists, and finds the shortest chain from a cause to its effect.
 
-Three guarantees demand an order that no process has recorded:
+Two guarantees demand an order that no process has recorded:
 
 - an order of the events of all logs, in which each message is multicast before it is delivered (Delivery Integrity);
-- an order of all uniform ABCASTs (Strong Total Order);
-- an order of the ABCASTs of processes that go together from one view to the next (Weak Total Order).
+- an order of all uniform ABCASTs (Strong Total Order).
 
 Each event or message is a variable, and each reason to put one before another is a constraint. If no order exists, z3's
 unsat core names the constraints that conflict. They are the explanation.
@@ -12,7 +11,7 @@ unsat core names the constraints that conflict. They are the explanation.
 The Python checker decides the same without z3, and the two must agree. z3 is imported only when it is needed. Without
 it, explanations find their events by delta debugging alone.
 
-Spec: VSProperties, DeliveryIntegrity, StrongTotalOrder, WeakTotalOrder. Paper: 2.4, 3.1.
+Spec: VSProperties, DeliveryIntegrity, StrongTotalOrder. Paper: 2.4, 3.1.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from itertools import pairwise
 import attrs
 
 from vsync.jobs.interrupts import deferred_signals
-from vsync.traces.format import ABCAST, CBCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent
+from vsync.traces.format import CBCAST, UNIFORM, Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import MessageKey, key_of
 from vsync.traces.record import Record
 
@@ -133,7 +132,7 @@ def _cycles(after: Mapping[Hashable, Iterable[Hashable]]) -> dict[Hashable, int]
     return cycle
 
 
-# --------------------------------------------------------------------------------- the three questions about orders
+# --------------------------------------------------------------------------------- the two questions about orders
 
 
 def merging(events: Iterable[ServiceEvent]) -> list[Before]:
@@ -172,27 +171,6 @@ def uniform_deliveries(events: Sequence[ServiceEvent]) -> list[list[Delivered]]:
     return [[event for event, primitive in seen if primitive == UNIFORM] for seen in _with_primitives(events).values()]
 
 
-def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[list[Delivered]]]:
-    """Returns, for each change of view in `group`, the ABCASTs that each process delivered in the earlier view.
-
-    `events` are in the checkers' order.
-    """
-    primitives = {name: dict(_lines(seen)) for name, seen in _with_primitives(events).items()}
-    moves: defaultdict[tuple[int, int], list[list[Delivered]]] = defaultdict(list)
-    source: dict[str, Installed] = {}
-    since: defaultdict[str, list[Delivered]] = defaultdict(list)
-    for event in events:
-        if isinstance(event, Installed | Left) and event.group == group:
-            left = source.pop(event.process, None)
-            if isinstance(event, Installed):
-                if left is not None:
-                    moves[left.view.id, event.view.id].append(since[event.process])
-                source[event.process], since[event.process] = event, []
-        elif isinstance(event, Delivered) and primitives[event.process][event.line] in (ABCAST, UNIFORM):
-            since[event.process].append(event)
-    return list(moves.values())
-
-
 def _with_primitives(events: Sequence[ServiceEvent]) -> dict[str, list[tuple[Delivered, str]]]:
     """Returns the deliveries of each process, each with the kind of its multicast (CBCAST if that is missing)."""
     primitives: dict[MessageKey, str] = {}
@@ -203,10 +181,6 @@ def _with_primitives(events: Sequence[ServiceEvent]) -> dict[str, list[tuple[Del
         elif isinstance(event, Delivered):
             seen[event.process].append((event, primitives.get(key_of(event), CBCAST)))
     return seen
-
-
-def _lines(seen: Iterable[tuple[Delivered, str]]) -> list[tuple[int, str]]:
-    return [(event.line, primitive) for event, primitive in seen]
 
 
 # ----------------------------------------------------------------------------------- the events of a contradiction

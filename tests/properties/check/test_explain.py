@@ -3,6 +3,7 @@
 import json
 import re
 import sys
+from collections import defaultdict
 from collections.abc import Sequence
 from itertools import combinations
 from pathlib import Path
@@ -17,12 +18,12 @@ from support.random_histories import bent, by_process, disordered, legal_of_grou
 from vsync.check.checker import TraceChecker, check_events, check_file
 from vsync.check.explain import Explanation, contradicting, explanation, explanations
 from vsync.check.minimise import ViolationTest, minimised, write_minimised
-from vsync.check.order_constraints import abcasts_together, contradiction, delivering, merging, uniform_deliveries
+from vsync.check.order_constraints import _with_primitives, contradiction, delivering, merging, uniform_deliveries
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import Status
 from vsync.cli import main
 from vsync.locate import traces_directory
-from vsync.traces.format import Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
+from vsync.traces.format import ABCAST, UNIFORM, Delivered, Installed, Left, Multicasted, ServiceEvent, ToldSafe, View
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 from vsync.traces.record import Record, record_of
@@ -208,6 +209,27 @@ def test_what_is_left_out_is_not_said_to_be_missing() -> None:
 
 
 # ---------------------------------------------------------------------------------- z3 and the Python checker
+
+
+def abcasts_together(events: Sequence[ServiceEvent], group: str) -> list[list[list[Delivered]]]:
+    """Returns, for each change of view in `group`, the ABCASTs that each process delivered in the earlier view.
+
+    `events` are in the checkers' order.
+    """
+    primitives = {name: {event.line: kind for event, kind in seen} for name, seen in _with_primitives(events).items()}
+    moves: defaultdict[tuple[int, int], list[list[Delivered]]] = defaultdict(list)
+    source: dict[str, Installed] = {}
+    since: defaultdict[str, list[Delivered]] = defaultdict(list)
+    for event in events:
+        if isinstance(event, Installed | Left) and event.group == group:
+            left = source.pop(event.process, None)
+            if isinstance(event, Installed):
+                if left is not None:
+                    moves[left.view.id, event.view.id].append(since[event.process])
+                source[event.process], since[event.process] = event, []
+        elif isinstance(event, Delivered) and primitives[event.process][event.line] in (ABCAST, UNIFORM):
+            since[event.process].append(event)
+    return list(moves.values())
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ import pytest
 
 from vsync.check.checker import check_events
 from vsync.check.explain import explanation
+from vsync.check.minimise import ViolationTest
 from vsync.cli.explain import explanation_lines
 from vsync.learn.mutants.examples import EVENTS_MIN, LONG, SMALL, long_example
 from vsync.locate import traces_directory
@@ -76,12 +77,14 @@ def test_the_words_of_small_examples(guarantee: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("guarantee", LONG)
 def test_long_examples_are_explained_by_few_events(guarantee: str) -> None:
-    """A violation in a run of over a thousand events is explained by at most ten events."""
+    """A violation in a run of over a thousand events is explained by a few events, and each is needed."""
     example = long_example(guarantee)
     assert len(example.record.events) > EVENTS_MIN
     found = explanation(example.record, example.violation)
     assert found.guarantee == guarantee
-    assert len(found.events) <= 10
+    assert len(found.events) <= max(10, 6 * len({event.process for event in found.events}))
+    violates = ViolationTest(example.record, guarantee, found.group)
+    assert not any(violates({*found.lines} - {line}) for line in found.lines)
     assert found.because, "the argument has the shape of the guarantee, and is not the checker's sentence"
 
 

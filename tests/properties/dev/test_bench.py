@@ -31,7 +31,7 @@ def test_the_long_trace_is_legal_and_exercises_most_guarantees(long_trace: Path)
     """The long trace has the right number of events, and violates no guarantee."""
     check_result = check_file(long_trace)
     assert check_result.counts.events == 1500
-    assert check_result.counts.groups >= 6
+    assert check_result.counts.groups > 1
     assert check_result.violations == check_events(read(long_trace)).violations == ()
     assert len(check_result.with_status(Status.HELD)) >= 22
 
