@@ -60,6 +60,13 @@ class RestartingNodes(RuleBasedStateMachine):
             self.step(number, {other: self.hellos[other][-1] for other in numbers})
 
     @rule(number=one)
+    def restart_in_a_calm_cluster(self, number: int) -> None:
+        """The other rules can do this too, but rarely twice in a row."""
+        self.talk(NODES, 3)
+        self.restart([number])
+        self.talk(NODES, 3)
+
+    @rule(number=one)
     def lead(self, number: int) -> None:
         if (node := self.nodes[number]).site:
             self.views[node.system] = SiteView(id=self.views[node.system].id + 1, sites=(node.site,))

@@ -82,6 +82,7 @@ def test_a_service_that_hangs_does_not_stop_the_others_of_its_process_for_ever(m
     assert 3 < updated[0] < 8
 
 
+@pytest.mark.slow
 def test_a_stopped_member_at_a_daemon_is_excluded_in_time():
     """It has nothing to read, so only its silence shows it. Its lock passes on."""
     took = []

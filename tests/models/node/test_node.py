@@ -171,6 +171,7 @@ async def test_two_that_leave_while_they_wait_for_each_other_s_states(live: Live
     assert [each.log for each in joiners] == [["a", "stop"], ["b", "stop"]]
 
 
+@pytest.mark.slow
 @cluster_test(5, worlds=BOTH_WAYS)
 async def test_joiners_begin_with_one_state_when_it_is_lost(live: Live) -> None:
     """It is the state of the oldest joiner. One with ``create=False`` gets an error."""
@@ -335,6 +336,7 @@ async def test_the_oldest_of_concurrent_joiners_donates_its_state(live: Live) ->
         await until(lambda joiners=joiners: all(each.size == 3 for each in joiners))
 
 
+@pytest.mark.slow
 @cluster_test(worlds=BOTH_WAYS)
 async def test_a_leave_does_not_wait_for_a_joiner_that_waits_for_it(live: Live) -> None:
     """The leave is behind a call that needs the joiner."""

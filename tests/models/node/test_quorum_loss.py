@@ -58,6 +58,7 @@ async def test_witnesses_and_sites_have_to_be_a_majority(live: Live) -> None:
     await until(lambda: a.size == 1, seconds=1)
 
 
+@pytest.mark.slow
 @cluster_test(remember=True, worlds=VIRTUAL)
 async def test_of_two_that_ask_the_same_witness_one_continues(live: Live) -> None:
     """They do not reach each other. All fall silent at once, so no view with both is proposed in between."""
@@ -161,6 +162,7 @@ async def test_an_operator_forces_quorum_for_the_survivors(live: Live) -> None:
     await coming
 
 
+@pytest.mark.slow
 @cluster_test(worlds=VIRTUAL)
 async def test_quorum_is_not_forced_against_nodes_that_are_seen_to_run(live: Live) -> None:
     """Either the operator reaches them, or they are back before the operator confirms."""
@@ -221,6 +223,7 @@ def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
     is_refused("is damaged; keep the file")
 
 
+@pytest.mark.slow
 @cluster_test(worlds=VIRTUAL)
 async def test_a_node_stays_out_while_it_does_not_reach_a_member(live: Live) -> None:
     """Otherwise it would be admitted and excluded repeatedly, and block the others each time."""

@@ -51,6 +51,7 @@ async def test_nodes_that_restarted_without_data_directories_name_the_command_th
     await until(lambda: not any(waits_for(live, number) for number in live.nodes))
 
 
+@pytest.mark.slow
 @cluster_test(5, worlds=VIRTUAL, remember=True)
 async def test_a_restarted_node_names_the_nodes_whose_votes_are_missing(live: Live) -> None:
     """Its own stored vote counts, but two of five are too few."""

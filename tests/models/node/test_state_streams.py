@@ -69,6 +69,7 @@ def test_chunks_arrive_as_they_were_saved(chunks, in_a_service):
         assert simulate(main, nodes=1).results[1] == chunks
 
 
+@pytest.mark.slow
 @cluster_test()
 async def test_only_the_donor_saves_and_it_stays_within_the_window(live: Live):
     """The joiner is slow. Other groups of both processes continue meanwhile, and the status names the missing state."""
@@ -169,6 +170,7 @@ async def test_a_save_that_trickles_does_not_hang(live: Live):
     assert not any(each.task.done() for each in members)
 
 
+@pytest.mark.slow
 @cluster_test(worlds=BOTH)
 async def test_the_next_member_donates_the_state_when_the_donor_fails_midway(live: Live):
     """The joiner begins again, and keeps nothing of the first attempt."""
