@@ -108,7 +108,7 @@ def orders_each_list_by_itself(plant: Planting) -> None:
 
 def excludes_by_group(plant: Planting) -> None:
     """A site takes a failed process out of one group, and out of the others with its next change."""
-    announce = GroupsMachine._announce
+    announce = GroupsMachine.announce
     left: dict[Address, list[GroupChange]] = {}
 
     def one_by_one(self: GroupsMachine, change: GroupChange) -> None:
@@ -121,7 +121,7 @@ def excludes_by_group(plant: Planting) -> None:
             left[self.who], change = others, first
         announce(self, change)
 
-    plant.setattr(GroupsMachine, "_announce", one_by_one)
+    plant.setattr(GroupsMachine, "announce", one_by_one)
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ import pytest
 
 from vsync.cli import main
 from vsync.dev.cost import primitives
-from vsync.effects import ProcessEffect
 from vsync.protocols.abcast import AbcastMachine
+from vsync.site.indexed_multicast import IndexedMulticast
 
 
 def before() -> dict[tuple[str, bool], int]:
@@ -31,14 +31,10 @@ def test_costs_are_those_of_the_paper() -> None:
 
 def test_an_abcast_that_waits_for_nobody_is_noticed(monkeypatch: pytest.MonkeyPatch) -> None:
     """With a planted bug, ABCASTs are delivered before they have a number, and take only 1 delay."""
-
-    act_on_messages = AbcastMachine.act_on_messages
-
-    def at_once(self: AbcastMachine) -> list[ProcessEffect] | None:
-        m = next(filter(self.deliverable, self.queue()), None)
-        return act_on_messages(self) if m is None else self.complete_in_order(m)
-
-    monkeypatch.setattr(AbcastMachine, "act_on_messages", at_once)
+    monkeypatch.setattr(
+        AbcastMachine, "next_by_number", lambda self: next(filter(self.deliverable, self.queue()), None)
+    )
+    monkeypatch.setattr(IndexedMulticast, "next_action", AbcastMachine.next_action)  # also when nothing has a number
     assert before()["abcast", False] == 1
 
 
