@@ -31,7 +31,6 @@ from vsync.messages import (
     EnrolProcess,
     FailProcess,
     Flush,
-    Gathered,
     GroupChange,
     GroupChanges,
     Handover,
@@ -41,13 +40,13 @@ from vsync.messages import (
     KillGroup,
     LeaveGroup,
     Message,
+    MessageBatch,
     NumberGiven,
     NumberNoted,
     NumberProposed,
     Packet,
     ProcessMessage,
     Proposal,
-    Propounded,
     Ready,
     Refusal,
     Released,
@@ -62,6 +61,7 @@ from vsync.messages import (
     Taken,
     TransferDone,
     TransferPacket,
+    ViewProposal,
     ViewsMessage,
     Welcome,
     WelcomeLeft,
@@ -136,7 +136,7 @@ FORGERIES: dict[str, tuple[Address, Any]] = {
     # about groups and processes
     "a multicast of another site's process": (YOUNGEST, said(HELLO)),
     "multicasts of another site's process": (
-        YOUNGEST, said(Gathered(kind="cbcast", to=(GROUP,), ids=(HELLO.id, HIS), payloads=2 * (HELLO.payload,)))
+        YOUNGEST, said(MessageBatch(kind="cbcast", to=(GROUP,), ids=(HELLO.id, HIS), payloads=2 * (HELLO.payload,)))
     ),
     "a request of another site's process": (YOUNGEST, said(JoinAsked(group=GROUP, process=MEMBER, credentials=""))),
     "another site's process creates a group": (
@@ -166,7 +166,7 @@ FORGERIES: dict[str, tuple[Address, Any]] = {
     "a stranger dismisses": (STRANGER, Dismissal(views=(FIRST, WITHOUT_OLDEST), past=False)),
     "another's ballot": (YOUNGEST, Interrogation(views=(FIRST,), ballot=4)),
     "a proposal under another's ballot": (
-        YOUNGEST, Propounded(views=(FIRST,), proposal=Proposal(ballot=4, view=WITHOUT_OLDEST, free=True))
+        YOUNGEST, ViewProposal(views=(FIRST,), proposal=Proposal(ballot=4, view=WITHOUT_OLDEST, free=True))
     ),
     "a response that is another's": (YOUNGEST, Response(views=(FIRST,), ballot=4, proposal=None)),
     "an acceptance that is another's": (YOUNGEST, Accepted(views=(FIRST,), ballot=4)),

@@ -112,7 +112,7 @@ def test_a_caller_says_that_more_follows(sites: Sites) -> None:
     assert sites.begun == [3]
     sites.run()
     sites.multicast("4", "5", more=True)
-    with pytest.raises(LocalProtocolError, match="at most"):
+    with pytest.raises(LocalProtocolError, match="the limit is"):
         sites.multicast("x" * (1 << 21))
     sites.run()
     assert sites.delivered() == ["1", "2", "3", "4", "5"]

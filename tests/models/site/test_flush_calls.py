@@ -5,7 +5,7 @@ Spec: Groups (ReturnFlush, NobodyMissed), VSGroups!FailureOrder.
 
 from __future__ import annotations
 
-from support.scenarios import played
+from support.scenarios import run_steps
 from vsync.protocols.cbcast_lists import UNSTABLE_MAX
 
 BY_A_JOINER = """
@@ -113,20 +113,20 @@ expect 1.1.1 and 2.1.1 deliver m2
 
 def test_a_joiner_gets_an_answer_from_a_site_that_is_views_behind() -> None:
     """A site asks another one that has still to install the view in which it joined."""
-    assert played(BY_A_JOINER).failures == ()
+    assert run_steps(BY_A_JOINER).failures == ()
 
 
 def test_flush_returns_when_the_failed_are_excluded() -> None:
     """A member fails without the message: the call waits until the group has excluded it."""
-    assert played(FAILS_WITHOUT_IT).failures == ()
+    assert run_steps(FAILS_WITHOUT_IT).failures == ()
 
 
 def test_who_is_added_after_its_crash_is_excluded_first() -> None:
     """A process crashes while it joins, and its site is slow to say so: flush returns when it has been taken out."""
     many = "\n".join(f"2.1.2 multicasts x{number} to 4.1.1" for number in range(UNSTABLE_MAX + 1))
-    assert played(CRASHED_BEFORE_IT_JOINED.replace("MANY", many)).failures == ()
+    assert run_steps(CRASHED_BEFORE_IT_JOINED.replace("MANY", many)).failures == ()
 
 
 def test_who_leaves_and_crashes_before_it_knows_counts_as_gone() -> None:
     """The trace says what a process had asked to leave, so nobody takes its exclusion for a failure."""
-    assert played(LEAVES_AND_CRASHES).failures == ()
+    assert run_steps(LEAVES_AND_CRASHES).failures == ()

@@ -130,7 +130,7 @@ def test_the_greatest_message_is_configured(greatest: int) -> None:
     largest = greatest - (len(encode(SymbolTable.of({"bytes": bytes(greatest)}))) - 1 - greatest)
     sites.multicast(one, largest)
     sites.multicast(one, largest - 1)
-    with pytest.raises(LocalProtocolError, match=f"at most {greatest} bytes in one call; {greatest + 1} came"):
+    with pytest.raises(LocalProtocolError, match=f"has {greatest + 1} bytes, but the limit is {greatest}"):
         sites.multicast(one, largest + 1)
     sites.multicast(one, 1)
     sites.run()
@@ -163,20 +163,20 @@ def test_a_large_encoding_goes_in_parts(size: int, number: int) -> None:
     sent = in_parts(encode(packet))
     assert len(sent) == number
     if number > 1:
-        came, parts = Parts(), [decode(data) for data in sent]
-        assert [came.joined(part) for part in parts if isinstance(part, Part)] == [None] * (number - 1) + [packet]
+        received, parts = Parts(), [decode(data) for data in sent]
+        assert [received.joined(part) for part in parts if isinstance(part, Part)] == [None] * (number - 1) + [packet]
 
 
 def test_parts_without_end_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     """A site keeps no more parts than a packet can have, and takes no parts of parts."""
     monkeypatch.setattr(vsync.wire.parts, "PACKET_BYTES_MAX", 1000)
-    came = Parts()
-    assert came.joined(Part(data=bytes(1000), last=False)) is None
-    with pytest.raises(RemoteProtocolError, match="at most 1000 bytes, but 1001 came"):
-        came.joined(Part(data=bytes(1), last=False))
-    assert came.bytes == 0
-    with pytest.raises(RemoteProtocolError, match="a part of a part came"):
-        came.joined(Part(data=encode(Part(data=b"", last=True)), last=True))
+    received = Parts()
+    assert received.joined(Part(data=bytes(1000), last=False)) is None
+    with pytest.raises(RemoteProtocolError, match="it has 1001 bytes, but the limit is 1000"):
+        received.joined(Part(data=bytes(1), last=False))
+    assert received.bytes == 0
+    with pytest.raises(RemoteProtocolError, match="a part cannot be sent in parts"):
+        received.joined(Part(data=encode(Part(data=b"", last=True)), last=True))
 
 
 @pytest.mark.slow

@@ -82,7 +82,7 @@ def test_each_message_that_goes_to_nobody_comes_back():
         ({"payloads": ["a", None]}, "NoneType"),
         ({"payloads": ["a", "\ud800"]}, "text"),
         ({"payloads": ["a", stamped(SymbolTable(), {"$sender": EVE})]}, "system fields"),
-        ({"payloads": ["a", SymbolTable.of({"who": Address(0, 0)})]}, "travels"),
+        ({"payloads": ["a", SymbolTable.of({"who": Address(0, 0)})]}, "not the address"),
         ({"payloads": ["x" * 1000] * 300}, "several calls"),
         ({"kind": "gbcast"}, "each alone"),
         ({"kind": "fast"}, "do not fit"),
