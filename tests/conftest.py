@@ -5,7 +5,7 @@ not by chance. ``thorough`` (``--hypothesis-profile thorough``, or the environme
 new choices each time, and searches longer.
 
 A test marked ``java`` or ``browser`` is skipped, with the reason, if TLC or Chromium is missing. If VSYNC_IN_CI is set,
-it fails instead.
+a ``java`` test fails instead, because the installation includes TLC.
 """
 
 from __future__ import annotations
@@ -48,9 +48,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Skip a test whose marker names a program that is not installed."""
-    for marker, why_missing in (("java", _why_no_tlc), ("browser", _why_no_browser)):
-        if item.get_closest_marker(marker) and (reason := why_missing()):
-            (pytest.fail if os.environ.get("VSYNC_IN_CI") else pytest.skip)(reason)
+    if item.get_closest_marker("java") and (reason := _why_no_tlc()):
+        (pytest.fail if os.environ.get("VSYNC_IN_CI") else pytest.skip)(reason)
+    if item.get_closest_marker("browser") and (reason := _why_no_browser()):
+        pytest.skip(reason)
 
 
 @functools.cache
