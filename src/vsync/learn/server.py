@@ -41,9 +41,6 @@ def grade_in_subprocess(request: str) -> str:
     return json.dumps({"verdict": "not judged", "sentence": sentence, "frame": None, "printed": ""})
 
 
-graded_apart = grade_in_subprocess  # TEMPORARY
-
-
 class Server(ThreadingTCPServer):
     """Serves the lessons at its ``address``. Raises ``InputError`` if the port is not available."""
 
