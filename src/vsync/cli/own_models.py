@@ -80,7 +80,7 @@ def _model(given: Path) -> Model:
         deadlock=False,
         verify=False,
         note=str(config),
-        seconds=None,
+        length="medium",
         heap_mb=HEAP_MB,
     )
 

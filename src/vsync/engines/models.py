@@ -14,7 +14,7 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     verify = true                    # whether `vsync verify` runs it; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
     note = "3 processes, 1 crash"    # the bounds, in words
-    seconds = 5                      # how long it took about, for scheduling
+    length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
     heap_mb = 1024                   # bound on the Java heap, in megabytes; 1024 if left out
 
     [MCFlush_NoForward]
@@ -70,11 +70,8 @@ VERDICTS = ("holds", "violated")
 DEADLOCK = "Deadlock"
 LIST = "models.toml"
 
-ALONE_FROM_SECONDS = 60
-"""A model of the full tier that takes at least this long runs alone on all cores."""
-
-BRIEF_UP_TO_SECONDS = 15
-"""Models that take at most this long run without the JVM's optimizing compiler."""
+LENGTHS = ("brief", "medium", "long")
+"""A brief model runs without the JVM's optimizing compiler. A long one of the full tier runs alone on all cores."""
 
 
 @attrs.frozen(kw_only=True)
@@ -95,20 +92,18 @@ class Model:
     deadlock: bool
     verify: bool
     note: str
-    seconds: float | None
+    length: str
     heap_mb: int
 
     @property
     def runs_alone(self) -> bool:
         """Whether the model is long enough to run alone, and can use all cores."""
-        return self.tier == "full" and self.kind != "liveness" and (self.seconds or 0) >= ALONE_FROM_SECONDS
+        return self.tier == "full" and self.kind != "liveness" and self.length == "long"
 
     @property
     def brief(self) -> bool:
-        """Whether it takes a few seconds at most. Models with a violation count as brief if their time is unknown."""
-        if self.seconds is None:
-            return self.tier == "quick" and self.verdict == "violated"
-        return self.seconds <= BRIEF_UP_TO_SECONDS
+        """Whether it takes a few seconds at most."""
+        return self.length == "brief"
 
 
 @attrs.frozen(kw_only=True)
@@ -223,7 +218,7 @@ def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
 
 
 _TYPES: dict[str, tuple[type, ...]] = {
-    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note"), (str,)),
+    **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length"), (str,)),
     **dict.fromkeys(("states", "depth", "heap_mb"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify"), (bool,)),
@@ -255,13 +250,24 @@ def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
         deadlock=table.get("deadlock", False),
         verify=table.get("verify", False),
         note=table["note"],
-        seconds=table.get("seconds"),
+        length=_length(name, table),
         heap_mb=table.get("heap_mb", 1024),
     )
     _check_files(model)
     _check_verdict(model)
     _check_reaches(model)
     return model
+
+
+def _length(name: str, table: dict[str, Any]) -> str:
+    """Returns a model's `length`. Without one, it follows from `seconds`, which release 0.1.0 wrote, or the verdict."""
+    if "length" in table:
+        if table["length"] not in LENGTHS:
+            raise InputError(f"{name}: unknown length {table['length']!r}: choose {_one_of(LENGTHS)}")
+        return str(table["length"])
+    if "seconds" in table:
+        return "brief" if table["seconds"] <= 15 else "medium" if table["seconds"] < 60 else "long"
+    return "brief" if (table["tier"], table["verdict"]) == ("quick", "violated") else "medium"
 
 
 def _module(name: str, beside: Path, directory: Path) -> Path:
@@ -353,7 +359,7 @@ def run_models(
     cores = max(1, cores or os.cpu_count() or 1)
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library))
     remote = {model.name for model in models if distributed and can_be_distributed(model.config)}
-    longest_first = sorted(models, key=lambda model: -(model.seconds or 0))
+    longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
     results: dict[str, ModelResult] = {}
     with exit_on_signals():
         for model in longest_first:

@@ -21,11 +21,11 @@ from vsync.errors import EngineError
 
 
 def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
-    """Rewrites states, depth and seconds in the `models.toml` of each model, and returns which models changed.
+    """Rewrites states and depth in the `models.toml` of each model, and returns which models changed.
 
     States and depth are pinned if the expected and actual verdict is "holds", the depth only after a run with one
-    worker. Seconds are pinned whenever the verdict is as expected. The file is replaced in one step, so a reader never
-    sees half of it. Raises EngineError if the file cannot be written, or not without other changes.
+    worker. The file is replaced in one step, so a reader never sees half of it. Raises EngineError if the file cannot
+    be written, or not without other changes.
     """
     lists = dict.fromkeys(result.model.config.with_name(LIST) for result in results)
     return tuple(
@@ -66,8 +66,6 @@ def _pins(result: ModelResult) -> dict[str, int]:
             pins["states"] = tlc.distinct
         if tlc.depth is not None and tlc.workers == 1:
             pins["depth"] = tlc.depth
-    if pins or (result.as_expected and model.verdict == "violated"):
-        pins["seconds"] = max(1, round(tlc.seconds))
     return pins
 
 

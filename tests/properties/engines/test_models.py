@@ -345,11 +345,25 @@ def test_pins_are_rewritten_and_nothing_else(spec: Path) -> None:
         ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=44), reasons=("44 states",)),
         ModelResult(model=fails, tlc=tlc_result(Verdict.INVARIANT, "Tiny"), reasons=()),
     ]
-    assert update_pins(results) == ("MCCounter", "MCCounter_Tiny")
-    expected = GOOD.replace("states = 4 ", "states = 44 ").replace("seconds = 2", "seconds = 7") + "seconds = 7\n"
-    assert path.read_text() == expected
+    assert update_pins(results) == ("MCCounter",)
+    assert path.read_text() == GOOD.replace("states = 4 ", "states = 44 "), "no timing is written"
     assert update_pins(results) == ()
     assert [file.name for file in spec.iterdir() if "models" in file.name] == ["models.toml"]
+
+
+@pytest.mark.parametrize(
+    ("line", "length"),
+    [('length = "long"', "long"), ("seconds = 2", "brief"), ("seconds = 30", "medium"), ("seconds = 60", "long")],
+)
+def test_the_length_is_given_or_follows_from_an_old_timing(spec: Path, line: str, length: str) -> None:
+    """Release 0.1.0 wrote `seconds` into the lists of users' models."""
+    assert load_models(edited(spec, "seconds = 2", line))[0].length == length
+
+
+def test_an_unknown_length_is_refused(spec: Path) -> None:
+    """The message names the choices."""
+    with pytest.raises(InputError, match=r"unknown length 'short'.*brief"):
+        load_models(edited(spec, "seconds = 2", 'length = "short"'))
 
 
 def test_missing_pins_are_added_to_their_own_table(spec: Path) -> None:
@@ -357,7 +371,7 @@ def test_missing_pins_are_added_to_their_own_table(spec: Path) -> None:
     path = edited(spec, "states = 4          # 0 to 3\ndepth = 4\n", "")
     holds, _ = load_models(path)
     update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS), reasons=())])
-    assert "seconds = 7\nstates = 4\ndepth = 4\n\n[MCCounter_Tiny]" in path.read_text()
+    assert "seconds = 2\nstates = 4\ndepth = 4\n\n[MCCounter_Tiny]" in path.read_text()
 
 
 def test_what_was_not_expected_is_not_pinned(spec: Path) -> None:
