@@ -22,7 +22,7 @@ def asks_one_donor_only(plant: Planting) -> None:
     plant.setattr(MemberMachine, "to_ask", lambda self: self.donor is None and bool(self.sources))
 
 
-@mutant("StateTransfer", "system", "StateAtJoin")
+@mutant("StateTransfer", "state transfer", "StateAtJoin")
 def gives_the_state_of_before(plant: Planting) -> None:
     """A member sends its first snapshot to all joiners, also to later ones."""
     state_taken = MemberMachine.state_taken
