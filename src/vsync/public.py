@@ -16,6 +16,7 @@ from importlib import import_module
 from typing import Final
 
 from vsync.compat import NAMES
+from vsync.compat.testing import CALLBACK_NAMES
 
 ALL: Final = "*"
 """Stands for the names in the ``__all__`` of a module, or for all members of a class."""
@@ -130,10 +131,12 @@ INTERNAL: Final = {
 
 def public_names() -> dict[str, list[str]]:
     """Return the public names of each module in ``PUBLIC``."""
-    return {
-        module: list(import_module(module).__all__) if names == ALL else names.split()
-        for module, names in PUBLIC.items()
-    }
+    return {module: _exported(module) if names == ALL else names.split() for module, names in PUBLIC.items()}
+
+
+def _exported(module: str) -> list[str]:
+    old = CALLBACK_NAMES if module == "vsync.testing" else ()
+    return [name for name in import_module(module).__all__ if name not in old]
 
 
 def internal_members(cls: type) -> set[str]:

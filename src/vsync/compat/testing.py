@@ -3,7 +3,7 @@
 from importlib import import_module
 
 _CALLBACK_MODULES = ("application", "cars", "faults", "fixtures", "group", "machine", "replicas")
-_CALLBACK_NAMES = ("Address", "Application", "Call", "SimulatedGroup", "SymbolTable", "View")
+CALLBACK_NAMES = ("Address", "Application", "Call", "SimulatedGroup", "SymbolTable", "View")
 
 MODULES: dict[str, str] = {f"testing.{name}": f"testing.callbacks.{name}" for name in _CALLBACK_MODULES}
 MODULES |= {"learn.group": "learn.world", "learn.runs": "learn.schedules", "learn.stage": "learn.run"}
@@ -16,8 +16,8 @@ NAMES: dict[str, dict[str, object]] = {
 
 
 def callback_name(name: str) -> object:
-    """The ``__getattr__`` of `vsync.testing`: the names of the callback interface import from there, unlisted."""
-    if name in _CALLBACK_NAMES:
+    """The ``__getattr__`` of `vsync.testing`: the names of the callback interface import from there, too."""
+    if name in CALLBACK_NAMES:
         return getattr(import_module("vsync.testing.callbacks"), name)
     if name in _CALLBACK_MODULES:
         return import_module(f"vsync.testing.callbacks.{name}")

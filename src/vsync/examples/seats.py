@@ -43,7 +43,7 @@ async def book(node: vsync.Node, seat: str, guest: str) -> None:
 
 
 async def serve(node: vsync.Node, seats: Seats) -> None:
-    """Keep a replica up to date. Whenever all servers are there, a new seat goes on sale, and each has a customer."""
+    """Keep a replica up to date. Whenever all servers are there, a new seat is offered, and each has a customer."""
     async with node.join("seats", state=seats, messages=Booking) as group:
         async for event in group:
             match event:

@@ -11,7 +11,7 @@ Every simulated run is also checked against the guarantees of virtual synchrony.
 
 from typing import TYPE_CHECKING
 
-from vsync.compat.testing import callback_name
+from vsync.compat.testing import CALLBACK_NAMES, callback_name
 from vsync.testing.cluster import Cluster, Faults, Part
 from vsync.testing.histories import (
     COUNTER,
@@ -67,3 +67,4 @@ __all__ = [
 
 if not TYPE_CHECKING:
     __getattr__ = callback_name
+    __all__ += CALLBACK_NAMES

@@ -96,3 +96,6 @@ def test_the_callback_names_still_import_but_are_not_listed() -> None:
     for name in callbacks.__all__:
         assert getattr(vsync.testing, name) is getattr(callbacks, name)
         assert name not in dir(vsync.testing)
+    imported: dict[str, object] = {}
+    exec("from vsync.testing import *", imported)
+    assert imported["Application"] is callbacks.Application

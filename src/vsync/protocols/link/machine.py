@@ -360,7 +360,7 @@ class LinkMachine:
     def _send_due(self, *, at_once: bool = False) -> list[LinkEffect]:
         """Send what may be sent, acknowledge what must be, and set the timers."""
         effects: list[LinkEffect] = []
-        while self.may_transmit():
+        while self.sent - self.acknowledged < len(self.queue) and self.may_transmit():
             effects += self.transmit(self.peer)
         deadlines, timers = self.deadlines, self.timers
         if self.owing:
