@@ -117,7 +117,7 @@ def _die(number: int) -> int:
 
 def test_workers_that_die_are_reported(scheduler: str) -> None:
     """If the work ends its worker, the error says so."""
-    with pytest.raises(EngineError, match="every worker that tried one of the tasks died"):
+    with pytest.raises(EngineError, match=r"every worker of .* that tried one of the tasks died"):
         list(cluster.results_of(_die, range(1), scheduler=scheduler))
 
 

@@ -148,10 +148,10 @@ def test_the_report_claims_only_what_was_done(vsync: Spoken, keep: Path) -> None
 def test_a_broken_assertion_fails_the_run_and_says_where(keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An exception in a protocol fails the run, and the campaign continues."""
 
-    def multicast(self: GroupsMachine, *shown_text: Any) -> list[Any]:
+    def begin_multicast(self: GroupsMachine, *arguments: Any) -> list[Any]:
         raise AssertionError("a planted one")
 
-    monkeypatch.setattr(GroupsMachine, "multicast", multicast)
+    monkeypatch.setattr(GroupsMachine, "begin_multicast", begin_multicast)
     report = run_campaign(SEEDS, cores=1, keep=keep)
     assert len(report.failures) >= 2  # in a run without a majority nobody may get to multicast
     for run in report.failures:
@@ -251,7 +251,7 @@ def test_a_campaign_that_is_cut_short_reports_only_its_runs(
     assert main(["campaign", "--runs", "5"]) == 2
     shown_text = " ".join(capsys.readouterr().out.split())
     assert "2 runs (some of the seeds 0 to 4): no guarantee is violated." in shown_text
-    assert "2 of 5 runs were made; nothing is known of the others" in shown_text
+    assert "2 of 5 runs were made; the others were not run" in shown_text
 
 
 def test_a_campaign_of_fewer_runs_than_asked_for_is_no_success(
