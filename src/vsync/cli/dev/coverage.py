@@ -59,7 +59,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     explained = load_explained()
     covered = RunCoverage(explained)
-    exercised, code = covered.exercised, covered.code
+    exercised = covered.exercised
     with terminal.progress("runs", arguments.runs) as meter:
         covered.run_scripted()
         runs = covered.search(arguments.seed, arguments.runs, meter.advance)
@@ -72,7 +72,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         terminal.show(Text(f"No gaps after {runs} seeded runs; {len(reasons)} explanations cover the rest."))
     fields = {
         "modules": [_amount(name, "exercised", exercised.amounts(name)) for name in explained.modules],
-        "machines": [_amount(name.removeprefix("protocols."), "reached", code.amounts(name)) for name in code.modules],
+        "machines": [_amount(name, "reached", amounts) for name, amounts in _statements(covered).items()],
         "actions": dict(sorted(exercised.actions.items())),
         "explained": reasons,
         "gaps": gaps,
@@ -95,19 +95,29 @@ def _check_with_tlc(covered: RunCoverage, seeds: Sequence[int], cores: int | Non
             raise EngineError(f"TLC rejects {path.name} ({each.rejection or each.unusable}): see vsync check --spec")
 
 
+def _statements(covered: RunCoverage) -> dict[str, tuple[int, int]]:
+    """Returns the numbers of reached and of all statements: for each protocol, and for each module of the site."""
+    sums: dict[str, tuple[int, int]] = {}
+    for module in covered.code.modules:
+        name = module.split(".")[1] if module.startswith("protocols.") else module
+        (reached, total), before = covered.code.amounts(module), sums.get(name, (0, 0))
+        sums[name] = before[0] + reached, before[1] + total
+    return sums
+
+
 def _table(covered: RunCoverage) -> Table:
-    exercised, code = covered.exercised, covered.code
+    exercised, statements = covered.exercised, _statements(covered)
     table = Table("Specification", "Code")
     for column in ("Actions taken", "Expressions evaluated", "Statements reached"):
         table.add_column(column, justify="right")
-    machines = {name.removeprefix("protocols.").replace("_", ""): name for name in code.modules}
+    machines = {name.replace("_", ""): name for name in statements}
     modules = {name.lower(): name for name in covered.explained.modules}
     for key in dict.fromkeys(itertools.chain(modules, machines)):
         module, machine = modules.get(key, ""), machines.get(key, "")
         known = [name for name in all_actions() if name.partition("!")[0].lower() == key]
         taken = f"{sum(exercised.actions[name] > 0 for name in known)} of {len(known)}" if known else ""
         cells = (module, machine, taken, _of(exercised.amounts(module)) if module else "")
-        table.add_row(*map(Text, (*cells, _of(code.amounts(machine)) if machine else "")))
+        table.add_row(*map(Text, (*cells, _of(statements[machine]) if machine else "")))
     return table
 
 
