@@ -49,8 +49,6 @@ class DrivenSites:
         for who in initial.sites:
             self.ask(who, lambda site: site.bootstrap(self.now_ms))
 
-    found = bootstrap  # TEMPORARY
-
     def site(self, who: Address) -> Site:
         """The site where this process lives."""
         return self.linked[who.at].site

@@ -184,6 +184,7 @@ def run_command(capsys: pytest.CaptureFixture[str], *words: str) -> tuple[int, d
     return code, json.loads(capsys.readouterr().out)
 
 
+@pytest.mark.slow
 def test_there_are_enough_mutants(capsys: pytest.CaptureFixture[str]) -> None:
     """There are at least forty mutants of the code, in all protocols, and twenty-five of the specification."""
     code, listed = run_command(capsys, "--list", "--full")
@@ -227,6 +228,7 @@ def test_a_survivor_is_a_violation(capsys: pytest.CaptureFixture[str], monkeypat
 
 
 @pytest.mark.usefixtures("no_bad_traces")
+@pytest.mark.slow
 def test_some_rows_of_the_matrix_are_renewed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """`--write` and `--hints` with names renew the rows of these mutants, and keep the others."""
     written: dict[str, Row] = {}
@@ -244,6 +246,7 @@ def test_some_rows_of_the_matrix_are_renewed(monkeypatch: pytest.MonkeyPatch, tm
 
 
 @pytest.mark.usefixtures("no_bad_traces")
+@pytest.mark.slow
 def test_a_search_resumes_after_an_interrupt(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """Results are written at once, and `--resume` tries only the remaining mutants."""
     out = tmp_path / "results.json"
