@@ -54,7 +54,7 @@ APPLICATIONS: Final = {
 """For those who build and test applications, check traces, or run the simulator."""
 
 PROTOCOLS: Final = {
-    "vsync.sim.stage": "ScenarioRunner",
+    "vsync.sim.scenario_runner": "ScenarioRunner",
     "vsync.types": "Address Group Kind MessageId Natural Ordinal SiteView Unknown View",
     "vsync.symbol_table": "Field FieldType ItemType Scalar SymbolTable Value",
     "vsync.actions": "ActionTaken",

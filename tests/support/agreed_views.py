@@ -129,7 +129,7 @@ class AgreedViews(Search):
     def stop(self, p: Address) -> None:
         self.running.discard(p)
         self.crashed.add(p)
-        self.channels.deafen(p)
+        self.channels.drop_to(p)
         self.oracle.crashes(str(p))
 
     @rule(data=st.data())

@@ -54,9 +54,6 @@ class CommandLine:
         return json.loads(self.out)
 
 
-Spoken = CommandLine  # TEMPORARY
-
-
 def as_process(*words: str | Path) -> list[str]:
     """Return the command line that runs `vsync` as a process of its own."""
     return [sys.executable, "-m", "vsync.cli", *map(str, words)]

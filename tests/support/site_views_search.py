@@ -139,7 +139,7 @@ class SiteViewsSearch(Search):
         self.gone.add(site)
         self.timers.discard(site)
         self.crash_after.pop(site, None)
-        self.channels.deafen(site)
+        self.channels.drop_to(site)
 
     # -- Queries --------------------------------------------------------------------------------
 

@@ -87,7 +87,7 @@ class Channels(Generic[P]):
         full = (ends for ends, packets in self.packets.items() if packets)
         return sorted((ends for ends in full if source in (None, ends[0])), key=str)
 
-    def deafen(self, destination: Address) -> None:
+    def drop_to(self, destination: Address) -> None:
         """Lose all packets in flight to a process."""
         for ends in self.packets:
             if ends[1] == destination:

@@ -443,7 +443,7 @@ class StateTransferSearch(Search):
         for process in sorted(self.sites[site].running):
             self.stop(process)
         del self.sites[site]
-        self.channels.deafen(site)
+        self.channels.drop_to(site)
 
     # -- The end --------------------------------------------------------------------------------
 

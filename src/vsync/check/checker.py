@@ -1,7 +1,7 @@
 """The checker: it checks every guarantee, in every group of a trace, event by event.
 
 `TraceChecker` keeps all events, and decides every reported violation. For files, `check_file` puts a prefilter in front
-of it (`vsync.check.examination`).
+of it (`vsync.check.file_check`).
 
 Guarantees about messages alone are checked for all groups together, because the causes of a message may pass through
 other groups. Guarantees about views are checked for each group, as if it had a trace of its own; `vsync.traces.groups`
@@ -32,6 +32,7 @@ from vsync.check.results import (
     unbroken,
 )
 from vsync.compat import keep_old_names
+from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
     KINDS,
@@ -42,7 +43,6 @@ from vsync.traces.format import (
 )
 from vsync.traces.groups import Groups, Placed, named_groups
 from vsync.traces.merge import merge
-from vsync.traces.saved import rereadable
 
 
 class GuaranteeViolated(AssertionError):
@@ -78,7 +78,7 @@ def check_file(
     Raises:
         InputError: If the file is not a valid trace, or a guarantee or the profile is unknown.
     """
-    from vsync.check.examination import FileCheck
+    from vsync.check.file_check import FileCheck
 
     options = CheckOptions(
         guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without)

@@ -17,13 +17,13 @@ from math import inf
 import attrs
 
 from vsync.check.checker import check_events
-from vsync.check.explain_words import Evidence
 from vsync.check.minimise import Progress, SearchLimitReached, ViolationTest, ignore_progress, reduced, smallest_start
 from vsync.check.order_constraints import cycle_of_deliveries, cycle_of_logs, shortest_chain
 from vsync.check.origins import origin_of
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.reasoning import argument
 from vsync.check.results import CheckResult
+from vsync.check.wording import Evidence
 from vsync.traces.format import Delivered, Multicasted, ServiceEvent
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record, causally_sorted

@@ -23,8 +23,8 @@ import attrs
 from msgspec.structs import asdict, replace
 
 from vsync.check import gaps
-from vsync.check.explain_words import listed
 from vsync.check.profiles import PRIMARY, CheckPlan
+from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.traces.compact import NOBODY, CompactTrace, Route
 from vsync.traces.format import (

@@ -11,8 +11,8 @@ from collections.abc import Callable, Sequence
 from itertools import combinations, pairwise, permutations
 from typing import Final
 
-from vsync.check.explain_words import CALLED, Evidence, Move, at, first, listed
 from vsync.check.failure_order import cycle_in
+from vsync.check.wording import CALLED, Evidence, Move, at, first, listed
 from vsync.traces.format import (
     CBCAST,
     Crashed,

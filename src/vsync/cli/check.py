@@ -35,10 +35,10 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.examination import FileCheck
-from vsync.check.explain_words import listed
+from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.summary import summary_of
+from vsync.check.wording import listed
 from vsync.cli.check_report import guarantees_table, report_many, report_one, views_table
 from vsync.cli.file_result import FileResult
 from vsync.cli.junit import junit
@@ -49,10 +49,10 @@ from vsync.cli.terminal import Terminal
 from vsync.engines.agreement import check_by_spec
 from vsync.engines.parts import parts_of, whole_of
 from vsync.errors import EngineError, InputError
+from vsync.traces.concatenated import parted
+from vsync.traces.files import is_trace, opened, rereadable
 from vsync.traces.format import STANDARD_STREAM, AnotherTrace
 from vsync.traces.joined import join
-from vsync.traces.saved import is_trace, opened, rereadable
-from vsync.traces.several import parted
 from vsync.traces.writer import whole_file, write_whole
 
 DESCRIPTION = (

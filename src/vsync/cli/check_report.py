@@ -14,17 +14,17 @@ from rich.console import RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
-from vsync.check.explain_words import listed
 from vsync.check.profiles import PRIMARY
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Finding, Status
 from vsync.check.summary import ViewSummary
+from vsync.check.wording import listed
 from vsync.cli.file_result import VIOLATIONS_MAX, FileResult
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import STYLES, Exit
 from vsync.engines.agreement import SpecCheckResult
+from vsync.traces.files import opened
 from vsync.traces.format import KINDS
-from vsync.traces.saved import opened
 
 EXPLAINED_EVENTS_MAX = 100_000
 """With more events than this, an explanation takes too long."""

@@ -22,8 +22,8 @@ import attrs
 from rich.console import Group
 from rich.text import Text
 
-from vsync.check.examination import FileCheck
 from vsync.check.explain import Explanation, explanation, explanations
+from vsync.check.file_check import FileCheck
 from vsync.check.minimise import Progress, minimised, write_minimised
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
@@ -32,9 +32,9 @@ from vsync.cli.options import add_check_options, check_options, refuse_beside, r
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
+from vsync.traces.files import rereadable
 from vsync.traces.format import STANDARD_STREAM, Header
 from vsync.traces.record import Record
-from vsync.traces.saved import rereadable
 
 DESCRIPTION = "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument."
 EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o small.jsonl", "vsync explain --examples")

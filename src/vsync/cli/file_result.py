@@ -6,7 +6,7 @@ from typing import Any
 
 import attrs
 
-from vsync.check.examination import FileCheck
+from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.results import NOT_REQUESTED, CheckResult, Status, TlcCheckResult
 from vsync.check.summary import ViewSummary

@@ -35,7 +35,7 @@ from vsync.engines.agreement import SpecCheckResult, check_by_spec
 from vsync.errors import EngineError, InputError
 from vsync.sim.golden import golden_difference, golden_path
 from vsync.sim.scenario import SUFFIX, Scenario, bundled_scenarios, read_scenario
-from vsync.sim.stage import ScenarioResult, run_scenario
+from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 
 DESCRIPTION = (
     "Run scenarios: scripted runs in which crashes and packet arrivals have an exact order. Each scenario states what "

@@ -11,9 +11,9 @@ from itertools import groupby
 import attrs
 from rich.text import Text
 
-from vsync.check.explain_words import listed
+from vsync.check.wording import listed
 from vsync.sim import scenario_steps as steps
-from vsync.sim.stage import ScenarioResult
+from vsync.sim.scenario_runner import ScenarioResult
 from vsync.sim.world import SITES, Line
 from vsync.types import Address
 

@@ -20,8 +20,8 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
-from vsync.check.examination import FileCheck
 from vsync.check.explain import Explanation, explanations
+from vsync.check.file_check import FileCheck
 from vsync.check.properties import GUARANTEES
 from vsync.check.results import CheckResult, Status
 from vsync.cli.layout import command, suggested
@@ -29,13 +29,13 @@ from vsync.cli.options import add_check_options, check_options, positive, repeat
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.show.choice import Part, groups_of, of_group, rows_of
 from vsync.show.layout import laid_out
 from vsync.show.page import Sheet, as_page
+from vsync.show.selection import Part, groups_of, of_group, rows_of
 from vsync.show.svg import as_file
+from vsync.traces.files import opened, rereadable
 from vsync.traces.format import DEFAULT_GROUP, STANDARD_STREAM, Stepped, failure_of, open_trace
 from vsync.traces.record import Record
-from vsync.traces.saved import opened, rereadable
 
 DESCRIPTION = (
     "Draw a trace as a space-time diagram: processes are lines, views are bands, and messages are arrows. Events that "

@@ -13,6 +13,7 @@ MODULES: dict[str, str] = {
     "sim.rest": "sim.quiescence",
     "sim.seen": "sim.observations",
     "sim.sentences": "sim.scenario_steps",
+    "sim.stage": "sim.scenario_runner",
     "sim.storm": "sim.fault_phase",
 }
 
@@ -21,7 +22,7 @@ NAMES: dict[str, dict[str, object]] = {
     "sim.network": {"Datagram.__attrs_attrs__": ATTRS_FIELDS},
     "sim.scenario": {"Numbered": "NumberedStep"},
     "sim.simulation": {"Simulation.storm": "fault_phase"},
-    "sim.stage": {
+    "sim.scenario_runner": {
         "Performance": "ScenarioResult",
         "ScenarioResult.judgement": "check_result",
         "ScenarioRunner.judge": "checker",
@@ -31,8 +32,19 @@ NAMES: dict[str, dict[str, object]] = {
         "Unmet.came": "reason",
         "perform": "run_scenario",
     },
-    "sim.world": {f"{name}.__attrs_attrs__": ATTRS_FIELDS for name in ("Sent", "BulkOpened", "TimerSet")},
+    "sim.world": {f"{name}.__attrs_attrs__": ATTRS_FIELDS for name in ("Sent", "BulkOpened", "TimerSet")}
+    | {"World.within": "member_views"},
 }
+
+PHRASES = {"the story begins": "the scenario begins", " is under way from ": " is in flight from "}
+"""Old words of scenario files, with their present ones."""
+
+
+def present_phrases(words: str) -> str:
+    """Return a step of a scenario file with the present words."""
+    for old, new in PHRASES.items():
+        words = words.replace(old, new)
+    return words
 
 
 def accept_old_keyword(cls: Any, old: str, new: str) -> None:

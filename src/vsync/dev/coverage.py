@@ -35,8 +35,8 @@ from vsync.locate import spec_file, traces_directory
 from vsync.sim.campaign import base_configuration_for, configuration_for
 from vsync.sim.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.scenario_runner import record_bundled_scenarios, run_scenario
 from vsync.sim.simulation import Simulation
-from vsync.sim.stage import record_bundled_scenarios, run_scenario
 from vsync.sim.world import ENVIRONMENT_ACTIONS, Line
 from vsync.traces.format import open_trace
 

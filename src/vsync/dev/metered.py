@@ -82,8 +82,8 @@ class MeteredNetwork(Network):
         self.depths[destination] = max(self.depths[destination], depth)
         return super().take(source, destination)
 
-    def deafen(self, site: Address) -> None:
-        super().deafen(site)
+    def drop_to(self, site: Address) -> None:
+        super().drop_to(site)
         for channel in [channel for channel in self.in_flight if channel[1] == site]:
             del self.in_flight[channel]
 

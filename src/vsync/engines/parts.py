@@ -17,7 +17,7 @@ from typing import Final
 import attrs
 
 from vsync.check.checker import check_without
-from vsync.check.examination import FileCheck
+from vsync.check.file_check import FileCheck
 from vsync.check.results import FirstEvents, TlcCheckResult
 from vsync.traces.format import ServiceEvent
 from vsync.traces.merge import merge

@@ -20,7 +20,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.examination import FileCheck
+from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.properties import GUARANTEES
 from vsync.check.results import TlcCheckResult, lacking, selected
@@ -28,6 +28,7 @@ from vsync.engines.parts import Parts, whole_of
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
 from vsync.locate import module_folders, spec_file
+from vsync.traces.files import rereadable
 from vsync.traces.format import (
     DEFAULT_GROUP,
     Crashed,
@@ -41,7 +42,6 @@ from vsync.traces.format import (
     Unsent,
 )
 from vsync.traces.groups import Groups, Placed, named_groups
-from vsync.traces.saved import rereadable
 
 MODULE: Final = "TraceService"
 BATCH_MAX: Final = 1000

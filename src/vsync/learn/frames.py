@@ -12,7 +12,7 @@ import attrs
 
 from vsync import messages as packets
 from vsync.check.explain import Explanation, explanations
-from vsync.check.explain_words import told
+from vsync.check.wording import told
 from vsync.learn.facts import delivered_by, record_of, trace_of, views_of
 from vsync.learn.run import LessonRun, link
 from vsync.learn.world import name_of

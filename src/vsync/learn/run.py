@@ -65,7 +65,7 @@ class LessonRun:
         self._texts: dict[str, str] = {}
         self._sent: list[str] = []
         self._started = self.world.processes()
-        for (process, _), view in sorted(self.world.within.items()):
+        for (process, _), view in sorted(self.world.member_views.items()):
             self._observe({"event": "install", "process": str(process), "view": view.as_json()})
 
     def members(self) -> dict[str, Address]:
@@ -144,7 +144,7 @@ class LessonRun:
         return [name for name in self.members() if f"leave {name}" not in self.made]
 
     def _group_of(self, who: str) -> tuple[Address, ...]:
-        return tuple(group for process, group in self.world.within if name_of(process) == who)
+        return tuple(group for process, group in self.world.member_views if name_of(process) == who)
 
     def _free(self) -> list[Channel]:
         return [

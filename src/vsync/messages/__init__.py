@@ -20,7 +20,5 @@ from vsync.messages.state_transfer import *
 Payload = SiteMessage | Packet | TransferPacket | FlushPacket | Heartbeat | Unheard
 """What the protocols of one site send to another site."""
 
-Gathered = MessageBatch  # TEMPORARY
-Propounded = ViewProposal  # TEMPORARY
 
 keep_old_names(__name__)

@@ -490,8 +490,6 @@ class CbcastListsMachine(FlushMachine):
             effects.append(_ACKNOWLEDGE_LATER)
         return effects
 
-    settle = take_due_actions  # TEMPORARY
-
     def next_action(self) -> list[ProcessEffect] | None:
         """Take one enabled action and return its effects; return None if there is none."""
         if (taken := self.act_on_messages()) is not None:

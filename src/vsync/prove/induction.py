@@ -262,6 +262,4 @@ def _sizes(proof: Proof) -> Iterator[Sequence[int]]:
     yield from proof.small or ([size] * len(proof.sorts) for size in SIZES)
 
 
-judge = check_proof  # TEMPORARY
-
 keep_old_names(__name__)

@@ -12,7 +12,7 @@ from typing import Final
 
 import attrs
 
-from vsync.check.explain_words import told
+from vsync.check.wording import told
 from vsync.show.moments import moments, moments_in_time
 from vsync.traces.format import (
     CBCAST,

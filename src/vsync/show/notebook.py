@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from vsync.check.examination import FileCheck
 from vsync.check.explain import explanations
+from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.compat import keep_old_names
-from vsync.show.choice import Part, groups_of, of_group, rows_of
 from vsync.show.layout import laid_out
+from vsync.show.selection import Part, groups_of, of_group, rows_of
 from vsync.show.svg import as_file
 from vsync.traces.format import DEFAULT_GROUP
 

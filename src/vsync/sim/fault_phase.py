@@ -205,9 +205,9 @@ class FaultPhase:
     def finish_migrations(self) -> None:
         """Let each migrating member leave once its successor has joined."""
         for (process, group), old in list(self.migrations.items()):
-            if (process, group) in self.world.within and old.at not in self.world.paused:
+            if (process, group) in self.world.member_views and old.at not in self.world.paused:
                 del self.migrations[process, group]
-                if (old, group) in self.world.within:
+                if (old, group) in self.world.member_views:
                     self.agenda.make(moves.LeaveGroup(process=old, group=group))
 
     def _recover(self) -> None:

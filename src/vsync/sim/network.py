@@ -52,7 +52,7 @@ class Network:
         """Return the number of packets in flight in a channel."""
         return len(self.channels.get((source, destination), ()))
 
-    def deafen(self, site: Address) -> None:
+    def drop_to(self, site: Address) -> None:
         """Lose what is in flight to a crashed site.  Spec: Network!Deafened."""
         for channel in [channel for channel in self.channels if channel[1] == site]:
             del self.channels[channel]
@@ -107,7 +107,7 @@ class DatagramNetwork:
             data[place] ^= 1 << bit
         self.in_flight[number] = replace(datagram, data=bytes(data))
 
-    def deafen(self, site: Address) -> None:
+    def drop_to(self, site: Address) -> None:
         """Lose what is in flight to a crashed site.  Spec: Network!Deafened."""
         self._lose(lambda datagram: datagram.destination == site)
 

@@ -2,7 +2,7 @@
 
 A scenario is a text file: a title, a description with a ``Source:``, a line ``---``, and then one step a line. Each
 step must match one of the forms in the tables ``STEPS`` and ``FACTS``. `vsync.sim.scenario_steps` explains their
-meaning, and `vsync.sim.stage` runs them.
+meaning, and `vsync.sim.scenario_runner` runs them.
 
 In a form, ``{name}`` stands for a word or a list of words (``1.1, 2.1 and 3.1``), ``[...]`` is optional, and ``(s)``
 and ``are`` agree with their subject.
@@ -19,6 +19,7 @@ from typing import Any, Final, get_args
 from attrs import frozen
 
 from vsync.compat import keep_old_names
+from vsync.compat.sim import present_phrases
 from vsync.errors import InputError
 from vsync.locate import remedy_for, traces_directory
 from vsync.messages import FlushPacket, Heartbeat, Packet, SiteMessage, TransferPacket, Unheard
@@ -67,7 +68,7 @@ from vsync.sim.scenario_steps import (
     Takes,
     Trust,
 )
-from vsync.traces.saved import MARK, opened
+from vsync.traces.files import MARK, opened
 from vsync.types import Address
 
 SUFFIX: Final = ".story"
@@ -106,7 +107,7 @@ STEPS: Final[Mapping[str, type[Any]]] = {
     "release": Release,
     "the timer {timer} of {site} goes off": FireTimer,
     "run [with {timers:timers}] [until {fact}]": Run,
-    "the story begins": EndOfSetup,
+    "the scenario begins": EndOfSetup,
     "expect [{manner:not|never}] {fact}": Expect,
 }
 FACTS: Final[Mapping[str, type[Any]]] = {
@@ -128,7 +129,7 @@ FACTS: Final[Mapping[str, type[Any]]] = {
     "{message} comes to {site} before {item}": ComesBefore,
     "{who} take(s) {action}": Takes,
     "{source} sends {kind} [to {site}]": Sends,
-    "{kind} is under way from {source} to {site}": InFlight,
+    "{kind} is in flight from {source} to {site}": InFlight,
 }
 
 _AND = r"(?:, and |, | and )"
@@ -276,7 +277,7 @@ def _steps(lines: Sequence[str], rule: int, name: str) -> Iterator[NumberedStep]
         if not words:
             continue
         try:
-            step = _step(words)
+            step = _step(present_phrases(words))
         except InputError as error:
             raise InputError(f"{name}: line {number}: {error}") from error
         if isinstance(step, Multicast):

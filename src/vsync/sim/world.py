@@ -144,7 +144,7 @@ class World:
         self.gone: set[Address] = set()  # sites and processes that have crashed or shut down
         self.interrupted: Counter[str] = Counter()  # the operations that crashes have interrupted
         self._processes = Processes(applications or Applications(), self._event, self._process_gone)
-        self.within = self._processes.views
+        self.member_views = self._processes.views
         self.states = self._processes.states
         self.caches = self._processes.caches
         self.flushed = self._processes.flushed
@@ -160,11 +160,11 @@ class World:
 
     def memberships(self) -> list[Membership]:
         """Return all memberships, as pairs of process and group."""
-        return sorted(self.within)
+        return sorted(self.member_views)
 
     def groups(self) -> list[Address]:
         """Return the groups that have members."""
-        return sorted({group for _, group in self.within})
+        return sorted({group for _, group in self.member_views})
 
     def operational(self) -> list[Address]:
         """Return the running sites that are in a view."""
@@ -478,12 +478,12 @@ class World:
         self.gone.add(who)
         self.crash_after.pop(who, None)
         self.paused.discard(who)
-        for process in sorted({*site.processes, *(p for p, _ in self.within if p.at == who)}):
+        for process in sorted({*site.processes, *(p for p, _ in self.member_views if p.at == who)}):
             self._process_gone(process)
         self._event("crash", who)
         self.timers = {timer for timer in self.timers if timer[0] != who}
-        self.network.deafen(who)
-        self.datagrams.deafen(who)
+        self.network.drop_to(who)
+        self.datagrams.drop_to(who)
 
     # -- Helpers --------------------------------------------------------------------------------
 

@@ -58,7 +58,7 @@ from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.site.monitors import MonitorsMachine
 from vsync.types import Address, Group, SiteView, View
 
-Effect = SiteViewsEffect | FailureDetectorEffect | ProcessEffect | GroupsEffect
+Effect = SiteViewsEffect | ProcessEffect | GroupsEffect
 
 
 class Layers:
@@ -127,7 +127,7 @@ class Layers:
 
     def view_agreed(self, view: SiteView, before: tuple[Address, ...]) -> list[Effect]:
         """Give the next agreed site view to the failure detector and the multicast protocols."""
-        watched = self.detector.watch(view.sites, self.now_ms) if self.detector else []
+        watched = self.detected(self.detector.watch(view.sites, self.now_ms)) if self.detector else []
         continuing = tuple(site for site in view.sites if site in before)
         return [*watched, *self.multicasts.told(as_view(view), continuing)]
 
@@ -144,9 +144,9 @@ class Layers:
         suspected, trusted = [], []
         others: list[Effect] = []
         for effect in effects:
-            if type(effect) is Suspect:
+            if isinstance(effect, Suspect):
                 suspected.append(effect.site)
-            elif type(effect) is Trust:
+            elif isinstance(effect, Trust):
                 trusted.append(effect.site)
             else:
                 others.append(effect)
@@ -211,8 +211,6 @@ class Layers:
                 case Cease():
                     self.ceased = True
                     out.append(effect)
-                case Suspect() | Trust():
-                    self._dispatch(self.detected([effect]), out)
                 case _:
                     assert_never(effect)
 

@@ -157,8 +157,6 @@ class LinkedSite:
         link = self.links.linked.get(to)
         return (link is not None and link.acknowledged < self.said.get(to, 0)) or to in self.waiting
 
-    under_way = has_in_flight  # TEMPORARY
-
     # -- Helpers --------------------------------------------------------------------------------
 
     def _pass_on(self, effects: Iterable[Any], now_ms: int, out: list[LinkedEffect]) -> None:

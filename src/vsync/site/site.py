@@ -87,8 +87,6 @@ class Site(SiteQueries):
         layers.now_ms = now_ms
         return layers.run([*self.groups.bootstrap(as_view(view)), *layers.view_agreed(view, ())])
 
-    found = bootstrap  # TEMPORARY
-
     def join(self, contacts: tuple[Address, ...]) -> list[SiteEffect]:
         """Ask these sites of a running system to add this one."""
         return self._layers.run(self.views.join(contacts))

@@ -31,8 +31,8 @@ import msgspec
 from vsync import __version__
 from vsync.errors import InputError
 from vsync.locate import remedy_for
+from vsync.traces.files import as_utf8, meant_by, mistyped, plain
 from vsync.traces.json_lines import SHOWN_MAX, JsonLines, quoted
-from vsync.traces.saved import as_utf8, meant_by, mistyped, plain
 
 FORMAT: Final = "vsync-trace"
 VERSION: Final = 1

@@ -9,8 +9,8 @@ from typing import Any, BinaryIO, Final, NoReturn
 import msgspec
 
 from vsync.errors import InputError
+from vsync.traces.files import MARK, unreadable
 from vsync.traces.rows import Row, RowDecoder
-from vsync.traces.saved import MARK, unreadable
 
 LINE_BYTES_MAX: Final = 16 * 1024 * 1024
 CHUNK_BYTES: Final = 1 << 14

@@ -32,7 +32,7 @@ from vsync.learn.mutants.planting import Mutant, Planting
 from vsync.locate import traces_directory
 from vsync.protocols.state_transfer import Limits, MemberMachine
 from vsync.sim.scenario import read_scenario
-from vsync.sim.stage import run_scenario
+from vsync.sim.scenario_runner import run_scenario
 from vsync.types import Address, Kind, View
 
 #: Killers that are invariants of a specification and no guarantee of the service.

@@ -28,7 +28,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 hold NumberGiven from 1.1 to 3.1
 1.1.1 multicasts question to g by ABCAST
 run
@@ -51,7 +51,7 @@ run
 1.1.1 joins h
 run
 
-the story begins
+the scenario begins
 hold NumberGiven from 1.1 to 2.1
 hold NumberGiven from 2.1 to 3.1
 hold NumberGiven from 3.1 to 1.1
@@ -80,7 +80,7 @@ run
 2.1.1 and 3.1.1 join h
 run
 
-the story begins
+the scenario begins
 2.1.1 crashes
 run
 1.1.1 multicasts m to g

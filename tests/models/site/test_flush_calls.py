@@ -12,7 +12,7 @@ BY_A_JOINER = """
 the system begins with 1.1, 2.1, 3.1 and 4.1
 2.1.1 starts
 
-the story begins
+the scenario begins
 hold Flush from 2.1 to 3.1
 4.1 crashes
 1.1, 2.1 and 3.1 suspect 4.1
@@ -39,7 +39,7 @@ the system begins with 1.1, 2.1, 3.1 and 4.1
 3.1.1 creates g
 run
 
-the story begins
+the scenario begins
 hold Settled from 4.1 to 2.1
 2.1.1 joins g
 run
@@ -67,7 +67,7 @@ run
 2.1.1 joins g
 run
 
-the story begins
+the scenario begins
 hold Settled from 3.1 to 2.1
 2.1.1 crashes
 1.1.1 multicasts m to g
@@ -92,7 +92,7 @@ run
 2.1.1, 3.1.1 and 4.1.1 join h
 run
 
-the story begins
+the scenario begins
 hold Settled from 4.1 to 3.1
 3.1.1 leaves g
 run

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from vsync.check.properties import GUARANTEES
 
 MODULE = '''
@@ -53,7 +53,7 @@ def trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
 
 
 @pytest.mark.parametrize("command", ["check", "explain"])
-def test_a_function_breaks_a_guarantee(vsync: Spoken, trace: Path, command: str) -> None:
+def test_a_function_breaks_a_guarantee(vsync: CommandLine, trace: Path, command: str) -> None:
     """The verdict names the function, its rule and the events, although the header does not claim it."""
     ended = vsync(command, str(trace), "--guarantee", "cluster:one_leader")
     assert ended == 1
@@ -62,14 +62,14 @@ def test_a_function_breaks_a_guarantee(vsync: Spoken, trace: Path, command: str)
     assert "However, b leads, but a is older." in vsync.out
 
 
-def test_a_picture_marks_its_events(vsync: Spoken, trace: Path) -> None:
+def test_a_picture_marks_its_events(vsync: CommandLine, trace: Path) -> None:
     """`vsync show` marks the events that break it."""
     ended = vsync("show", str(trace), "--guarantee", "cluster:one_leader", "-o", "run.html")
     assert ended == 1
     assert "b leads, but a is older" in Path("run.html").read_text(encoding="utf-8")
 
 
-def test_it_holds_if_nothing_is_found(vsync: Spoken, trace: Path) -> None:
+def test_it_holds_if_nothing_is_found(vsync: CommandLine, trace: Path) -> None:
     """Without the wrong event, the guarantee holds, and both checkers can be asked for others beside it."""
     trace.write_text("\n".join(trace.read_text(encoding="utf-8").splitlines()[:-1]) + "\n", encoding="utf-8")
     ended = vsync("check", str(trace), "--guarantee", "cluster:one_leader", "--all")
@@ -86,7 +86,7 @@ def test_it_holds_if_nothing_is_found(vsync: Spoken, trace: Path) -> None:
         ("elsewhere:nothing", "cannot import elsewhere"),
     ],
 )
-def test_a_bug_in_it_is_reported(vsync: Spoken, trace: Path, name: str, message: str) -> None:
+def test_a_bug_in_it_is_reported(vsync: CommandLine, trace: Path, name: str, message: str) -> None:
     """What is wrong with the function is reported as the user's own."""
     ended = vsync("check", str(trace), "--guarantee", name)
     assert ended == 2

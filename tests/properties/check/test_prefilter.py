@@ -13,9 +13,9 @@ from hypothesis import strategies as st
 
 from support.random_histories import ANY_ORDER, bent, legal, legal_of_groups, numbered
 from support.sample_traces import BAD, GOOD, named, run_of, written
-from vsync.check import examination, prefilter
+from vsync.check import file_check, prefilter
 from vsync.check.checker import check_file
-from vsync.check.examination import FileCheck
+from vsync.check.file_check import FileCheck
 from vsync.check.prefilter import Causes, TotalOrder, ViewDelivery
 from vsync.check.prefilter.membership import orderly_groups
 from vsync.check.profiles import PROFILES
@@ -40,7 +40,7 @@ RUNS = st.one_of(legal(), legal_of_groups(), RECORDED)
 
 def prefiltered(path: Path, *asked, **terms):
     """The verdict, as if the trace were long."""
-    with patch.multiple(examination, UNFILTERED_MAX=0, WHOLE_MAX=0), patch.object(compact, "CACHED_LINES_MAX", 0):
+    with patch.multiple(file_check, UNFILTERED_MAX=0, WHOLE_MAX=0), patch.object(compact, "CACHED_LINES_MAX", 0):
         return check_file(path, *asked, **terms)
 
 
@@ -82,7 +82,7 @@ def test_orderly_views_get_the_verdict_of_the_checker(events, profile: str) -> N
     """It is the same to the last count, whether the checker runs or not."""
     with tempfile.TemporaryDirectory() as folder:
         quick = prefiltered(path := written(events, folder, profile=profile, promises=PROMISED))
-        with patch.object(examination, "orderly_groups", lambda reading: None):
+        with patch.object(file_check, "orderly_groups", lambda reading: None):
             assert quick == prefiltered(path)
 
 

@@ -11,8 +11,8 @@ import pytest
 
 from support.short_logs import CASES, CROSSED, HEARSAY, trace
 from vsync.check.checker import check_file
-from vsync.check.examination import FileCheck
 from vsync.check.explain import explanation
+from vsync.check.file_check import FileCheck
 
 
 @pytest.fixture(autouse=True)

@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 import vsync as package
-from support.command_line import Spoken, unwrapped
+from support.command_line import CommandLine, unwrapped
 from vsync.cli.examples import without_dangling_links
 
 
 @pytest.fixture
-def folder(tmp_path: Path, vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> Path:
+def folder(tmp_path: Path, vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A folder with the examples, to work in."""
     assert vsync("examples", tmp_path / "play") == 0
     monkeypatch.chdir(tmp_path / "play")
@@ -39,7 +39,7 @@ def test_the_application_is_right_as_long_as_bookings_are_ordered(folder: Path) 
 
 
 @pytest.mark.slow
-def test_what_is_missing_is_written_again(folder: Path, vsync: Spoken) -> None:
+def test_what_is_missing_is_written_again(folder: Path, vsync: CommandLine) -> None:
     """Missing files are written again beside unchanged ones."""
     Path("seats.py").unlink()
     assert vsync("examples", ".", "--json") == 0
@@ -47,7 +47,7 @@ def test_what_is_missing_is_written_again(folder: Path, vsync: Spoken) -> None:
 
 
 @pytest.mark.slow
-def test_nothing_is_overwritten(folder: Path, vsync: Spoken) -> None:
+def test_nothing_is_overwritten(folder: Path, vsync: CommandLine) -> None:
     """If a file was changed, nothing is written, and the message says why."""
     Path("seats.py").write_text("mine")
     Path("README.md").unlink()
@@ -57,7 +57,7 @@ def test_nothing_is_overwritten(folder: Path, vsync: Spoken) -> None:
     assert not Path("README.md").exists()
 
 
-def test_a_file_in_place_of_the_directory_is_an_error(tmp_path: Path, vsync: Spoken) -> None:
+def test_a_file_in_place_of_the_directory_is_an_error(tmp_path: Path, vsync: CommandLine) -> None:
     """A file with the name of the folder is left alone."""
     (tmp_path / "play").write_text("mine")
     assert vsync("examples", tmp_path / "play") == 2
@@ -66,7 +66,7 @@ def test_a_file_in_place_of_the_directory_is_an_error(tmp_path: Path, vsync: Spo
 
 @pytest.mark.parametrize("words", [("check", "traces/good/service"), ("scenario", "traces/scenarios/flush/a.story")])
 def test_the_error_for_a_missing_sample_says_how_to_get_it(
-    words: tuple[str, str], tmp_path: Path, vsync: Spoken, monkeypatch: pytest.MonkeyPatch
+    words: tuple[str, str], tmp_path: Path, vsync: CommandLine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If a sample trace is missing, the error names `vsync examples`."""
     monkeypatch.chdir(tmp_path)

@@ -11,12 +11,12 @@ from typing import Any
 import attrs
 import pytest
 
-from support.command_line import Spoken, as_process, unwrapped
+from support.command_line import CommandLine, as_process, unwrapped
 from vsync.cli.replay_steps import describe_event, describe_move, shown
 from vsync.locate import traces_directory
 from vsync.sim.moves import MOVES, move_from_json
 from vsync.sim.scenario import bundled_scenarios, read_scenario
-from vsync.sim.stage import run_scenario
+from vsync.sim.scenario_runner import run_scenario
 from vsync.site import Site
 from vsync.traces.writer import encoded
 
@@ -43,7 +43,7 @@ def change_first_delivery(trace: Path, **header: Any) -> tuple[int, dict[str, An
 
 
 @pytest.mark.slow
-def test_a_simulation_is_checked_and_replayed(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_simulation_is_checked_and_replayed(vsync: CommandLine, tmp_path: Path) -> None:
     """`check` accepts what `simulate` writes, and `replay` repeats it, also step by step."""
     trace = tmp_path / "3.jsonl"
     assert vsync("simulate", "--seed", "3", "-o", trace, "--json") == 0
@@ -60,7 +60,7 @@ def test_a_simulation_is_checked_and_replayed(vsync: Spoken, tmp_path: Path) -> 
     assert all(step["recorded"] == step["lines"] for step in vsync.json["steps"])
 
 
-def test_a_difference_from_a_trace_of_this_version_is_a_fault(vsync: Spoken, trace: Path) -> None:
+def test_a_difference_from_a_trace_of_this_version_is_a_fault(vsync: CommandLine, trace: Path) -> None:
     """The first one is reported with its line in the trace and in the replay."""
     number, delivery = change_first_delivery(trace)
     assert vsync("replay", trace) == 1
@@ -71,7 +71,7 @@ def test_a_difference_from_a_trace_of_this_version_is_a_fault(vsync: Spoken, tra
     assert vsync.json["difference"] == expected
 
 
-def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: Spoken, trace: Path) -> None:
+def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: CommandLine, trace: Path) -> None:
     """It has its own exit code and result, and is not an error."""
     number, delivery = change_first_delivery(trace, release="0.0.9")
     assert vsync("replay", trace) == 2
@@ -84,14 +84,14 @@ def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: Spoken, 
     assert vsync.json["departure"]["line"] == number
 
 
-def test_an_old_trace_with_the_same_events_succeeds(vsync: Spoken) -> None:
+def test_an_old_trace_with_the_same_events_succeeds(vsync: CommandLine) -> None:
     """Only its protocol steps differ."""
     assert vsync("replay", FIRST_RELEASE / "waits_for_its_number.jsonl.gz", "--json") == 0
     assert [vsync.json[key] for key in ("result", "release", "departure")] == ["equivalent", None, None]
     assert vsync.json["difference"]
 
 
-def test_a_bug_in_the_replay_of_an_old_trace_is_a_fault(vsync: Spoken, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bug_in_the_replay_of_an_old_trace_is_a_fault(vsync: CommandLine, monkeypatch: pytest.MonkeyPatch) -> None:
     """The exit code is that of a failure, not that of a departure."""
     monkeypatch.setattr(Site, "suspect", lambda *arguments: {}["bug"])
     assert vsync("replay", FIRST_RELEASE / "join_during_a_flush.jsonl.gz", "--json") == 1
@@ -99,7 +99,7 @@ def test_a_bug_in_the_replay_of_an_old_trace_is_a_fault(vsync: Spoken, monkeypat
     assert "KeyError" in vsync.json["failure"]["sentence"]
 
 
-def test_an_old_trace_is_shown_as_it_was_recorded(vsync: Spoken) -> None:
+def test_an_old_trace_is_shown_as_it_was_recorded(vsync: CommandLine) -> None:
     """That includes the moves that this version cannot read, and their events."""
     assert vsync("replay", FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz", "--step") == 2
     assert "multicast {process: 2.1.1, payload: m1}" in vsync.out
@@ -107,7 +107,7 @@ def test_an_old_trace_is_shown_as_it_was_recorded(vsync: Spoken) -> None:
     assert "skipped in the replay: this version has no such move" in vsync.out
 
 
-def test_steps_show_events_and_on_request_actions(vsync: Spoken, trace: Path) -> None:
+def test_steps_show_events_and_on_request_actions(vsync: CommandLine, trace: Path) -> None:
     """By default each move and each event has one line, and no action has any."""
     lines = lines_of(trace)[1:]
     assert vsync("replay", trace, "--step") == 0
@@ -122,7 +122,7 @@ def test_steps_show_events_and_on_request_actions(vsync: Spoken, trace: Path) ->
     assert "--variables requires --step" in vsync.err
 
 
-def test_only_the_changes_of_variables_are_shown(vsync: Spoken, trace: Path) -> None:
+def test_only_the_changes_of_variables_are_shown(vsync: CommandLine, trace: Path) -> None:
     """A variable is shown when it first appears, and when it changes, then with both values."""
     assert vsync("replay", trace, "--step", "--variables") == 0
     known: dict[tuple[str, str], Any] = {}
@@ -169,7 +169,7 @@ def test_a_replay_waits_for_its_reader_on_a_terminal(trace: Path) -> None:
     assert "as recorded" in unwrapped(output)
 
 
-def test_a_trace_without_moves_is_shown_but_not_repeated(vsync: Spoken) -> None:
+def test_a_trace_without_moves_is_shown_but_not_repeated(vsync: CommandLine) -> None:
     """The message says how to record one that can be repeated."""
     trace = traces_directory() / "good" / "service" / "join.jsonl"
     assert vsync("replay", trace) == 2

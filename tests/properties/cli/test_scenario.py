@@ -3,11 +3,11 @@
 import json
 from pathlib import Path
 
-from support.command_line import ROWS, Spoken, rows, unwrapped
+from support.command_line import ROWS, CommandLine, rows, unwrapped
 from support.scenarios import HEAD
 
 
-def test_the_timeline_of_a_scenario_fits_a_screen(screen: Spoken) -> None:
+def test_the_timeline_of_a_scenario_fits_a_screen(screen: CommandLine) -> None:
     """The output shows what happens and what processes see, in the order of each process."""
     assert screen("scenario", "flush/join_during_a_flush") == 0
     assert rows(screen.out) <= ROWS
@@ -25,7 +25,7 @@ def test_the_timeline_of_a_scenario_fits_a_screen(screen: Spoken) -> None:
     assert places == sorted(places)
 
 
-def test_the_summary_of_many_scenarios_fits_a_screen(screen: Spoken, tmp_path: Path) -> None:
+def test_the_summary_of_many_scenarios_fits_a_screen(screen: CommandLine, tmp_path: Path) -> None:
     """The output says how many scenarios hold, and names the others with the reasons."""
     mine = tmp_path / "mine.story"
     steps = "the system begins with 1.1\n1.1.1 starts\n1.1.1 creates g\nexpect 1.1.1 delivers m1\n"
@@ -36,7 +36,7 @@ def test_the_summary_of_many_scenarios_fits_a_screen(screen: Spoken, tmp_path: P
     assert "1.1.1 has delivered nothing" in unwrapped(screen.out)
 
 
-def test_scenarios_are_listed_and_a_misspelled_name_is_corrected(vsync: Spoken) -> None:
+def test_scenarios_are_listed_and_a_misspelled_name_is_corrected(vsync: CommandLine) -> None:
     """The list has the titles."""
     assert vsync("scenario", "--list") == 0
     assert "A group is killed" in vsync.out
@@ -44,7 +44,7 @@ def test_scenarios_are_listed_and_a_misspelled_name_is_corrected(vsync: Spoken) 
     assert "Did you mean two_create_one_name?" in vsync.err
 
 
-def test_the_written_trace_can_be_replayed(vsync: Spoken, tmp_path: Path) -> None:
+def test_the_written_trace_can_be_replayed(vsync: CommandLine, tmp_path: Path) -> None:
     """Unlike the golden trace, it has the moves."""
     name = "groups/two_create_one_name"
     assert vsync("scenario", "two_create_one_name", "-o", tmp_path, "--golden", "--json") == 0
@@ -53,7 +53,7 @@ def test_the_written_trace_can_be_replayed(vsync: Spoken, tmp_path: Path) -> Non
     assert vsync("replay", tmp_path / f"{name}.jsonl") == 0
 
 
-def test_a_golden_trace_is_written_and_compared(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_golden_trace_is_written_and_compared(vsync: CommandLine, tmp_path: Path) -> None:
     """It is written only if the scenario holds, and has service events only. The suffix may be in capitals."""
     mine, golden = tmp_path / "mine.STORY", tmp_path / "mine.jsonl"
     mine.write_text(HEAD + "the system begins with 1.1\nexpect 1.1 is no more\n", encoding="utf-8")

@@ -17,7 +17,7 @@ import pytest
 from support.command_line import (
     HEADER,
     VIEW,
-    Spoken,
+    CommandLine,
     as_process,
     needs_proc,
     stop_in_the_middle,
@@ -28,7 +28,7 @@ from vsync.sim.world import World
 
 
 @pytest.mark.slow
-def test_each_field_of_the_configuration_is_a_flag(vsync: Spoken, tmp_path: Path) -> None:
+def test_each_field_of_the_configuration_is_a_flag(vsync: CommandLine, tmp_path: Path) -> None:
     """Each field of the configuration has an option, and its value is in the trace's header."""
     assert set(MEANINGS) == {field.name for field in attrs.fields(Configuration)}
     defaults = attrs.asdict(Configuration())
@@ -49,7 +49,7 @@ def test_each_field_of_the_configuration_is_a_flag(vsync: Spoken, tmp_path: Path
 
 
 @pytest.mark.slow
-def test_an_option_about_links_implies_them(vsync: Spoken, tmp_path: Path) -> None:
+def test_an_option_about_links_implies_them(vsync: CommandLine, tmp_path: Path) -> None:
     """Options for datagrams imply `--links`."""
     for option, links in (["--loss", "10"], True), (["--all-steps"], True), (["--all-steps", "--detector"], False):
         assert vsync("simulate", "--seed", "3", *option, "-o", tmp_path / "3.jsonl", "--json") == 0
@@ -93,7 +93,7 @@ def test_on_a_terminal_a_simulation_writes_a_file(tmp_path: Path) -> None:
 
 
 def test_a_violating_run_is_reported_and_its_trace_kept(
-    vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A run that breaks a guarantee gives exit code 1, and its trace is written."""
     original = World._event
@@ -146,7 +146,7 @@ def test_a_trace_that_does_not_fit_is_not_half_written(tmp_path: Path) -> None:
     assert (tmp_path / "old.jsonl").read_text() == "the old one"
 
 
-def test_a_place_that_cannot_be_written_to_is_reported(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_place_that_cannot_be_written_to_is_reported(vsync: CommandLine, tmp_path: Path) -> None:
     """A missing directory, or a directory in the place of a file, is reported."""
     for path in (tmp_path / "missing" / "a.jsonl", tmp_path):
         assert vsync("simulate", "--seed", "1", "-o", path) == 2
@@ -163,7 +163,7 @@ def test_a_simulation_that_is_stopped_leaves_nothing(tmp_path: Path, number: sig
     stop_in_the_middle(words, tmp_path, lambda place, _: bool(list(place.iterdir())), number)
 
 
-def test_without_a_seed_one_is_chosen_and_printed(vsync: Spoken, tmp_path: Path) -> None:
+def test_without_a_seed_one_is_chosen_and_printed(vsync: CommandLine, tmp_path: Path) -> None:
     """That seed gives the same trace again, and other runs get other seeds."""
     small = ("--sites=1", "--processes=1", "--multicasts=2", "--fault-phase-ms=50")
     seeds = []

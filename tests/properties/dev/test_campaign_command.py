@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from vsync.sim.world import World
 
 
 @pytest.mark.slow
-def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: CommandLine, tmp_path: Path) -> None:
     """A campaign reports its speed, and how many runs were made twice."""
     assert vsync("campaign", "--runs", "6", "--twice", "3", "--keep", tmp_path / "kept", "--json") == 0
     (campaign,) = vsync.json["campaigns"]
@@ -21,7 +21,7 @@ def test_a_campaign_reports_its_rate_and_makes_runs_twice(vsync: Spoken, tmp_pat
 
 @pytest.mark.slow
 def test_a_campaign_finds_a_run_that_is_not_the_same_twice(
-    vsync: Spoken, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A run that differs when it is repeated gives exit code 1 and the first line that differs."""
     calls = iter(range(10**9))

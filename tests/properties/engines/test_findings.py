@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from rich.text import Text
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from vsync.cli.counterexamples import shortened
 from vsync.engines.changes import describe, describe_changes
 from vsync.engines.values import read_state, read_value
@@ -53,7 +53,7 @@ def clock(tmp_path: Path) -> Path:
 
 
 @pytest.mark.java
-def test_what_is_found_is_reported_state_by_state(vsync: Spoken, clock: Path) -> None:
+def test_what_is_found_is_reported_state_by_state(vsync: CommandLine, clock: Path) -> None:
     """Each state has the action that led to it, with its arguments, and only what that changed."""
     assert vsync("models", "ClockStops", "--spec-directory", clock) == 0
     assert "nothing happens any more" in vsync.out
@@ -72,7 +72,7 @@ def test_a_long_counterexample_fits_a_screen() -> None:
 
 
 @pytest.mark.java
-def test_what_is_found_can_be_read_and_checked(vsync: Spoken, tmp_path: Path, clock: Path) -> None:
+def test_what_is_found_can_be_read_and_checked(vsync: CommandLine, tmp_path: Path, clock: Path) -> None:
     """`--counterexamples` writes each run; where processes see something, as a trace that the checkers know."""
     kept = tmp_path / "kept"
     assert vsync("models", "MCVirtualSynchrony_AnySet", "--counterexamples", kept) == 0

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from support.promises import RELEASED, missing_keys
 from vsync.locate import traces_directory
 
@@ -42,7 +42,7 @@ def test_each_released_import_works(module: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", RELEASED["options"])
-def test_each_released_option_exists(command: str, vsync: Spoken) -> None:
+def test_each_released_option_exists(command: str, vsync: CommandLine) -> None:
     """The command is found by its old name, and its help lists the options."""
     assert vsync(command, "--help") == 0
     offered = set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", vsync.out))
@@ -52,7 +52,7 @@ def test_each_released_option_exists(command: str, vsync: Spoken) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("command", [pytest.param(c, marks=[pytest.mark.java] * (c in NEED_JAVA)) for c in COMMANDS])
 def test_each_released_json_key_is_written(
-    command: str, tmp_path: Path, vsync: Spoken, monkeypatch: pytest.MonkeyPatch
+    command: str, tmp_path: Path, vsync: CommandLine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Programs that read the output of a command still find their keys."""
     monkeypatch.chdir(tmp_path)

@@ -27,7 +27,7 @@ from vsync.protocols.state_transfer import MemberMachine
 from vsync.sim.golden import golden_difference, golden_path
 from vsync.sim.replay import replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
-from vsync.sim.stage import ScenarioResult, run_scenario
+from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 from vsync.traces.format import open_trace
 from vsync.traces.writer import encoded
 

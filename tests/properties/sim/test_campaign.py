@@ -9,7 +9,7 @@ from typing import Any
 import attrs
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.cli.layout import counted
@@ -116,7 +116,7 @@ def test_a_planted_bug_is_found_named_and_kept(keep: Path, monkeypatch: pytest.M
 
 
 @pytest.mark.slow
-def test_failures_fit_a_screen(vsync: Spoken, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failures_fit_a_screen(vsync: CommandLine, keep: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Many failures are grouped, and the answer names a command that shows the shortest failing run."""
     monkeypatch.setattr(World, "_for_process", _forgetful(World._for_process))
     monkeypatch.setenv("COLUMNS", "80")
@@ -136,7 +136,7 @@ def test_failures_fit_a_screen(vsync: Spoken, keep: Path, monkeypatch: pytest.Mo
         assert shortest in shown or f"{name} is violated (" in shown_text
 
 
-def test_the_report_claims_only_what_was_done(vsync: Spoken, keep: Path) -> None:
+def test_the_report_claims_only_what_was_done(vsync: CommandLine, keep: Path) -> None:
     """The report mentions TLC only if it has checked runs, and repeated runs only if there were any."""
     assert vsync("campaign", "--runs", "2", "--cores", "1", "--twice", "0", "--keep", keep) == 0
     assert "TLC has checked none of them" in vsync.out

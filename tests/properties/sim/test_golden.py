@@ -10,7 +10,7 @@ import pytest
 from vsync.locate import traces_directory
 from vsync.sim.golden import golden_difference, service_events
 from vsync.sim.scenario import bundled_scenarios, read_scenario
-from vsync.sim.stage import ScenarioResult, run_scenario
+from vsync.sim.scenario_runner import ScenarioResult, run_scenario
 
 
 @pytest.fixture(scope="module")

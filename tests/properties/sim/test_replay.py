@@ -15,7 +15,7 @@ from vsync.sim import moves
 from vsync.sim.campaign import configuration_for, written_run
 from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step, replay
 from vsync.sim.scenario import bundled_scenarios, read_scenario
-from vsync.sim.stage import run_scenario
+from vsync.sim.scenario_runner import run_scenario
 from vsync.sim.world import World
 from vsync.site import Site
 from vsync.traces.format import TraceReader, open_trace

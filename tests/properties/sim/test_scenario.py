@@ -60,7 +60,7 @@ def test_each_kind_of_wrong_expectation_is_reported() -> None:
         ("3.1.1 leaves g", r"it stops in line 14: .*3\.1\.1 is not running"),
         ("1.1.1 leaves h", r"it stops in line 14: .*no group named h"),
         ("the timer join of 1.1 goes off", r"it stops in line 14: .*timer join of 1\.1 is not set"),
-        ("the story begins\nexpect 1.1 sends Data", r"line 15: .*1\.1 has sent nothing"),
+        ("the scenario begins\nexpect 1.1 sends Data", r"line 15: .*1\.1 has sent nothing"),
     ):
         (failure,) = failures_of(steps)
         assert re.search(message, failure), failure
@@ -94,13 +94,13 @@ def test_a_proposal_has_its_released_word_and_the_name_of_its_class() -> None:
     """Both words name the same packet, in steps and in facts."""
     begin = "the system begins with 1.1, 2.1 and 3.1\n3.1 crashes\n1.1 and 2.1 suspect 3.1\n"
     for word in ("Propounded", "ViewProposal"):
-        result = run_steps(f"{begin}hold {word} from 1.1\nrun\nexpect {word} is under way from 1.1 to 2.1")
+        result = run_steps(f"{begin}hold {word} from 1.1\nrun\nexpect {word} is in flight from 1.1 to 2.1")
         assert (result.failures, result.met) == ((), 1)
 
 
 def test_the_released_names_of_the_runner_work() -> None:
     """A program for version 0.1.0 can drive a stage, and read and replace the verdicts of a performance."""
-    from vsync.sim.stage import Performance, Stage, perform
+    from vsync.sim.scenario_runner import Performance, Stage, perform
 
     scenario = parse_scenario(HEAD + "the system begins with 1.1\n", "a scenario")
     stage = Stage(story=scenario)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from support.command_line import Spoken
+from support.command_line import CommandLine
 from vsync.check.checker import check_file
 from vsync.check.results import Status
 from vsync.errors import InputError
@@ -59,7 +59,7 @@ def test_lines_count_through_all_files(tmp_path: Path) -> None:
             assert json.loads(lines[event.line - 1])["process"] == event.process
 
 
-def test_logs_of_one_run_are_checked_as_one_trace(vsync: Spoken, tmp_path: Path) -> None:
+def test_logs_of_one_run_are_checked_as_one_trace(vsync: CommandLine, tmp_path: Path) -> None:
     """A single log is not rejected for what only the others have, and the output suggests merging them."""
     files = [str(path) for path in logs(tmp_path, run="monday")]
     ended = vsync("check", *files)
@@ -70,7 +70,7 @@ def test_logs_of_one_run_are_checked_as_one_trace(vsync: Spoken, tmp_path: Path)
     assert "3 logs of one run: holds" in vsync.out
 
 
-def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: CommandLine, tmp_path: Path) -> None:
     """A log may be compressed with gzip, and its node may have crashed while it wrote the last line."""
     first, second, third = logs(tmp_path)
     packed = tmp_path / "packed.jsonl.gz"
@@ -81,7 +81,7 @@ def test_a_log_may_be_packed_or_stop_in_mid_line(vsync: Spoken, tmp_path: Path) 
     assert "the last line is incomplete" in vsync.out
 
 
-def test_the_whole_trace_can_be_written(vsync: Spoken, tmp_path: Path) -> None:
+def test_the_whole_trace_can_be_written(vsync: CommandLine, tmp_path: Path) -> None:
     """With `-o`, other commands can read the trace; a log is never overwritten."""
     files = [str(path) for path in logs(tmp_path)]
     assert vsync("check", "--merge", *files, "-o", str(tmp_path / "all.jsonl")) == 0
@@ -118,7 +118,7 @@ def test_only_what_all_nodes_claim_is_checked(tmp_path: Path) -> None:
         assert reader.header.processes == ("alpha", "beta", "gamma")
 
 
-def test_a_wrong_line_is_named_with_its_own_file(vsync: Spoken, tmp_path: Path) -> None:
+def test_a_wrong_line_is_named_with_its_own_file(vsync: CommandLine, tmp_path: Path) -> None:
     """What is refused is reported with the file and the line in it, not with the line of the whole trace."""
     files = logs(tmp_path)
     files[1].write_text(files[1].read_text(encoding="utf-8") + '{"event": "deliver", "process": "beta"}\n')
@@ -126,7 +126,7 @@ def test_a_wrong_line_is_named_with_its_own_file(vsync: Spoken, tmp_path: Path) 
     assert re.search(r"beta\.jsonl: line 6: .message. is missing", vsync.err)
 
 
-def test_the_trace_of_several_logs_is_no_log(vsync: Spoken, tmp_path: Path) -> None:
+def test_the_trace_of_several_logs_is_no_log(vsync: CommandLine, tmp_path: Path) -> None:
     """If the whole trace was written beside the logs, it is not taken for another one."""
     files = logs(tmp_path)
     assert vsync("check", "--merge", *files, "-o", tmp_path / "whole.jsonl") == 0
@@ -136,7 +136,7 @@ def test_the_trace_of_several_logs_is_no_log(vsync: Spoken, tmp_path: Path) -> N
 
 @pytest.mark.skipif(not hasattr(os, "mkfifo"), reason="there are no named pipes")
 @pytest.mark.parametrize("merge", [(), ("--merge",)])
-def test_a_log_may_come_through_a_pipe(vsync: Spoken, tmp_path: Path, merge: tuple[str, ...]) -> None:
+def test_a_log_may_come_through_a_pipe(vsync: CommandLine, tmp_path: Path, merge: tuple[str, ...]) -> None:
     """A trace is read once, so that it may come from another program."""
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)

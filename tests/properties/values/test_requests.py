@@ -34,7 +34,7 @@ WRONG = {
 def site():
     """A site by itself, with a process that is the only member of a group."""
     alone = Site(ONE, SiteView(id=1, sites=(ONE,)), recording=False)
-    alone.found()
+    alone.bootstrap()
     alone.start(ADA)
     alone.create_group(ADA, "g")
     return alone

@@ -18,7 +18,7 @@ run
 expect 2.1.1 and 3.1.1 are in view 3 of g with 1.1.1, 2.1.1 and 3.1.1
 expect 2.1.1 and 3.1.1 are in view 3 of h with 4.1.1, 2.1.1 and 3.1.1
 
-the story begins
+the scenario begins
 1.1.1 multicasts m1 to g by ABCAST
 4.1.1 multicasts m2 to h by ABCAST
 Data from 1.1 arrives at 2.1

@@ -16,7 +16,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 1.1.1 multicasts m0 to 1.1.1 by ABCAST
 run
 hold Data from 3.1 to 2.1

@@ -16,12 +16,12 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 hold NumberProposed from 3.1 to 1.1
 1.1.1 multicasts m1 to g by ABCAST
 run
 expect 2.1 and 3.1 take Abcast!Propose
-expect NumberProposed is under way from 3.1 to 1.1
+expect NumberProposed is in flight from 3.1 to 1.1
 2.1.1 multicasts m2 to g by ABCAST
 run
 expect 2.1 sends NumberGiven to 3.1

@@ -15,7 +15,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 1.1.1 multicasts m1 to g by ABCAST
 hold NumberGiven from 1.1 to 3.1
 run

@@ -17,7 +17,7 @@ run
 2.1.1 joins g
 run
 
-the story begins
+the scenario begins
 4.1 crashes
 1.1.1 multicasts m1 to g and 4.1.1 by ABCAST
 hold NumberGiven from 3.1 to 2.1

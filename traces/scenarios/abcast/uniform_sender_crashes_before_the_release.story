@@ -15,7 +15,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 1.1.1 multicasts m1 to g by uniform ABCAST
 hold Released from 1.1
 run

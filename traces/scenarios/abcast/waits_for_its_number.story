@@ -12,7 +12,7 @@ the system begins with 1.1, 2.1 and 3.1
 1.1.1, 2.1.1 and 3.1.1 start
 run
 
-the story begins
+the scenario begins
 hold Data from 1.1 to 2.1
 1.1.1 multicasts m1 to 2.1.1 by ABCAST
 1.1.1 multicasts m2 to 3.1.1

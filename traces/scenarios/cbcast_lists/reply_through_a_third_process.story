@@ -19,7 +19,7 @@ run
 expect 3.1.1 is in view 3 of g with 1.1.1, 2.1.1 and 3.1.1
 expect 4.1.1 is in view 2 of h with 2.1.1 and 4.1.1
 
-the story begins
+the scenario begins
 1.1.1 multicasts request to g
 Data from 1.1 arrives at 2.1
 1.1 crashes losing Data to 3.1

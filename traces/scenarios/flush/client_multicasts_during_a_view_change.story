@@ -15,7 +15,7 @@ run
 run
 expect 1.1.1, 2.1.1 and 4.1.1 are in view 3 of g with 1.1.1, 2.1.1 and 4.1.1
 
-the story begins
+the scenario begins
 4.1 crashes
 3.1.1 multicasts m1 to g
 Data from 3.1 arrives at 1.1
@@ -24,9 +24,9 @@ hold Ready from 1.1, 2.1 and 3.1
 1.1 suspects 4.1
 run
 expect m1 comes to 2.1 by Flush from 1.1
-expect Ready is under way from 1.1 to 2.1
+expect Ready is in flight from 1.1 to 2.1
 3.1.1 multicasts m2 to g
-expect not Data is under way from 3.1 to 1.1
+expect not Data is in flight from 3.1 to 1.1
 release
 run
 expect 1.1.1 and 2.1.1 deliver m1 in view 3 of g

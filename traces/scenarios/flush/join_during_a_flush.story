@@ -14,7 +14,7 @@ run
 3.1.1 joins g
 run
 
-the story begins
+the scenario begins
 3.1.1 multicasts m1 to g
 3.1 crashes
 hold Ready from 1.1 and 2.1
@@ -22,7 +22,7 @@ hold Ready from 1.1 and 2.1
 run
 expect 1.1 and 2.1 take Flush!Forward
 expect 1.1 sends Ready to 2.1
-expect Ready is under way from 1.1 to 2.1
+expect Ready is in flight from 1.1 to 2.1
 
 2.1.1 joins g
 run

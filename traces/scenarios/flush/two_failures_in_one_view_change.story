@@ -19,7 +19,7 @@ expect 5.1.1 and 2.1.1 are in view 2 of g with 5.1.1 and 2.1.1
 1.1.1 joins g
 run
 
-the story begins
+the scenario begins
 5.1.1 multicasts m1 to g
 Data from 5.1 arrives at 1.1
 5.1 crashes losing Data to 2.1
@@ -28,7 +28,7 @@ expect 1.1.1 delivers m1
 hold Flush from 1.1
 1.1 suspects 5.1
 run
-expect Flush is under way from 1.1 to 2.1
+expect Flush is in flight from 1.1 to 2.1
 expect not 2.1.1 delivers m1
 Flush from 1.1 arrives at 2.1
 1.1 crashes losing Flush to 3.1 and 4.1

@@ -14,7 +14,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 hold Data from 1.1 to 3.1
 1.1.1 multicasts m1 to g
 Data from 1.1 arrives at 2.1

@@ -16,7 +16,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 3.1.1 multicasts m1 to g
 1.1.1 multicasts x to g by GBCAST
 Close from 1.1 arrives at 2.1

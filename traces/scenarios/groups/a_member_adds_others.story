@@ -13,7 +13,7 @@ the system begins with 1.1, 2.1 and 3.1
 1.1.1 creates g with credentials sesame
 run
 
-the story begins
+the scenario begins
 2.1.1 adds 3.1.1 to g
 run
 expect 2.1.1 is refused g: only a member takes in others

@@ -13,7 +13,7 @@ run
 3.1.1 creates other
 run
 
-the story begins
+the scenario begins
 3.1.1 sets colour=red in other
 Close from 3.1 arrives at 1.1
 1.1.1 adds 2.1.1 to g

@@ -15,7 +15,7 @@ run
 2.1.1 joins g
 run
 
-the story begins
+the scenario begins
 hold NumberGiven from 1.1 to 2.1
 1.1.1 multicasts m1 to g by ABCAST
 Data from 1.1 arrives at 2.1

@@ -13,7 +13,7 @@ the system begins with 1.1, 2.1 and 3.1
 run
 expect 1.1.1 is in view 1 of g with 1.1.1
 
-the story begins
+the scenario begins
 2.1.1 joins g
 run until 2.1 takes Groups!ApplyChanges
 expect not 2.1.1 installs view 2 of g

@@ -20,7 +20,7 @@ run
 expect 1.1.1 is in view 3 of g with 1.1.1, 2.1.1 and 3.1.1
 expect 1.1.1 is in view 2 of h with 1.1.1 and 2.1.2
 
-the story begins
+the scenario begins
 3.1.1 crashes
 run
 expect 1.1.1 and 2.1.1 are in view 4 of g with 1.1.1 and 2.1.1

@@ -13,7 +13,7 @@ the system begins with 1.1, 2.1 and 3.1
 1.1.1 creates g with credentials sesame
 run
 
-the story begins
+the scenario begins
 expect never 2.1 takes Groups!Verify
 2.1.1 joins g with credentials sesame
 3.1.1 joins g with credentials barley

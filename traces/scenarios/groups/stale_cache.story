@@ -19,7 +19,7 @@ run
 run
 expect 1.1.1 and 4.1.1 are in view 4 of g with 1.1.1 and 4.1.1
 
-the story begins
+the scenario begins
 expect not 3.1.1 is corrected about g
 expect never 2.1.1 delivers m1
 3.1.1 multicasts m1 to g

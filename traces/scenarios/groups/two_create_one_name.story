@@ -11,7 +11,7 @@ in one order.
 the system begins with 1.1, 2.1 and 3.1
 1.1.1, 2.1.1 and 3.1.1 start
 
-the story begins
+the scenario begins
 expect never 2.1.1 installs view 1 of g
 1.1.1 creates g
 2.1.1 creates g

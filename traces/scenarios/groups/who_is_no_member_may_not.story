@@ -11,7 +11,7 @@ the system begins with 1.1 and 3.1
 1.1.1 creates g with credentials sesame
 run
 
-the story begins
+the scenario begins
 expect never 1.1.1 is no more
 expect never 1.1.1 sees colour=red
 3.1.1 sets colour=red in g

@@ -12,7 +12,7 @@ the system begins with 1.1, 2.1 and 3.1
 1.1.1 creates g with credentials sesame
 run
 
-the story begins
+the scenario begins
 expect never 2.1.1 installs view 2 of g
 expect never 2.1.1 delivers m1
 2.1.1 joins g with credentials barley

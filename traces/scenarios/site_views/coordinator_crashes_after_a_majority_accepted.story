@@ -12,7 +12,7 @@ the system begins with 1.1, 2.1, 3.1, 4.1 and 5.1
 1.1 suspects 5.1
 Propounded from 1.1 arrives at 2.1 and 3.1
 Accepted from 2.1 arrives at 1.1
-expect Accepted is under way from 3.1 to 1.1
+expect Accepted is in flight from 3.1 to 1.1
 expect not 1.1 takes SiteViews!Commit
 1.1 crashes losing Propounded to 4.1
 

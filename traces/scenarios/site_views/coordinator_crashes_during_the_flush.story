@@ -15,7 +15,7 @@ run
 2.1.1 and 3.1.1 join g
 run
 
-the story begins
+the scenario begins
 5.1.1 multicasts m1 to g
 Data from 5.1 arrives at 2.1
 5.1 crashes losing Data to 3.1

@@ -19,7 +19,7 @@ hold Response from 4.1 and 5.1
 run
 expect 2.1 takes SiteViews!TakeOver
 expect 3.1 sends Response to 2.1
-expect Response is under way from 4.1 to 2.1
+expect Response is in flight from 4.1 to 2.1
 expect never 2.1 sends Propounded
 2.1 crashes
 release

@@ -9,7 +9,7 @@ Source: Birman and Joseph 1987, section 2.2: an excluded site goes through recov
 ---
 the system begins with 1.1, 2.1 and 3.1
 
-the story begins
+the scenario begins
 hold everything from 1.1, 2.1, 4.1 and 5.1 to 3.1
 4.1 starts
 run

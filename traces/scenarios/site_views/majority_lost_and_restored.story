@@ -15,7 +15,7 @@ run
 2.1.1 joins g
 run
 
-the story begins
+the scenario begins
 hold everything from 1.1 and 2.1      # the partition starts
 3.1 crashes
 1.1 and 2.1 suspect 3.1

@@ -16,7 +16,7 @@ run
 run
 expect 1.1.1, 2.1.1 and 3.1.1 are in view 3 of g with 3.1.1, 1.1.1 and 2.1.1
 
-the story begins
+the scenario begins
 hold everything from 3.1
 3.1.1 multicasts m1 to g
 hold Commitment from 1.1 and 2.1 to 3.1

@@ -19,7 +19,7 @@ run
 1.1.1 multicasts m6 to g
 run with timers
 
-the story begins
+the scenario begins
 hold StateBlock from 1.1
 2.1.1 joins g with its state
 run

@@ -17,7 +17,7 @@ run
 1.1.1 multicasts m2 to g
 run with timers
 
-the story begins
+the scenario begins
 hold Close from 1.1
 3.1.1 joins g with its state
 run

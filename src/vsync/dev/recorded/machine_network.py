@@ -111,7 +111,7 @@ class MachineNetwork:
 
     def disconnect(self, who: Address) -> None:
         """Drop the timers of a site or process that is gone, and the packets in flight to it."""
-        self.network.deafen(who)
+        self.network.drop_to(who)
         self.timers = {timer for timer in self.timers if timer[0] != who}
 
     def event(self, event: str, process: Address, **fields: Any) -> None:

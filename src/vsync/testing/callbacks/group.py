@@ -110,7 +110,7 @@ class SimulatedGroup(Generic[A]):
 
     def view_of(self, process: Address) -> View:
         """The present view of a member."""
-        return next(view for (member, _), view in self.world.within.items() if member == process)
+        return next(view for (member, _), view in self.world.member_views.items() if member == process)
 
     def sites(self) -> list[Address]:
         """The running sites that are in a view."""
@@ -296,7 +296,7 @@ class SimulatedGroup(Generic[A]):
         return bool(stranded)
 
     def _at_rest(self) -> None:
-        views = {str(view) for view in self.world.within.values()}
+        views = {str(view) for view in self.world.member_views.values()}
         assert len(views) <= 1, f"the members are in different views: {sorted(views)}"
         first: dict[int, Trail] = {}
         with self._failing():
@@ -319,14 +319,14 @@ class SimulatedGroup(Generic[A]):
 
     def _states(self) -> list[tuple[Address, object]]:
         """The states of the members only: a joiner may also hold that of a group that ended before it was admitted."""
-        return [(key[0], state) for key, state in sorted(self.world.states.items()) if key in self.world.within]
+        return [(key[0], state) for key, state in sorted(self.world.states.items()) if key in self.world.member_views]
 
     def _must_run(self, site: Address) -> None:
         if site not in self.world.sites:
             raise InputError(f"{site!r} is not a running site: choose from sites(), or write process.at")
 
     def _multicast(self, process: Address, call: Call) -> Move | None:
-        to = tuple(group for member, group in self.world.within if member == process)
+        to = tuple(group for member, group in self.world.member_views if member == process)
         return moves.Multicast(process=process, to=to, payload=call.payload, kind=call.kind) if to else None
 
     def _make(self, move: Move) -> bool:

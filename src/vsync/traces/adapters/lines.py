@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from vsync.errors import InputError
-from vsync.traces.saved import opened, unreadable
+from vsync.traces.files import opened, unreadable
 
 Fields = dict[str, Any]
 

@@ -67,7 +67,7 @@ def test_the_state_of_a_group_that_ended_before_the_welcome_is_not_compared() ->
     ):
         faults.take(group, step)
     group.settle()
-    assert group.world.states.keys() - group.world.within.keys(), "no process holds the state of an ended group"
+    assert group.world.states.keys() - group.world.member_views.keys(), "no process holds the state of an ended group"
     assert len({replica.state() for replica in group.replicas().values()}) == 1
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
+from vsync.traces.files import MARK, opened
 from vsync.traces.format import FORMAT
-from vsync.traces.saved import MARK, opened
 
 TRACES_MAX: Final = 100
 """A file with more traces is refused."""
