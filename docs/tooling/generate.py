@@ -12,12 +12,14 @@ import inspect
 import re
 import textwrap
 from collections.abc import Iterable, Iterator
+from functools import cache
 from importlib import import_module
 from itertools import groupby
 from pathlib import Path
 from types import NoneType
 from typing import Annotated, Any, Literal, get_args, get_origin, get_type_hints
 
+import griffe
 import msgspec
 
 from vsync import Settings
@@ -107,7 +109,13 @@ def _summary(module: str, name: str) -> str:
     value = getattr(import_module(module), name)
     if (inspect.isclass(value) or inspect.isfunction(value)) and value.__module__.startswith("vsync"):
         return first_paragraph(value.__doc__)
-    return "A type alias." if name[0].isupper() and not name.isupper() else "A constant or fixture."
+    docstring = _source()[f"{module}.{name}".removeprefix("vsync.")].docstring  # that of a constant or a type alias
+    return first_paragraph(docstring.value if docstring else "")
+
+
+@cache
+def _source() -> Any:
+    return griffe.load("vsync", allow_inspection=False)
 
 
 def protocol_api() -> str:

@@ -19,6 +19,8 @@ DOCS = Path(__file__).resolve().parents[1]
 ROOT = DOCS.parent
 SOURCE_LINK = re.compile(r"\]\((?!\w+:)([^)#\s]+\.(?:tla|py|go|json|toml|yml|sh))\)")
 API_ROW = re.compile(r"^\| `(vsync[\w.]*)\.(\w+)` \|", re.MULTILINE)
+SEARCH_BOOST = {"operations/": 2, "contributing/": 0.5, "reference/api/callbacks": 0.1, "reference/models": 0.1}
+"""The weight of some pages in search results; that of the others is 1."""
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -34,16 +36,19 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
-    """Point links to source files at their pages, and document each name in the table of an API page."""
+    """Weight the page for search, point its source links at their pages, and document the names of an API page."""
     if page.file.src_uri.startswith("source/"):
         return markdown
     folder = (DOCS / page.file.src_uri).parent
+    for prefix, boost in SEARCH_BOOST.items():
+        if page.file.src_uri.startswith(prefix):
+            page.meta["search"] = {"boost": boost}
 
     def relink(link: re.Match[str]) -> str:
         return f"]({Path(os.path.relpath(DOCS / _page_of((folder / link[1]).resolve()), folder)).as_posix()})"
 
     markdown = SOURCE_LINK.sub(relink, markdown)
-    if page.file.src_uri.startswith("reference/api/"):
+    if "<!-- generated: api " in markdown:
         directives = [_directive(module, name) for module, name in API_ROW.findall(markdown)]
         markdown = "\n\n".join([API_ROW.sub(r"| [`\1.\2`][\1.\2] |", markdown), *directives])
     return markdown

@@ -131,6 +131,7 @@ nav:
       - reference/api/testing.md
       - reference/api/traces.md
       - reference/api/callbacks.md
+      - reference/api/protocols.md
       - reference/commands.md
       - reference/settings.md
       - reference/trace-format.md

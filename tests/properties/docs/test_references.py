@@ -9,7 +9,7 @@ from functools import cache
 
 import pytest
 
-from support.pages import DOCS, Page, manual
+from support.pages import DOCS, GENERATED, Page, manual
 from support.paths import ROOT
 from vsync.cli.commands import COMMANDS, DEV
 from vsync.cli.parser import Parser, load_command
@@ -34,6 +34,7 @@ def test_paths_in_the_text_exist() -> None:
         (str(page), path)
         for page in manual()
         for path in re.findall(r"`((?:src|spec|tests|traces|docs)/[\w./-]*)`", page.prose)
+        if f'title="{path}"' not in page.text  # the page creates it
     }
     assert len(named) > 20
     assert [each for each in sorted(named) if not (ROOT / each[1]).exists() and not generated.match(each[1])] == []
@@ -45,6 +46,13 @@ def test_pages_that_the_source_names_exist() -> None:
     named = {name for path in files for name in re.findall(r"\bdocs/([\w/-]+\.md)", path.read_text(encoding="utf-8"))}
     assert named
     assert [name for name in sorted(named) if not (DOCS / name).exists()] == []
+
+
+def test_no_page_has_a_placeholder() -> None:
+    """Outside code, a word like FULL_SIZE or TODO is a gap that its author meant to fill."""
+    placeholder = re.compile(r"\b(?:[A-Z]+_[A-Z_]+|TODO|TBD|FIXME)\b")
+    texts = {str(page): re.sub(r"`[^`]*`", "", GENERATED.sub("", page.prose)) for page in manual()}
+    assert [(name, word) for name, text in texts.items() for word in placeholder.findall(text)] == []
 
 
 @cache
