@@ -13,6 +13,7 @@ A module that has an entry in ``NAMES`` ends with ``keep_old_names(__name__)``.
 from __future__ import annotations
 
 import sys
+from functools import wraps
 from importlib import import_module
 
 from vsync.compat import check, cli, dev, node, sim, site, testing, tools, values
@@ -44,6 +45,17 @@ def keep_old_names(module: str) -> None:
             found = [vars(each)[new] for each in getattr(owner, "__mro__", (owner,)) if new in vars(each)]
             new = found[0] if found or not class_name else _instance_attribute(new)
         setattr(owner, name, new)
+
+
+def accept_old_keyword(cls: type, old: str, new: str, *, method: str = "__init__") -> None:
+    """Let the constructor of a class, or another method, take an argument under its old name, too."""
+    present = getattr(cls, method)
+
+    @wraps(present)
+    def either(*arguments: object, **named: object) -> object:
+        return present(*arguments, **{new if name == old else name: value for name, value in named.items()})
+
+    setattr(cls, method, either)
 
 
 def _instance_attribute(name: str) -> property:

@@ -1,8 +1,5 @@
 """Old names of the simulator."""
 
-from functools import wraps
-from typing import Any
-
 from vsync.compat.values import ATTRS_FIELDS
 
 MODULES: dict[str, str] = {
@@ -45,14 +42,3 @@ def present_phrases(words: str) -> str:
     for old, new in PHRASES.items():
         words = words.replace(old, new)
     return words
-
-
-def accept_old_keyword(cls: Any, old: str, new: str) -> None:
-    """Let the constructor of a class take an argument under its old name, too."""
-    init = cls.__init__
-
-    @wraps(init)
-    def __init__(self: object, *args: Any, **kwargs: Any) -> None:
-        init(self, *args, **{new if name == old else name: value for name, value in kwargs.items()})
-
-    cls.__init__ = __init__

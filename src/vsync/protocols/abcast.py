@@ -25,6 +25,7 @@ from vsync.types import Address, MessageId
 
 Place = tuple[int, int, int, int]
 NumberPacket = NumberProposed | NumberGiven | NumberNoted | Released
+"""Spec: Abcast!About. There all four have a number; here the last two do not, since no action reads it."""
 
 
 def ordered(m: Message) -> bool:
@@ -118,7 +119,10 @@ class AbcastMachine(CbcastListsMachine):
         return in_order(m for m in mine if self.present(m) and not self.number(m.id))
 
     def may_begin(self, kind: str, to: frozenset[Address]) -> bool:
-        """Whether each unnumbered ABCAST of this member goes to all of these, too.  Spec: Abcast!MayBegin."""
+        """Whether each unnumbered ABCAST of this member goes to all of these, too.  Spec: Abcast!MayBegin.
+
+        For a CBCAST, ``super`` adds the other guard of Abcast!MulticastAtOnce, which is ``settled``.
+        """
         for m in self.unordered():
             if not to <= m.to:
                 return False
@@ -135,7 +139,10 @@ class AbcastMachine(CbcastListsMachine):
 
     def may_order(self, m: Message) -> bool:
         """Whether all have proposed, and all earlier ABCASTs of this member have a number.  Spec: Abcast!MayOrder."""
-        return m.to <= self.proposals.get(m.id, {}).keys() and self.unordered()[:1] == [m]
+        for q in m.to:
+            if not self.proposed(m.id, q):
+                return False
+        return self.unordered()[:1] == [m]  # it is the oldest of this member's ABCASTs without a number
 
     def may_note(self, m: Message) -> bool:
         """Whether this uniform ABCAST has its number, and all that it waits for is delivered.  Spec: Abcast!MayNote."""
@@ -198,7 +205,7 @@ class AbcastMachine(CbcastListsMachine):
     def receive_proposal(self, q: Address, k: int, id: MessageId, number: int) -> list[ProcessEffect]:
         """Take the number that q proposes for a message of this member."""
         if k == self.current:
-            self.proposals.setdefault(id, {})[q] = number
+            self.proposals.setdefault(id, {})[q] = max(number, self.proposed(id, q))
         return []
 
     @action("Abcast!Order")
@@ -206,7 +213,7 @@ class AbcastMachine(CbcastListsMachine):
         """Give a message its number: the second phase."""
         assert not self.frozen
         assert self.may_order(m)
-        number = max(self.clock, m.stamp.clock, *self.proposals.get(m.id, {}).values())
+        number = max(self.clock, m.stamp.clock, *[self.proposed(m.id, q) for q in m.to])
         self.store(numbered(m, number))
         self.clock = number
         return self.send(tuple(sorted(m.to)), NumberGiven(view=self.current, id=m.id, number=number))
@@ -252,8 +259,9 @@ class AbcastMachine(CbcastListsMachine):
     @action("Abcast!DeliverAtOnce")
     def deliver(self, m: Message) -> list[ProcessEffect]:
         """Deliver a CBCAST."""
+        assert m.stamp.kind == "cbcast"
         assert self.present(m)
-        self.clock = max(self.clock, m.stamp.clock)
+        self.clock = max(self.clock, m.stamp.clock)  # Abcast!After; a CBCAST has no number
         return self.complete(m)
 
     @action("Abcast!DeliverInOrder")
@@ -281,7 +289,7 @@ class AbcastMachine(CbcastListsMachine):
         return self.complete(numbered(m, number))
 
     def enter(self) -> list[ProcessEffect]:
-        """Install the next view.  Spec: Abcast!InstallInOrder."""
+        """Install the next view; ``begin_epoch`` then resets the numbers.  Spec: Abcast!InstallInOrder."""
         assert self.ready_in_order() is None
         return super().enter()
 
@@ -291,7 +299,10 @@ class AbcastMachine(CbcastListsMachine):
         self.forget_numbers()
 
     def forget_numbers(self, ids: Collection[MessageId] | None = None) -> None:
-        """Forget what is known of the numbers of these messages, or of all.  Spec: Abcast!ForgetNumbers."""
+        """Forget what is known of the numbers of these messages, or of all.  Spec: Abcast!ForgetNumbers.
+
+        It is a part of CbcastLists!Forget, and ``ids`` are those that are not held any more (Abcast!Matters).
+        """
         if ids is None:
             self.proposals, self.noted, self.released = {}, set(), set()
             return

@@ -117,7 +117,7 @@ class CbcastListsMachine(FlushMachine):
     """One member of the views, which multicasts to destination lists in causal order.
 
     The inputs are ``multicast``, ``flush``, ``packet_received``, ``told`` and ``timer_fired``. Each returns its
-    effects, to be carried out in order. The attributes bear the names of the TLA+ variables.
+    effects, to be carried out in order. The TLA+ variables are attributes of the same names.
 
     Args:
         who: The address of the member.
@@ -140,6 +140,7 @@ class CbcastListsMachine(FlushMachine):
         self.epoch = 0
         self.closing = False
         self.large = False  # Spec: CbcastLists!Large
+        # The rest are no variables of the specification.
         self.reached: set[Address] = set()  # in a large view: the destinations of its multicasts in this epoch
         self.sent = 0  # multicasts that have begun, over all views
         self.outgoing: deque[Request] = deque()
@@ -281,7 +282,7 @@ class CbcastListsMachine(FlushMachine):
         return True
 
     def own(self) -> Collection[MessageId]:
-        """The multicasts of this member that it still holds.  Spec: CbcastLists!Flushed."""
+        """The multicasts of this member that it still holds."""
         return [id for id in self.received if id.sender == self.who]
 
     def own_bytes(self) -> int:
@@ -335,6 +336,7 @@ class CbcastListsMachine(FlushMachine):
     @action("CbcastLists!Deliver")
     def deliver(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message that has nothing left to wait for."""
+        assert m.stamp.kind == "cbcast"
         assert self.present(m)
         return self.complete(m)
 
@@ -346,6 +348,7 @@ class CbcastListsMachine(FlushMachine):
     @action("CbcastLists!Acknowledge")
     def acknowledge(self) -> list[ProcessEffect]:
         """Tell the other members of a small view what has been delivered here."""
+        assert not self.large
         assert self.may_acknowledge()
         self.heard[self.who] = dict(self.time)
         packet = Delivered(view=self.current, time=tuple(sorted(self.time.items())))
@@ -362,6 +365,10 @@ class CbcastListsMachine(FlushMachine):
     def tell_stability(self, q: Address, stable: tuple[MessageId, ...]) -> list[ProcessEffect]:
         """Tell a member of a large view how many of its messages were delivered here, and which copies are stable."""
         assert self.large
+        assert not self.blocked
+        assert q != self.who
+        assert stable == self.recalled(q)
+        assert stable or self.heard[self.who].get(q, 0) != self.time.get(q, 0)
         if still_lent := self.lent.pop(q, set()).difference(stable):
             self.lent[q] = still_lent
         if number := self.time.get(q, 0):
@@ -399,6 +406,7 @@ class CbcastListsMachine(FlushMachine):
     ) -> list[ProcessEffect]:
         """Multicast a message, and deliver it here if ``at_once`` says so.  Spec: CbcastLists!Begin."""
         assert not self.frozen
+        assert to <= self._members[self.current]
         m = Message(id=MessageId(self.who, n), view=self.current, payload=payload, to=to, stamp=stamp)
         carried = self.carried(to)
         self.sent = n
@@ -416,6 +424,7 @@ class CbcastListsMachine(FlushMachine):
 
     def complete(self, m: Message) -> list[ProcessEffect]:
         """Deliver a message, and wait for it no longer.  Spec: CbcastLists!Complete."""
+        assert m.id in self.received
         assert self.deliverable(m)
         self.count_delivery(m)
         self.context = self.context_after_delivery(m)
@@ -532,7 +541,11 @@ class CbcastListsMachine(FlushMachine):
         return self.begin_multicast(self.sent + 1, to, payload)
 
     def complete_flushes(self) -> list[ProcessEffect]:
-        """Complete the calls of ``flush`` whose multicasts are stable.  Spec: CbcastLists!Flushed."""
+        """Complete the calls of ``flush`` whose multicasts are stable.  Spec: CbcastLists!Flushed.
+
+        The formula is about all multicasts of the member. A call waits only for those before it, until they are
+        forgotten: as stable, or with the end of their view or epoch.
+        """
         effects: list[ProcessEffect] = []
         while self.current and self.flush_tickets:
             ticket, number = self.flush_tickets[0]

@@ -41,8 +41,7 @@ from attrs import define, field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
-from vsync.compat import keep_old_names
-from vsync.compat.sim import accept_old_keyword
+from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.jobs.runner import run_seeds
 from vsync.sim.configuration import Configuration
 from vsync.sim.faults import faults_of

@@ -18,8 +18,7 @@ from attrs import field, frozen
 
 from vsync.check.live import LiveChecker
 from vsync.check.results import CheckResult
-from vsync.compat import keep_old_names
-from vsync.compat.sim import accept_old_keyword
+from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.errors import VsyncError
 from vsync.sim import moves
 from vsync.sim import scenario_steps as steps

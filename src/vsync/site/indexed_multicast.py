@@ -4,11 +4,12 @@ A member holds up to 64 unstable messages of each sender, and looks for enabled 
 machine scans all of them for each decision, as the specification does. This class finds the same answers in small sets
 of identifiers, which halves the processor time of an ABCAST.
 
-It overrides no action and no guard, and no action knows of the index. The interface has two parts:
+It overrides no action and no guard, and no action knows of the index. The interface has three parts:
 
-- *Updates* (``store``, ``drop``, ``keep``, ``count_delivery``, ``hear``) are the only ways in which the plain machine
-  changes what it holds or knows to be delivered. Here they also maintain the index.
+- *Updates* (``store``, ``drop``, ``count_delivery``, ``hear``) are how the plain machine changes what it holds or knows
+  to be delivered within an epoch. Here they also maintain the index. ``keep`` rebuilds it for each epoch.
 - *Scans* (``cbcasts``, ``own``, ``number``, ``queue``, ``forgettable`` and the like) are answered from the index.
+- *Shortcuts*: ``next_action`` skips what cannot be enabled, and ``context_after_*`` compute the context in one pass.
 
 ``tests/models/site/test_indexed_multicast.py`` runs both classes in lockstep, and compares every effect and variable.
 """

@@ -65,11 +65,11 @@ class Layers:
     """The state machines of one site, connected. It has the arguments of ``Site``, which gives it its inputs."""
 
     def __init__(
-        self, who: Address, founding: SiteView | None, *, recording: bool, pace: Pace | None, limits: Limits | None
+        self, who: Address, initial_view: SiteView | None, *, recording: bool, pace: Pace | None, limits: Limits | None
     ) -> None:
         self.who = who
         self.detector = FailureDetectorMachine(who, pace) if pace else None
-        self.views = SiteViewsMachine(who, founding, recording=recording)
+        self.views = SiteViewsMachine(who, initial_view, recording=recording)
         self.multicasts = IndexedMulticast(who, recording=recording)
         self.requests = BatchingQueue(self.multicasts)
         self.groups = IndexedGroups(who, recording=recording, requests=self.requests)

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from vsync.actions import ActionTaken
-from vsync.compat import keep_old_names
+from vsync.compat import accept_old_keyword, keep_old_names
 from vsync.effects import SendToSite, SiteEffect
 from vsync.errors import InputError, LocalProtocolError
 from vsync.messages import (
@@ -51,7 +51,7 @@ class Site(SiteQueries):
 
     Args:
         who: The address of the site.
-        founding: The first view of the system, if this site is in it.
+        initial_view: The first view of the system, if this site is in it.
         recording: Whether each action adds a record of itself to the effects.
         pace: Lets the site detect failures itself. Every input that has ``now_ms`` must then be given the time.
         limits: The limits of state transfers.
@@ -65,7 +65,7 @@ class Site(SiteQueries):
     def __init__(
         self,
         who: Address,
-        founding: SiteView | None = None,
+        initial_view: SiteView | None = None,
         *,
         recording: bool = True,
         pace: Pace | None = None,
@@ -75,13 +75,13 @@ class Site(SiteQueries):
     ) -> None:
         if not 1 <= call_bytes_max <= CALL_BYTES_LIMIT:
             raise InputError(f"call_bytes_max is {call_bytes_max}: give a number from 1 to {CALL_BYTES_LIMIT}")
-        super().__init__(Layers(who, founding, recording=recording, pace=pace, limits=limits))
+        super().__init__(Layers(who, initial_view, recording=recording, pace=pace, limits=limits))
         self.call_bytes_max = call_bytes_max
 
     # -- Membership of sites --------------------------------------------------------------------
 
     def bootstrap(self, now_ms: int = 0) -> list[SiteEffect]:
-        """Start with the first view of the system, which was given as ``founding``."""
+        """Start a new system, with the view that was given as ``initial_view``."""
         layers, view = self._layers, self.views.view
         assert view is not None
         layers.now_ms = now_ms
@@ -104,9 +104,9 @@ class Site(SiteQueries):
         """Say which sites this one may vote out of its view, and which it must not propose for exclusion."""
         return self._layers.run(self.views.restrict(excludable, spared))
 
-    def count_on(self, witnesses: Iterable[Address], written_off: Iterable[Address] = ()) -> list[SiteEffect]:
+    def count_on(self, witnesses: Iterable[Address], evicted: Iterable[Address] = ()) -> list[SiteEffect]:
         """Continue without a running majority: with the votes of these witnesses, or without these lost sites."""
-        return self._layers.run(self.views.count_on(witnesses, written_off))
+        return self._layers.run(self.views.count_on(witnesses, evicted))
 
     def summon(self) -> list[SiteEffect]:
         """Ask the witnesses for their votes. Witnesses have no links: the driver sends the packets itself."""
@@ -357,3 +357,5 @@ class Site(SiteQueries):
 
 
 keep_old_names(__name__)
+accept_old_keyword(Site, "founding", "initial_view")
+accept_old_keyword(Site, "written_off", "evicted", method="count_on")

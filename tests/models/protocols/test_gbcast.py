@@ -71,3 +71,30 @@ def test_an_acknowledgement_from_the_next_view_is_kept() -> None:
     arrive()
     assert machines[three].has_delivered(next(iter(machines[one].received)))
     assert not machines[three].received
+
+
+ONE, TWO, THREE = SITES = tuple(Address.of_site(number) for number in (1, 2, 3))
+DISABLED = {
+    "an ABCAST delivered like a CBCAST": lambda machine, m: machine.deliver(m),
+    "an ABCAST delivered without a number": lambda machine, m: machine.deliver_in_order(m),
+    "a number before all have proposed": lambda machine, m: machine.order(m),
+    "a proposal for its own message": lambda machine, m: machine.propose(m),
+    "a release of what is not uniform": lambda machine, m: machine.release(m),
+    "a multicast to a stranger": lambda machine, m: machine.begin(
+        2, frozenset({Address.of_site(9)}), "", m.stamp, at_once=False
+    ),
+    "a CBCAST behind its own undelivered ABCAST": lambda machine, m: machine.begin_multicast(2, m.to, ""),
+    "stability told in a small view": lambda machine, m: machine.tell_stability(TWO, ()),
+    "nothing to forget": lambda machine, m: machine.forget(),
+}
+
+
+@pytest.mark.parametrize("action", DISABLED.values(), ids=DISABLED.keys())
+def test_an_action_asserts_its_guard(action) -> None:
+    """An action that the specification does not enable fails, whoever calls it."""
+    machine = GbcastMachine(ONE, recording=False)
+    machine.told(View(id=1, members=SITES), ())
+    machine.multicast("m", None, "abcast")
+    (m,) = machine.received.values()
+    with pytest.raises(AssertionError):
+        action(machine, m)

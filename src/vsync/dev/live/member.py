@@ -47,7 +47,7 @@ async def flood(kind: str, senders: str, size: str, seconds: str, node: Node) ->
             read += 1
 
 
-async def lone(kind: str, size: str, count: str, node: Node) -> None:
+async def latency(kind: str, size: str, count: str, node: Node) -> None:
     """The first node multicasts the time, now and then; all print how many seconds each message took to be read."""
     async with node.join("g", messages=tuple[float, bytes]) as group:
         await _wait_for_all(group, node)
@@ -152,7 +152,7 @@ if __name__ == "__main__":
         end_with_the_parent()
     programs: dict[str, Callable[..., Awaitable[None]]] = {
         "flood": flood,
-        "lone": lone,
+        "latency": latency,
         "bursts": bursts,
         "steady": steady,
     }

@@ -65,7 +65,7 @@ class System:
 
     def latency(self, kind: str, size: int) -> tuple[float, float]:
         """The median and the 99th percentile of the latency in seconds, with one message in flight."""
-        return percentiles(asyncio.run(self._printed(0, "lone", kind, size, LATENCY_MESSAGES)))
+        return percentiles(asyncio.run(self._printed(0, "latency", kind, size, LATENCY_MESSAGES)))
 
     def gap(self, *, of_the_site: bool = True) -> Gap:
         """Kill the leading member: with its daemon, if it has one, or alone."""

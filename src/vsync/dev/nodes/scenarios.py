@@ -166,13 +166,13 @@ class Scenarios:
 
     async def deafness(self, numbers: list[int]) -> None:
         """A node hears nobody, although all hear it. It misses one node a moment before the others."""
-        deaf, *others = numbers
-        self.faults.count("cuts of a site, one way", f"node {deaf} in")
-        self.premises.slow([deaf])
-        with self.faults.cut([(others[0], deaf)]):
+        unreached, *others = numbers
+        self.faults.count("cuts of a site, one way", f"node {unreached} in")
+        self.premises.slow([unreached])
+        with self.faults.cut([(others[0], unreached)]):
             await asyncio.sleep(self.chance.uniform(0, Pace().floor_ms / 2000))
-            with self.faults.cut((other, deaf) for other in others):
-                await self._one_is_excluded([deaf], others[1], RECOVERY_SECONDS + len(numbers))
+            with self.faults.cut((other, unreached) for other in others):
+                await self._one_is_excluded([unreached], others[1], RECOVERY_SECONDS + len(numbers))
 
     async def crash_after_an_outage(self, numbers: list[int]) -> None:
         """The whole network is away for long. Afterwards a host falls silent: the timeouts must not have grown."""

@@ -25,8 +25,8 @@ public class Member {
         beside(() -> { System.in.read(); Runtime.getRuntime().halt(0); return null; });
         var all = Arrays.stream(System.getenv("VSYNC_CLUSTER").split(",")).map(Member::address).toList();
         int me = all.indexOf(address(System.getenv("VSYNC_ADDRESS")));
-        boolean isSteady = argument[0].equals("steady"), isLone = argument[0].equals("lone");
-        double[] took = new double[isLone ? Integer.parseInt(argument[3]) : 0];
+        boolean isSteady = argument[0].equals("steady"), isLatency = argument[0].equals("latency");
+        double[] took = new double[isLatency ? Integer.parseInt(argument[3]) : 0];
         group = channel(all, all.get(me)).setReceiver(new Receiver() {
             public void viewAccepted(org.jgroups.View view) {
                 if (isSteady) System.out.println("view");
@@ -47,7 +47,7 @@ public class Member {
         group.connect("g");
         while (group.getView().size() < all.size()) Thread.sleep(10);
         for (; isSteady; Thread.sleep(10)) multicast(64, 0);
-        if (isLone) lone(me == 0, Integer.parseInt(argument[2]), took);
+        if (isLatency) latency(me == 0, Integer.parseInt(argument[2]), took);
         else flood(me < Integer.parseInt(argument[2]), Integer.parseInt(argument[3]), Integer.parseInt(argument[4]));
     }
 
@@ -59,7 +59,7 @@ public class Member {
         System.out.println((delivered.get() - before) * 1e9 / (System.nanoTime() - began));
     }
 
-    static void lone(boolean sends, int size, double[] took) throws Exception {
+    static void latency(boolean sends, int size, double[] took) throws Exception {
         long warm = System.currentTimeMillis() + WARM_UP_MS;
         for (int sent = 0; timed.get() < took.length;) {
             boolean isWarm = System.currentTimeMillis() > warm;

@@ -74,7 +74,7 @@ class Baseline:
         print((self.read - before) / (time.monotonic() - began))
         await sending
 
-    async def lone(self, kind: str, size: str, count: str) -> None:
+    async def latency(self, kind: str, size: str, count: str) -> None:
         took = []
         for _ in range(int(count)):
             if self.me == 0:

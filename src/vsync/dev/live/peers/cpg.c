@@ -63,7 +63,7 @@ int main(int count, char **argument) {
     if (count < 2) return 2;
     setlinebuf(stdout);
     is_steady = !strcmp(argument[1], "steady");
-    if (!strcmp(argument[1], "lone")) took = calloc(atoi(argument[4]), sizeof *took);
+    if (!strcmp(argument[1], "latency")) took = calloc(atoi(argument[4]), sizeof *took);
     pthread_create(&thread, NULL, end_with_the_parent, NULL);
     while (cpg_initialize(&group, &callbacks) != CS_OK) usleep(100000);
     while (cpg_local_get(group, &me) != CS_OK || cpg_join(group, &name) != CS_OK) usleep(100000);

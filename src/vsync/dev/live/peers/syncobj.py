@@ -39,7 +39,7 @@ class Member(SyncObj):  # type: ignore[misc]
     def _delivered(self, sender: int, sent: float, body: bytes) -> None:
         self.read += 1
         self.in_flight -= sender == self.number
-        if self.program == "lone":
+        if self.program == "latency":
             self.took.append(round(time.perf_counter() - sent, 6))
         elif self.program == "steady":
             print(int(self._isLeader()))
@@ -54,7 +54,7 @@ class Member(SyncObj):  # type: ignore[misc]
         print((self.read - before) / (time.monotonic() - began))
         self._work(float("inf"), window, int(size))
 
-    def lone(self, kind: str, size: str, count: str) -> None:
+    def latency(self, kind: str, size: str, count: str) -> None:
         while self.read < int(count):
             if self.number == 1 and not self.in_flight:
                 self._multicast(int(size))

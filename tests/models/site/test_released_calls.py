@@ -1,4 +1,4 @@
-"""`Site.multicast_many` and `Site(together=True)`, which were released, work as wrappers of the one path.
+"""What was released of `Site` keeps working: `multicast_many`, `together=`, and old names.
 
 Spec: Groups!Multicast, Groups!Deliver.
 """
@@ -10,8 +10,9 @@ from hypothesis import strategies as st
 from vsync.dev.driven import DrivenSites
 from vsync.effects import Deliver, LackDestinations
 from vsync.errors import LocalProtocolError
+from vsync.site import Site
 from vsync.symbol_table import SymbolTable, stamped
-from vsync.types import Address, Kind
+from vsync.types import Address, Kind, SiteView
 
 MEMBERS = ADA, BOB, EVE = [Address.parse(name) for name in ("1.1.1", "1.1.2", "2.1.1")]
 LATE = Address.parse("2.1.2")
@@ -101,3 +102,15 @@ def test_only_so_many_bytes_wait():
     site, payloads = bootstrapped().site(ADA), ["x" * 100_000] * 2
     with pytest.raises(LocalProtocolError, match="already queued"):
         [site.multicast_many(ADA, [GROUP], payloads) for _ in range(1100)]
+
+
+def test_the_old_names_of_a_site_work():
+    """A program for the first release starts a site, multicasts through its groups, and counts calls of flush."""
+    site = Site(ADA.at, founding=SiteView(id=1, sites=(ADA.at,)))
+    site.found()
+    site.start(ADA)
+    site.flush(ADA, 7)
+    assert site.calls == 1
+    assert site.count_on((), written_off=()) == []
+    *_, begun = site.groups.multicast(p=ADA, n=4, to=(ADA,), kind="cbcast", payload=SymbolTable.of_text("m"))
+    assert (str(begun.content.id), site.groups.running[ADA]) == ("1.1.1:4", 4)
