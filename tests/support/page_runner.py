@@ -80,10 +80,10 @@ class PageRunner:
 
     def _prepare_folder(self) -> None:
         if "<!-- in a copy of the checkout -->" in self.page.text:
-            for folder in ("docs", "spec", "src", "traces"):
+            for folder in ("docs", "spec", "src", "tests", "traces"):
                 shutil.copytree(ROOT / folder, folder)
             shutil.copy(ROOT / "pyproject.toml", ".")
-            self.shell.run('export PYTHONPATH="$PWD/src"')
+            self.shell.run('export PYTHONPATH="$PWD/src"; unset PYTEST_DISABLE_PLUGIN_AUTOLOAD')
             return
         for folder in ("spec", "traces"):
             Path(folder).symlink_to(ROOT / folder)
