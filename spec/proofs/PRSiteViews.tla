@@ -7,9 +7,10 @@
 (* any suspicions. It leaves out: net (a packet that was sent may arrive    *)
 (* at any time, and any number of times); wanted (if no earlier proposal    *)
 (* was found, any view with the next number may be proposed); found and     *)
-(* replies (a majority has answered, or accepted); the processes. Written   *)
-(* by `vsync dev prove --write` from that module; MCProveSiteViews shows    *)
-(* that SiteViews refines it.                                               *)
+(* replies (a majority has answered, or accepted); the processes; votes     *)
+(* from data directories; a forced quorum, which can violate agreement.     *)
+(* Written by `vsync dev prove --write` from that module; MCProveSiteViews  *)
+(* shows that SiteViews refines it.                                         *)
 (****************************************************************************)
 CONSTANTS
     SiteSort,

@@ -49,6 +49,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     models = _select(load_symbolic_models(own if own.is_file() else directory / "apalache" / own.name), arguments.name)
     if arguments.list:
         terminal.show(_list(models))
+        if any(model.kind == "bounded" for model in models):
+            terminal.show(Text("Bounded models are beyond Apalache's reach. Their recorded verdicts are those of TLC."))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
     inductive = tuple(model for model in models if model.kind == "inductive")
     if not arguments.name and 0 < len(inductive) < len(models):
@@ -102,5 +104,7 @@ def _list(models: Iterable[SymbolicModel]) -> Table:
     table = Table("Model", "Checks", "Kind", "Expected", "Bounds", "The same by TLC")
     for model in models:
         expected = "holds" if model.fails is None else f"violated ({model.fails})"
+        if model.kind == "bounded":
+            expected = f"no verdict (TLC: {model.verdict})"
         table.add_row(*map(Text, (model.name, model.checks, model.kind, expected, model.note, model.tlc)))
     return table

@@ -336,6 +336,7 @@ def expected_json(model: SymbolicModel) -> dict[str, Any]:
         "kind": model.kind,
         "note": model.note,
         "expected": model.verdict,
+        "expected_by": "tlc" if model.kind == "bounded" else "apalache",
         "fails": model.fails,
         "tlc": model.tlc,
     }

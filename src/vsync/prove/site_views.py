@@ -217,7 +217,7 @@ PROOF = Proof(
     abstracts=(
         "net (a packet that was sent may arrive at any time, and any number of times); wanted (if no earlier proposal "
         "was found, any view with the next number may be proposed); found and replies (a majority has answered, or "
-        "accepted); the processes"
+        "accepted); the processes; votes from data directories; a forced quorum, which can violate agreement"
     ),
     sorts=(S, V, B, Q),
     relations=RELATIONS,

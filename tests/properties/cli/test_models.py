@@ -122,3 +122,11 @@ def test_a_command_that_is_stopped_leaves_nothing(
     """Ctrl-C in the middle ends all processes, removes all files, and says so."""
     words = (*words, "--spec-directory", str(spec))
     stop_in_the_middle(words, tmp_path, lambda _, runs: runs(child), number)
+
+
+def test_the_list_for_apalache_says_which_verdicts_are_only_those_of_tlc(vsync: CommandLine) -> None:
+    """Apalache has decided the inductive models, and none of the bounded ones."""
+    assert vsync("models", "--engine", "apalache", "--list", "APFlush") == 0
+    assert "(TLC:" in vsync.out
+    assert vsync("models", "--engine", "apalache", "--list", "APAgreement") == 0
+    assert "(TLC:" not in vsync.out

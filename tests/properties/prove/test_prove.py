@@ -200,6 +200,8 @@ def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.Cap
     assert main(["prove", "--list"]) == 0
     said = capsys.readouterr().out
     assert said.count("leaves out:") == len(PROOFS)
+    for omission in ("votes from data directories", "a forced quorum"):
+        assert omission in " ".join(said.split())
 
 
 @pytest.mark.slow
