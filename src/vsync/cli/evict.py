@@ -11,7 +11,6 @@ from rich.text import Text
 from vsync.cli import status
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.network import Network
 from vsync.node.operator_commands import evict
 from vsync.types import Address
 
@@ -31,7 +30,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     process = Address.parse(arguments.process)
-    node, with_node = asyncio.run(evict(arguments.address, process, Network(arguments.key)))
+    with status.network_of(arguments) as network:
+        node, with_node = asyncio.run(evict(arguments.address, process, network))
     terminal.show(
         Text(f"{process} at {node} is evicted" + (", together with its node, which is hung." if with_node else "."))
     )

@@ -18,7 +18,6 @@ from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.node.force_quorum import find_quorum_loss
-from vsync.node.network import Network
 
 DESCRIPTION = (
     "Make the remaining nodes continue after the majority of the cluster is permanently lost. ADDRESS can be any of "
@@ -51,16 +50,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    network = Network(arguments.key)
-    loss = asyncio.run(find_quorum_loss(arguments.address, network))
-    print(WARNING.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
-    if not arguments.yes:
-        confirm("Type yes to continue: ")
-    has_quorum = asyncio.run(loss.force_quorum(network))
-    terminal.show(
-        Text(
-            "They have a quorum again." if has_quorum else "They are still waiting. See 'vsync status', and try again."
-        )
+    with status.network_of(arguments) as network:
+        loss = asyncio.run(find_quorum_loss(arguments.address, network))
+        print(WARNING.format(left=", ".join(loss.left), lost=", ".join(loss.lost.values())), file=sys.stderr)
+        if not arguments.yes:
+            confirm("Type yes to continue: ")
+        has_quorum = asyncio.run(loss.force_quorum(network))
+    waiting = status.with_keys(
+        f"They are still waiting. See `vsync status {arguments.address}`, and try again.", arguments
     )
+    terminal.show(Text("They have a quorum again." if has_quorum else waiting))
     fields = {"left": loss.left, "written_off": list(loss.lost.values()), "goes_on": has_quorum}
     return Outcome(exit=Exit.HOLDS if has_quorum else Exit.VIOLATED, fields=fields)

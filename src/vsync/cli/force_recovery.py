@@ -16,7 +16,6 @@ from vsync.cli import status
 from vsync.cli.options import confirm
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.node.network import Network
 from vsync.node.operator_commands import force_restart, waiting_to_restart
 
 DESCRIPTION = (
@@ -46,12 +45,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    network, service = Network(arguments.key), arguments.service
-    waiting = asyncio.run(waiting_to_restart(arguments.address, service, network))
-    print(WARNING.format(service=service, nodes=", ".join(waiting.nodes)), file=sys.stderr)
-    if not arguments.yes:
-        confirm("Type yes to restart it: ")
-    restarted = asyncio.run(force_restart(arguments.address, waiting, network))
+    service = arguments.service
+    with status.network_of(arguments) as network:
+        waiting = asyncio.run(waiting_to_restart(arguments.address, service, network))
+        print(WARNING.format(service=service, nodes=", ".join(waiting.nodes)), file=sys.stderr)
+        if not arguments.yes:
+            confirm("Type yes to restart it: ")
+        restarted = asyncio.run(force_restart(arguments.address, waiting, network))
     terminal.show(
         Text(f"{service!r} has restarted." if restarted else f"{service!r} has not restarted yet. See its nodes' logs.")
     )

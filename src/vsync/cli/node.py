@@ -19,17 +19,6 @@ from vsync.errors import InputError
 from vsync.node.daemon import Daemon
 from vsync.node.settings import Settings, settings_of
 
-DESCRIPTION = (
-    "Run a node as a daemon. The processes of this host connect to it by a Unix socket. Options take precedence over "
-    "environment variables (VSYNC_ADDRESS and so on), and these over the configuration file. The log goes to standard "
-    "error."
-)
-EXIT_CODES = {0: "the node was shut down by Ctrl-C or SIGTERM", 2: "the settings are invalid, or the node has failed"}
-EXAMPLES = (
-    "vsync node --config node.toml",
-    "vsync node --socket vsync.sock --address 127.0.0.1:7001 --cluster 127.0.0.1:7001",
-)
-
 _VALUES: Final = {
     "config": ("FILE", "a TOML file with settings"),
     "socket": ("PATH", "the Unix socket that processes connect to"),
@@ -46,6 +35,22 @@ _SWITCHES: Final = {
     "new": "bootstrap a new cluster as soon as a majority of its nodes is up",
     "insecure": "allow addresses other than loopback without a key",
 }
+_WITHOUT_OPTION: Final = [
+    name
+    for name in Settings.__struct_fields__
+    if name not in (*_VALUES, *_SWITCHES, "journal")  # an application's
+]
+
+DESCRIPTION = (
+    "Run a node as a daemon. The processes of this host connect to it by a Unix socket. Options take precedence over "
+    "environment variables (VSYNC_ADDRESS and so on), and these over the configuration file. These settings have no "
+    f"option, and need the file or the environment: {', '.join(_WITHOUT_OPTION)}. The log goes to standard error."
+)
+EXIT_CODES = {0: "the node was shut down by Ctrl-C or SIGTERM", 2: "the settings are invalid, or the node has failed"}
+EXAMPLES = (
+    "vsync node --config node.toml",
+    "vsync node --socket vsync.sock --address 127.0.0.1:7001 --cluster 127.0.0.1:7001",
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -55,6 +60,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     for name, help in _SWITCHES.items():
         parser.add_argument(f"--{name}", action="store_true", default=None, help=help)
     parser.add_argument("--log", choices=("text", "json"), default="text", help="the log format (default: text)")
+    parser.add_argument(
+        "--log-level",
+        choices=("info", "warning", "error"),
+        default="info",
+        help="the least severe records that are logged (default: info)",
+    )
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -65,7 +76,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError("no socket for the processes of this host: pass --socket PATH or set VSYNC_SOCKET")
     handler = logging.StreamHandler()
     handler.setFormatter(_JsonFormatter() if arguments.log == "json" else logging.Formatter("%(asctime)s %(message)s"))
-    logging.basicConfig(level=logging.INFO, handlers=[handler])
+    logging.basicConfig(level=logging.getLevelNamesMapping()[arguments.log_level.upper()], handlers=[handler])
     return Outcome(exit=Exit.HOLDS, fields=asyncio.run(_serve(settings)))
 
 

@@ -5,6 +5,10 @@ JSON: the fields of `Node.status`.
 
 import argparse
 import asyncio
+import contextlib
+import os
+import re
+import shlex
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,7 +16,10 @@ from rich.text import Text
 
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.node.events import LOBBY
 from vsync.node.network import Network
+from vsync.node.settings import PREFIX, split_list
 from vsync.node.status import status_of
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
@@ -22,27 +29,49 @@ EXIT_CODES = {0: "the node is ready", 1: "the node is running, but not ready", 2
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("address", metavar="ADDRESS", help="the address of a node, such as 127.0.0.1:7001")
-    parser.add_argument("--key", action="append", default=[], metavar="FILE", help="the key of the cluster")
+    parser.add_argument(
+        "--key", action="append", default=[], metavar="FILE", help="the key of the cluster (default: VSYNC_KEYS)"
+    )
+
+
+@contextlib.contextmanager
+def network_of(arguments: argparse.Namespace) -> Iterator[Network]:
+    """Yield the network with the keys of `--key` or the environment. An error of the block repeats `--key`."""
+    try:
+        yield Network(arguments.key or split_list(os.environ.get(PREFIX + "KEYS", "")))
+    except InputError as error:
+        raise InputError(with_keys(str(error), arguments)) from None
+
+
+def with_keys(text: str, arguments: argparse.Namespace) -> str:
+    """Add the given `--key` options to each operator command that a text suggests."""
+    options = "".join(f" --key {shlex.quote(key)}" for key in arguments.key)
+    return re.sub(r"`(vsync (?:status|evict|force-)[^`]*)`", lambda command: f"`{command[1]}{options}`", text)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    status = asyncio.run(status_of(arguments.address, Network(arguments.key)))
-    state = "is ready" if status["ready"] else f"waits for {status['waits_for']}"
+    with network_of(arguments) as network:
+        status = asyncio.run(status_of(arguments.address, network))
+    state = "is ready" if status["ready"] else f"waits for {with_keys(status['waits_for'], arguments)}"
     terminal.show(Text(f"{status['address']} {state}", style="green" if status["ready"] else "red"))
-    terminal.show(*(Text(f"  {what:14} {text}") for what, text in _rows(status)))
+    terminal.show(*(Text(f"  {what:14} {with_keys(text, arguments)}") for what, text in _rows(status)))
     return Outcome(exit=Exit.HOLDS if status["ready"] else Exit.VIOLATED, fields=status)
 
 
 def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
     for index, (site, address) in enumerate(status["sites"].items()):
         remark = ", suspected" if address in status["suspected"] else ""
-        remark += ", but kept for a state transfer: see vsync evict" if address in status.get("spared", ()) else ""
+        remark += ", but kept for a state transfer: see `vsync evict`" if address in status.get("spared", ()) else ""
         yield "" if index else f"view {status['view']}", f"site {site} at {address}{remark}"
     for address, reason in status["unconnected"].items():
         yield "no connection", f"{address}: {reason}"
     for name, view in status["groups"].items():
-        yield "group", f"{name}, view {view['id']}: {' '.join(view['members'])}"
+        members = " ".join(view["members"])
+        if name.startswith(LOBBY):
+            yield "service", f"{name.removeprefix(LOBBY)} waits to restart from its logs: {members}"
+        else:
+            yield "group", f"{name}, view {view['id']}: {members}"
     queues = ", ".join(f"{number:,} {name}" for name, number in status["queues"].items())
     yield "queues", queues + ("; senders are blocked by backpressure" if status["slows_senders"] else "")
     yield (

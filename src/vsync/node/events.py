@@ -75,7 +75,9 @@ class Configured(Struct, frozen=True):
 
 
 class Majority(Struct, frozen=True):
-    """The node has lost or regained its lease from the majority of the cluster. See ``Node.monitor_majority``.
+    """The node has lost or regained its lease from the majority of its view. See ``Node.monitor_majority``.
+
+    The view shrinks when failed nodes are evicted, so this can be less than half of the configured cluster.
 
     Attributes:
         present: True if the node holds a lease again, false if it has lost it.

@@ -75,6 +75,11 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     def check_site(self) -> None:
         """Raise ``InputError`` unless a site can run with these settings."""
+        if not self.address and not self.socket:
+            raise InputError(
+                f"no node address: set {PREFIX}ADDRESS or pass address=. "
+                f"To use a daemon instead, set {PREFIX}SOCKET or pass socket="
+            )
         for name, what in (("address", "node address"), ("cluster", "list of nodes")):
             if not getattr(self, name):
                 raise InputError(f"no {what}: set {PREFIX}{name.upper()} or pass {name}=")
@@ -167,11 +172,16 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
         chosen = _read(Path(chosen.pop("config"))) | chosen
     for name in _LISTS:
         if isinstance(chosen.get(name), str):
-            chosen[name] = [each.strip() for each in chosen[name].split(",") if each.strip()]
+            chosen[name] = split_list(chosen[name])
     try:
         return msgspec.convert(chosen, Settings, strict=False)
     except msgspec.ValidationError as error:
         raise InputError(f"invalid setting: {error}. The settings are {', '.join(names)}") from None
+
+
+def split_list(text: str) -> list[str]:
+    """Return the elements of a setting that is written with commas."""
+    return [each.strip() for each in text.split(",") if each.strip()]
 
 
 def split(address: str) -> tuple[str, int]:

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import shlex
 from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final, TypeVar
 
 from vsync.errors import InputError
+from vsync.node.events import LOBBY
 from vsync.node.frames import Frame, Status
 from vsync.node.metrics import COUNTERS
 from vsync.node.network import Connection, Network, describe_error
+from vsync.node.settings import Settings
 from vsync.node.supervisor import SiteSupervisor
+from vsync.types import Address
 
 ANSWER_SECONDS: Final = 5
 
@@ -43,7 +48,8 @@ class StatusReporter:
         groups = site.all_groups() if site else ()
         clients = supervisor.clients()
         lacking = sorted({name for client in clients for name in client.awaited()})
-        waits_for = supervisor.waits_for() or (f"the state of {', '.join(map(repr, lacking))}" if lacking else "")
+        members = {group.name: group.view.members for group in groups}
+        waits_for = supervisor.waits_for() or _awaited_states(lacking, members, supervisor.settings)
         return {
             "address": supervisor.settings.address,
             "cluster": list(nodes.values()),
@@ -73,6 +79,22 @@ class StatusReporter:
         }
 
 
+def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], settings: Settings) -> str:
+    """Return what a node waits for while its processes lack the states of these groups, given the members of all."""
+    restarting = [name for name in names if name not in members and LOBBY + name in members]
+    joining = [repr(name) for name in names if name not in restarting]
+    causes = [f"the state of {', '.join(joining)}"] if joining else []
+    for name in restarting:
+        present = {member.site for member in members[LOBBY + name]}
+        force = f"run `vsync force-recovery {settings.address} {shlex.quote(name)}`"
+        if absent := [address for number, address in settings.nodes.items() if number not in present]:
+            cause = f"no member runs at {', '.join(absent)}; start those that have a log, or if it is lost, {force}"
+        else:
+            cause = f"a member waits at every node; if this lasts, the latest log is lost or outdated, so {force}"
+        causes.append(f"the latest log of {name!r}: {cause}")
+    return "; and for ".join(causes)
+
+
 async def status_of(address: str, network: Network) -> dict[str, Any]:
     """Request the status of a node. Raise ``InputError`` if it does not answer."""
     return (await answer_of(address, network, Status())).fields or {}
@@ -92,7 +114,10 @@ async def answer_of(address: str, network: Network, question: F) -> F:
             with contextlib.closing(Connection(received)) as connection:
                 await network.dial(address, connection)
                 connection.send(question)
-                reason = await connection.ended() or "it closed the connection: pass the key of its cluster with --key"
+                reason = (
+                    await connection.ended()
+                    or "it closed the connection: pass the key of its cluster with --key or VSYNC_KEYS"
+                )
     except OSError as error:
         reason = describe_error(error)
     if not answer:

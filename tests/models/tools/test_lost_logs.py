@@ -94,6 +94,9 @@ def test_the_group_waits_for_the_latest_log(damage):
         await tills.restart(cluster, {1, 2}, spoil)
         assert tills.values() == {}
         assert cluster.nodes[1].status()["lacks_states"] == ["till"]
+        cause = cluster.nodes[1].status()["waits_for"]
+        assert f"no member runs at {', '.join(cluster.nodes[1].cluster[2:])}" in cause
+        assert "`vsync force-recovery 127.0.0.1:7001 till`" in cause
         tills.running.add(3)
         await asyncio.sleep(3)
         assert tills.values() == {1: 101, 2: 101, 3: 101}
@@ -176,6 +179,7 @@ def test_the_group_waits_when_the_nodes_that_continued_have_lost_everything():
         await tills.restart(cluster, {1, 2, 3}, replace_two_disks)
         assert tills.values() == {}
         assert cluster.nodes[3].status()["lacks_states"] == ["till"]
+        assert "the latest log is lost or outdated" in cluster.nodes[3].status()["waits_for"]
 
     tills = Tills()
     simulate(tills.main, faults=faults, directories=True, seconds=8)

@@ -14,6 +14,7 @@ A, B = "127.0.0.1:7001", "127.0.0.1:7002"
 
 @pytest.mark.parametrize(("given", "message"), [
     ({"cluster": [A]}, "set VSYNC_ADDRESS"),
+    ({}, "set VSYNC_ADDRESS.*set VSYNC_SOCKET"),
     ({"address": A, "cluster": [B]}, "is not in the cluster"),
     ({"address": A, "cluster": [A, A]}, "lists a node twice"),
     ({"address": "127.0.0.1", "cluster": [A]}, "invalid address"),
