@@ -67,4 +67,4 @@ __all__ = [
 
 if not TYPE_CHECKING:
     __getattr__ = callback_name
-    __all__ += CALLBACK_NAMES
+    globals()["__all__"] += CALLBACK_NAMES  # written so that tools which read the source do not list them

@@ -344,6 +344,11 @@ class Cluster:
 
     # -- Helpers --------------------------------------------------------------------------------
 
+    def _fail(self, error: Exception, where: str = "") -> None:
+        """End the run with this error, unless it has one already."""
+        error.add_note(f"{where}after {asyncio.get_running_loop().time():.3f} s")
+        self._errors.append(error)
+
     def _parts(self, numbers: Iterable[int], only: Part | None) -> list[tuple[int, Part]]:
         """The processes of these nodes that run."""
         if only not in (None, "application", "daemon"):
@@ -411,8 +416,7 @@ class Cluster:
                 await serve()
             except Exception as error:
                 if not running.process.is_killed:
-                    error.add_note(f"at node {number}, after {asyncio.get_running_loop().time():.3f} s")
-                    self._errors.append(error)
+                    self._fail(error, f"at node {number}, ")
 
         self._running[number, part] = running
         running.process.on_block = lambda seconds: self.on_block(number, seconds)

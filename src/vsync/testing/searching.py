@@ -26,8 +26,11 @@ from vsync.node.node import Node
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
+from vsync.testing.service_states import described_request, differing_part
 from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
+from vsync.tools.envelopes import Ask
+from vsync.tools.states import ServiceState
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
 
@@ -65,6 +68,9 @@ def search(
     to as few faults as it needs. The error lists them, and names a trace for ``vsync show``. An exception of ``main``
     or ``at_end``, such as a failed ``assert``, fails the run too. If there was nothing to check, a warning says so.
 
+    A field that ``save`` or ``checkpoint`` leaves out is found only when it changes a saved field, or the result of an
+    ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run.
+
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
         runs: The number of runs.
@@ -76,7 +82,7 @@ def search(
         **settings: Further arguments of ``simulate``, and settings of the nodes.
 
     Raises:
-        ReplicasDiffer: Two members have different states.
+        ReplicasDiffer: Two members have different states, or give different results for an update.
         GuaranteeViolated: A run violates a guarantee of virtual synchrony. That is a bug in vsync.
         InputError: ``main`` is not ``async``, or a setting is wrong.
     """
@@ -232,7 +238,7 @@ class _WatchedGroup(Group):
     def __init__(self, group: Group, state: State, comparison: _Comparison) -> None:
         vars(self).update(vars(group))
         self._state, self._comparison = transferable(state, group.name), comparison
-        self.trail = Trail(str(self.me), [])
+        self.trail = Trail(str(self.me), [], differing_part if isinstance(self._state, ServiceState) else None)
         self.current_event = "joins"
         self.has_read = False
         self.read_in_view = 0  # a sum of hashes, which stands for the events
@@ -257,8 +263,12 @@ class _WatchedGroup(Group):
                     self._comparison.states.at_view(self.address, event.number, self.trail)
             except AssertionError as error:
                 self._comparison.error = self._comparison.error or error
-            self.trail, self.read_in_view, self.current_event = Trail(str(self.me), []), 0, f"reads view {event.number}"
+            self.trail = self.trail._replace(steps=[])
+            self.read_in_view, self.current_event = 0, f"reads view {event.number}"
             self._has_own_state &= event.rank > 0
+        elif isinstance(event, Message) and isinstance(event.body, Ask):
+            self.current_event = f"{described_request(event.body)} from {event.sender}"
+            self.read_in_view += hash(f"request {event.body.number} of {event.sender}")
         else:
             self.current_event = (
                 f"reads {brief(event.body)} of {event.sender}" if isinstance(event, Message) else brief(event)

@@ -16,8 +16,11 @@ from vsync.check.results import CheckResult
 from vsync.compat import keep_old_names
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster, Faults, joined_by_run
+from vsync.testing.service_states import different_results
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Wires
+from vsync.tools.replicated import ON_DIFFERENT_RESULTS
+from vsync.tools.replies import Replies
 
 
 @frozen(kw_only=True)
@@ -69,6 +72,7 @@ def simulate(
         The results of ``main``, and the traces.
 
     Raises:
+        ReplicasDiffer: An update of a ``tools.Replicated`` item gave different results at two members.
         GuaranteeViolated: The run violates a guarantee of virtual synchrony. That is a bug in vsync.
         TimeoutError: ``faults`` has not returned after ``seconds``.
         InputError: A setting is wrong.
@@ -79,7 +83,7 @@ def simulate(
         try:
             try:
                 with asyncio.Runner(loop_factory=VirtualLoop) as runner:
-                    runner.run(cluster.run(faults, seconds))
+                    runner.run(_run(cluster, faults, seconds))
             finally:
                 traces = joined_by_run(sorted(Path(scratch).glob("*.jsonl")))
                 for trace in traces:
@@ -94,6 +98,17 @@ def simulate(
         return Simulated(
             results=cluster.results, check_results=check_results, traces=tuple(map(Path.read_bytes, traces))
         )
+
+
+async def _run(cluster: Cluster, faults: Faults | None, seconds: float) -> None:
+    """Run the cluster, and fail if replicas give different results. The application cannot catch that error."""
+
+    def report(item: str, change: object, replies: Replies) -> None:
+        if error := different_results(item, change, replies):
+            cluster._fail(error)
+
+    ON_DIFFERENT_RESULTS.set(report)
+    await cluster.run(faults, seconds)
 
 
 def crashes(times: int, *, cuts: bool = False) -> Faults:

@@ -5,7 +5,7 @@ Spec: VSProperties (StateAtJoin). Paper: Birman and Joseph 1987, section 3.2.
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable
 from itertools import zip_longest
 from typing import Final, NamedTuple
 
@@ -16,6 +16,8 @@ SHOWN_BYTES: Final = 60
 
 class ReplicasDiffer(AssertionError):
     """Two members have different states at the same view, or after all messages were delivered.
+
+    Also raised if an update of a ``tools.Replicated`` item gives different results at two members.
 
     Attributes:
         table: Rows of two cells, one for each member: first their addresses, then each event with the resulting state.
@@ -28,10 +30,15 @@ class ReplicasDiffer(AssertionError):
 
 
 class Trail(NamedTuple):
-    """The events that a member has processed in its current view, each with the resulting state."""
+    """The events that a member has processed in its current view, each with the resulting state.
+
+    If the state has parts, ``differing_part`` takes two states, and returns the name of a part in which they differ and
+    a function that shows that part of a state.
+    """
 
     process: str
     steps: list[tuple[str, bytes]]
+    differing_part: Callable[[bytes, bytes], tuple[str, Callable[[bytes], str]]] | None = None
 
     def add(self, what: str, state: bytes) -> None:
         """Record a step. Of very many, only the first ones and the last are kept."""
@@ -62,14 +69,19 @@ def compare(one: Trail, other: Trail, when: str = "after all messages were deliv
     """Raise ``ReplicasDiffer`` unless two trails end with the same state."""
     if one.state == other.state:
         return
-    shared = next(place for place, (a, b) in enumerate(zip_longest(one.state, other.state)) if a != b)
-    begin = max(0, shared - SHOWN_BYTES // 2) if max(len(one.state), len(other.state)) > SHOWN_BYTES else 0
+    part, project = one.differing_part(one.state, other.state) if one.differing_part else ("", bytes)
+    excerpt = _excerpts(project(one.state), project(other.state))
 
     def shown(state: bytes) -> str:
-        return (
-            f"{'...' * bool(begin)}{state[begin : begin + SHOWN_BYTES]!r}{'...' * (len(state) > begin + SHOWN_BYTES)}"
-        )
+        return excerpt(project(state))
 
+    if part:
+        ends = (f"  {trail.process} has {shown(trail.state)}" for trail in (one, other))
+        sentence = "\n".join([f"{when} {one.process} and {other.process} differ in {part}:", *ends, "Their events:"])
+    else:
+        sentence = (
+            f"{when} {one.process} has the state {shown(one.state)}, and {other.process} has {shown(other.state)}"
+        )
     done: set[str] = set()  # what only one of the two has done so far
     same = 0
     for place, (left, right) in enumerate(zip(one.steps, other.steps, strict=False)):
@@ -80,13 +92,23 @@ def compare(one: Trail, other: Trail, when: str = "after all messages were deliv
         + ["..."] * (len(trail.steps) > same + ROWS_MAX)
         for trail in (one, other)
     ]
-    raise ReplicasDiffer(
-        f"{when} {one.process} has the state {shown(one.state)}, and {other.process} has {shown(other.state)}",
-        tuple(zip_longest(columns[0], columns[1], fillvalue="")),
-    )
+    raise ReplicasDiffer(sentence, tuple(zip_longest(columns[0], columns[1], fillvalue="")))
 
 
-def brief(value: object) -> str:
+def _excerpts(one: bytes | str, other: bytes | str) -> Callable[[bytes | str], str]:
+    """Return a function that shows a state around the place at which these two first differ."""
+    shared = next((place for place, (a, b) in enumerate(zip_longest(one, other)) if a != b), 0)
+    begin = max(0, shared - SHOWN_BYTES // 2) if max(len(one), len(other)) > SHOWN_BYTES else 0
+
+    def excerpt(state: bytes | str) -> str:
+        middle = state[begin : begin + SHOWN_BYTES]
+        text = middle if isinstance(middle, str) else repr(middle)
+        return f"{'...' * bool(begin)}{text}{'...' * (len(state) > begin + SHOWN_BYTES)}"
+
+    return excerpt
+
+
+def brief(value: object, length: int = SHOWN_BYTES) -> str:
     """A short ``repr`` of a message or a call."""
     text = repr(value)
-    return text if len(text) <= SHOWN_BYTES else text[: SHOWN_BYTES - 3] + "..."
+    return text if len(text) <= length else text[: length - 3] + "..."

@@ -20,6 +20,8 @@ from vsync.tools.request import Request
 
 CHECKPOINT, CHANGES = b"checkpoint", b"changes"
 """The first chunk of a saved replica, which says what the others are."""
+ITEM = "item "
+"""The prefix of an item's name among the states of its service."""
 APPLIED, RAISED = b"+", b"!"
 """The first byte of a stored change, which says how it ended."""
 

@@ -10,7 +10,8 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
 
 from vsync.compat import keep_old_names
@@ -22,12 +23,14 @@ from vsync.tools.client import ANY, Client
 from vsync.tools.cohorts import coordinated
 from vsync.tools.entries import Entry
 from vsync.tools.envelopes import ENTRIES, OWN, raw
-from vsync.tools.replica import Replica
+from vsync.tools.replica import ITEM, Replica
 from vsync.tools.replies import ALL, Replies, Unanswered
 from vsync.tools.service import Service
 
 LOGGED: Final = OWN + "logged"
 """The entry that replies when the member has logged all earlier updates."""
+ON_DIFFERENT_RESULTS: Final = ContextVar[Callable[[str, object, Replies], None] | None]("on_results", default=None)
+"""Called with the item, the change and the replies when an update gives different results. A simulation sets it."""
 
 A = TypeVar("A")
 T = TypeVar("T")
@@ -61,9 +64,16 @@ if TYPE_CHECKING:
     import typing_extensions
     from typing_extensions import TypeForm
 
-    # A result that is decoded without a type keeps its type only if it is a scalar: a tuple comes back as a list.
-    # A method matches these protocols if it satisfies both overloads, so if its result R is a scalar.
+    # A result that is decoded without a type keeps its type only if it is a scalar, or a list or dict of scalars:
+    # a tuple comes back as a list.
+    # A method matches these protocols if it satisfies both overloads, so if its result is of that kind.
     _Scalar = int | float | str | bytes | None
+    K = TypeVar("K")  # mypy would ignore a bound in the type of self
+    S = TypeVar("S")
+
+    class _ScalarDict(Protocol):
+        def keys(self) -> Iterable[_Scalar]: ...
+        def values(self) -> Iterable[_Scalar]: ...
 
     class _UpdatesToScalar(Protocol[A_contra, R_co]):
         @overload
@@ -77,6 +87,30 @@ if TYPE_CHECKING:
         @overload
         def read(self, query: A_contra, /) -> _Scalar: ...  # type: ignore[overload-cannot-match]
 
+    class _UpdatesToList(Protocol[A_contra, S]):
+        @overload
+        def update(self, change: A_contra, /) -> list[S]: ...
+        @overload
+        def update(self, change: A_contra, /) -> Sequence[_Scalar]: ...  # type: ignore[overload-cannot-match]
+
+    class _ReadsList(Protocol[A_contra, S]):
+        @overload
+        def read(self, query: A_contra, /) -> list[S]: ...
+        @overload
+        def read(self, query: A_contra, /) -> Sequence[_Scalar]: ...  # type: ignore[overload-cannot-match]
+
+    class _UpdatesToDict(Protocol[A_contra, K, S]):
+        @overload
+        def update(self, change: A_contra, /) -> dict[K, S]: ...
+        @overload
+        def update(self, change: A_contra, /) -> _ScalarDict: ...  # type: ignore[overload-cannot-match]
+
+    class _ReadsDict(Protocol[A_contra, K, S]):
+        @overload
+        def read(self, query: A_contra, /) -> dict[K, S]: ...
+        @overload
+        def read(self, query: A_contra, /) -> _ScalarDict: ...  # type: ignore[overload-cannot-match]
+
     D = typing_extensions.TypeVar("D", covariant=True, default=Any)
     Own = typing_extensions.TypeVar("Own", covariant=True, bound=Data[Any, Any], default=Any)
 else:
@@ -88,7 +122,8 @@ class Item(Generic[D]):
     """A client's handle on a ``Replicated`` item of a service.
 
     With the class of the data, as in ``Item[Total](client, "total")``, type checkers check changes and queries, and
-    infer results that are numbers, str, bytes or None. For any other result, pass its type as ``returns``.
+    infer results that are numbers, str, bytes or None, or a ``list`` or ``dict`` of these. Any other result is ``Any``
+    unless you pass its type as ``returns``.
 
     Args:
         client: A client of the service.
@@ -101,6 +136,12 @@ class Item(Generic[D]):
 
     @overload
     async def update(self: Item[_UpdatesToScalar[A, R]], change: A) -> R: ...
+
+    @overload
+    async def update(self: Item[_UpdatesToList[A, S]], change: A) -> list[S]: ...
+
+    @overload
+    async def update(self: Item[_UpdatesToDict[A, K, S]], change: A) -> dict[K, S]: ...
 
     @overload
     async def update(self: Item[Data[A, object]], change: A) -> Any: ...
@@ -120,7 +161,8 @@ class Item(Generic[D]):
             returns: The type as which the result is decoded.
 
         Returns:
-            What ``update`` returned at the oldest member.
+            What ``update`` returned at the oldest member. If another member returned something else, a warning is
+            logged and a simulation fails with ``ReplicasDiffer``, unless the item uses CBCAST.
 
         Raises:
             Refused: Nothing was sent: the service has no such item, or the change cannot be encoded.
@@ -137,6 +179,8 @@ class Item(Generic[D]):
         if kind != "cbcast" and _differ(replies):
             results = {str(sender): repr(body)[:200] for body, sender in replies}
             Log(self.client.node.address).warning("the replicas give different results", item=self.name, of=results)
+            if report := ON_DIFFERENT_RESULTS.get():
+                report(self.name, change, replies)
         return replies[0].body
 
     async def send(self: Item[Data[A, object]], change: A) -> None:
@@ -156,6 +200,12 @@ class Item(Generic[D]):
 
     @overload
     async def read(self: Item[_ReadsScalar[A, R]], query: A = ..., *, linearizable: bool = ...) -> R: ...
+
+    @overload
+    async def read(self: Item[_ReadsList[A, S]], query: A = ..., *, linearizable: bool = ...) -> list[S]: ...
+
+    @overload
+    async def read(self: Item[_ReadsDict[A, K, S]], query: A = ..., *, linearizable: bool = ...) -> dict[K, S]: ...
 
     @overload
     async def read(self: Item[ReadableData[A, object]], query: A = ..., *, linearizable: bool = ...) -> Any: ...
@@ -231,7 +281,7 @@ class Replicated(Item[Own]):
         self._member.add_entry(f"update {name}", entry, updates)
         if replica.is_readable:
             coordinated(service, name=f"read {name}", requires=reads)(lambda request: replica.read(request._ask.body))
-        service.states[f"item {name}"] = replica
+        service.states[ITEM + name] = replica
 
     @property
     def data(self) -> Own:

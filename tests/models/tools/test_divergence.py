@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 
 from vsync import Excluded, tools
-from vsync.testing import simulate
+from vsync.testing import ReplicasDiffer, simulate
 
 
 def run(script, fails, *, updates="abcast", logged=False, seed=0, **options):
@@ -195,10 +195,11 @@ def test_different_results_are_reported(caplog):
         await item.update(1)
         assert "different results" not in caplog.text
         items[2].data.append(7)
-        await item.update(2)
-        assert "different results" in caplog.text
+        assert await item.update(2) == [1, 2]
 
-    run(script, lambda node, value: False)
+    with pytest.raises(ReplicasDiffer, match=r"returned \[1, 7, 2\]"):
+        run(script, lambda node, value: False)
+    assert "different results" in caplog.text
 
 
 @pytest.mark.slow

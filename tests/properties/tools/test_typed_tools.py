@@ -8,6 +8,7 @@ from support.type_checkers import mypy_errors, pyright_errors, surprises
 from vsync import tools
 
 PROGRAM = """\
+from collections import Counter
 from typing import Any, assert_type
 
 import vsync
@@ -28,6 +29,40 @@ class Total:
 class Pairs:
     def update(self, change: str) -> tuple[int, int]:
         return 1, 2
+
+
+class Queue:
+    def update(self, job: str) -> dict[str, int | None]:
+        return {}
+
+    def read(self, query: None) -> list[str]:
+        return []
+
+
+class Tally:
+    def update(self, word: str) -> list[int]:
+        return []
+
+    def read(self, query: None) -> Counter[str]:
+        return Counter()
+
+
+class Nested:
+    def update(self, word: str) -> list[tuple[int, int]]:
+        return []
+
+    def read(self, query: None) -> dict[str, set[int]]:
+        return {}
+
+
+async def containers(queue: tools.Item[Queue], tally: tools.Replicated[Tally], nested: tools.Item[Nested]) -> None:
+    assert_type(await queue.update("a"), dict[str, int | None])
+    assert_type(await queue.read(), list[str])
+    assert_type(await tally.update("a"), list[int])
+    assert_type(await tally.read(), dict[str, int])  # a subclass is decoded as a plain dict
+    assert_type(await nested.update("a"), Any)
+    assert_type(await nested.read(), Any)
+    await queue.update(1)  # error
 
 
 async def calls(client: tools.Client, service: tools.Service) -> None:

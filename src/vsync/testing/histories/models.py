@@ -61,10 +61,12 @@ def _key_value(value: Any, action: str, argument: Any) -> tuple[Any, Any]:
 
 
 REGISTER: Final = Model(None, _register)
-"""``read``; ``write(value)``; ``swap(value)``, which returns the old value; ``cas([expected, new])``, a bool."""
+"""The model of a register: ``read``; ``write(value)``; ``swap(value)``, which returns the old value; and
+``cas([expected, new])``, which returns a bool."""
 
 COUNTER: Final = Model(0, _counter)
-"""``read``; ``add(amount)``, which returns the new value."""
+"""The model of a counter: ``read``, and ``add(amount)``, which returns the new value."""
 
 KEY_VALUE: Final = Model(None, _key_value)
-"""``get``, None for an absent key; ``put(value)``; ``delete``; ``append(text or list)``; ``setdefault(value)``."""
+"""The model of a key-value store: ``get``, which returns None for an absent key; ``put(value)``; ``delete``;
+``append(text or list)``; and ``setdefault(value)``."""

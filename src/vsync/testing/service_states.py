@@ -1,0 +1,70 @@
+"""Describes the requests, results and states of a ``tools.Service`` in the terms of the application."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.testing.states import ReplicasDiffer, brief
+from vsync.tools.envelopes import Ask
+from vsync.tools.replica import CHECKPOINT, ITEM
+from vsync.tools.replies import Replies
+
+RESULT_CHARACTERS: Final = 200
+ADVICE: Final = "Check that checkpoint() and restore() cover every field, and that update() is deterministic."
+
+
+def described_request(ask: Ask) -> str:
+    """Return a request as a call, such as ``update total(1)``."""
+    return f"{ask.entry}({brief(_decoded(ask.body))})"
+
+
+def differing_part(one: bytes, other: bytes) -> tuple[str, Callable[[bytes], str]]:
+    """Return the name of the first part in which two saved services differ, and a function that shows that part."""
+    parts = decoder_of(dict[str, bytes])
+    first, second = parts(one), parts(other)
+    name = next((name for name in first | second if first.get(name) != second.get(name)), None)
+    if name is None:
+        return "the order in which their tools were added", lambda state: repr(list(parts(state)))
+    if name.startswith(ITEM):
+        kind, *_ = decoder_of(list[bytes])((first | second)[name])
+        what = "checkpoint" if kind == CHECKPOINT else "changes"
+        return f"the {what} of the item {name.removeprefix(ITEM)!r}", lambda state: _item(parts(state).get(name))
+    return f"the state {name!r}", lambda state: repr(parts(state).get(name))
+
+
+def different_results(item: str, change: object, replies: Replies) -> ReplicasDiffer | None:
+    """Return the error for the unequal results of an update.
+
+    There is none if they differ only in the order of lists, because equal sets are sent as such lists.
+    """
+    if len({_unordered(body) for body in replies.bodies}) == 1:
+        return None
+    results = [f"  {sender} returned {brief(body, RESULT_CHARACTERS)}" for body, sender in replies]
+    problem = f"the replicas of the item {item!r} gave different results for update({brief(change)}):"
+    return ReplicasDiffer("\n".join([problem, *results, ADVICE]))
+
+
+def _item(saved: bytes | None) -> str:
+    if saved is None:
+        return "no such item"
+    kind, *chunks = decoder_of(list[bytes])(saved)
+    return repr(chunks if kind == CHECKPOINT else [_decoded(change[1:]) for change in chunks])
+
+
+def _decoded(data: Any) -> object:
+    try:
+        return decoder_of(Any)(data)
+    except UNREADABLE:
+        return bytes(data)
+
+
+def _unordered(value: object) -> str:
+    """Return a text that is equal for values that differ only in the order of their elements."""
+    match value:
+        case dict():
+            return "{" + ",".join(sorted(f"{key!r}:{_unordered(each)}" for key, each in value.items())) + "}"
+        case list() | tuple():
+            return "[" + ",".join(sorted(map(_unordered, value))) + "]"
+    return repr(value)
