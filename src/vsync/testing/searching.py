@@ -26,10 +26,11 @@ from vsync.node.node import Node
 from vsync.node.running import Main
 from vsync.testing.cluster import Cluster
 from vsync.testing.failures import asserted, cause_of, kinds, report, smallest, with_failure
-from vsync.testing.service_states import described_request, differing_part
+from vsync.testing.service_states import comparable, described_request, differing_part
 from vsync.testing.simulation import Simulated, simulate
 from vsync.testing.states import States, Trail, brief, compare
 from vsync.tools.envelopes import Ask
+from vsync.tools.member import Member
 from vsync.tools.states import ServiceState
 from vsync.traces.format import Header, open_trace
 from vsync.traces.writer import TraceWriter
@@ -69,7 +70,8 @@ def search(
     or ``at_end``, such as a failed ``assert``, fails the run too. If there was nothing to check, a warning says so.
 
     A field that ``save`` or ``checkpoint`` leaves out is found only when it changes a saved field, or the result of an
-    ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run.
+    ``update`` of a ``tools.Replicated`` item. So keep the application making such calls throughout the run. Whether
+    the updates of a CBCAST item commute is checked only if its data has a ``checkpoint``.
 
     Args:
         main: The application, an ``async`` function that takes a ``Node``.
@@ -238,7 +240,8 @@ class _WatchedGroup(Group):
     def __init__(self, group: Group, state: State, comparison: _Comparison) -> None:
         vars(self).update(vars(group))
         self._state, self._comparison = transferable(state, group.name), comparison
-        self.trail = Trail(str(self.me), [], differing_part if isinstance(self._state, ServiceState) else None)
+        self._service = state if isinstance(state, Member) and isinstance(self._state, ServiceState) else None
+        self.trail = Trail(str(self.me), [], differing_part if self._service else None)
         self.current_event = "joins"
         self.has_read = False
         self.read_in_view = 0  # a sum of hashes, which stands for the events
@@ -250,7 +253,8 @@ class _WatchedGroup(Group):
     def note(self) -> None:
         """Record the state after the last event."""
         if self.current_event:
-            self.trail.add(self.current_event, run_synchronously(self._state.save_whole()))
+            saved = run_synchronously(self._state.save_whole())
+            self.trail.add(self.current_event, comparable(self._service, saved) if self._service else saved)
             self.current_event = ""
 
     async def __anext__(self) -> Event:

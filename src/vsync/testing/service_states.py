@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.bodies import UNREADABLE, decoder_of, encoded
 from vsync.testing.states import ReplicasDiffer, brief
 from vsync.tools.envelopes import Ask
+from vsync.tools.member import Member
 from vsync.tools.replica import CHECKPOINT, ITEM
 from vsync.tools.replies import Replies
 
@@ -18,6 +19,17 @@ ADVICE: Final = "Check that checkpoint() and restore() cover every field, and th
 def described_request(ask: Ask) -> str:
     """Return a request as a call, such as ``update total(1)``."""
     return f"{ask.entry}({brief(_decoded(ask.body))})"
+
+
+def comparable(member: Member, saved: bytes) -> bytes:
+    """Return a saved service with the changes of each CBCAST item sorted, since members apply them in any order."""
+    parts = decoder_of(dict[str, bytes])(saved)
+    for name, part in parts.items():
+        if name.startswith(ITEM) and member.entries.required.get(f"update {name.removeprefix(ITEM)}") == "cbcast":
+            kind, *chunks = decoder_of(list[bytes])(part)
+            if kind != CHECKPOINT:
+                parts[name] = encoded([kind, *sorted(chunks)])
+    return encoded(parts)
 
 
 def differing_part(one: bytes, other: bytes) -> tuple[str, Callable[[bytes], str]]:

@@ -116,3 +116,25 @@ def test_different_checkpoints_are_shown_with_the_item_and_the_change():
     assert "Ask(" not in text
     assert "\\x" not in text
     assert max(map(len, text.splitlines())) <= 120
+
+
+@pytest.mark.slow
+def test_commuting_updates_without_a_checkpoint_may_come_in_any_order():
+    """Such a replica is saved as the list of its changes, whose order means nothing with CBCAST."""
+
+    class Total:
+        value = 0
+
+        def update(self, amount: int) -> None:
+            self.value += amount
+
+    async def main(node):
+        total = tools.Replicated(service := tools.Service(node, "s"), "total", Total, updates="cbcast")
+        async with service:
+            await service.until(lambda: len(service.members) == 3)
+            for _ in range(10):
+                await total.send(node.number)
+                await asyncio.sleep(0.002)
+            await service.serve()
+
+    search(main, runs=2)
