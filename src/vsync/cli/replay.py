@@ -66,7 +66,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
-    formatter = StepFormatter(with_actions=arguments.actions, with_variables=arguments.variables)
     pager = _pager(arguments)
     steps: list[dict[str, Any]] = []
     with open_trace(arguments.file) as reader:
@@ -75,6 +74,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
             return replay_nodes(reader, terminal, step=arguments.step)
         replay = Replay(reader)
+        formatter = StepFormatter(
+            with_actions=arguments.actions, with_variables=arguments.variables, with_difference=replay.is_strict
+        )
         try:
             for step in replay:
                 if arguments.step and terminal.json:
@@ -107,7 +109,8 @@ def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
     elif failure := _failure(replay):
         yield Text(f"{name}: the replay fails: {failure['sentence']}", style="bold red")
     elif result is ReplayResult.EXACT:
-        yield Text(f"{name}: {counted(replay.moves, 'move')} repeated, {replay.lines} lines as recorded.", "green")
+        moves, lines = counted(replay.moves, "move"), counted(replay.lines, "line")
+        yield Text(f"{name}: {moves} repeated, {lines} as recorded.", "green")
     elif result is ReplayResult.DIFFERS and (step := replay.first_different):
         yield Text(f"{name}: the replay differs after {_the_move(step)}, at {step.difference}", style="bold red")
     elif departure := replay.departure():
@@ -123,10 +126,8 @@ def _summary(replay: Replay, reader: TraceReader) -> Iterator[Text]:
 
 def _other_version(replay: Replay, header: Header) -> Iterator[Text]:
     version = f"vsync {getattr(header, 'release', None)}" if header.release else "an earlier version of vsync"
-    difference = replay.first_different and replay.first_different.difference
-    differs = f"; the lines first differ at line {difference.line}" if difference else ""
-    yield Text(f"The trace was recorded by {version}{differs}.")
-    made = f"{replay.moves - replay.skipped} of {counted(replay.moves, 'move')} were repeated"
+    yield Text(f"The trace was recorded by {version}, so only its events are compared, not its protocol steps.")
+    made = f"Repeated {replay.moves - replay.skipped} of {counted(replay.moves, 'move')}"
     step = replay.first_skipped
     yield Text(f"{made}; the first skipped is {_the_move(step)}: {step.skipped}." if step else f"{made}.")
 

@@ -8,6 +8,7 @@ from typing import Any, assert_never
 from attrs import define, field
 from rich.text import Text
 
+from vsync.cli.layout import counted
 from vsync.sim import moves
 from vsync.sim.comparison import NumberedLine
 from vsync.sim.moves import Move
@@ -32,12 +33,14 @@ class StepFormatter:
     Attributes:
         with_actions: Whether to show protocol actions, after the events.
         with_variables: Whether to show the actions with the variables that they changed.
+        with_difference: Whether to point out a line that differs in the replay. In a trace of another version that
+            means nothing, because the run departs only where an event differs.
     """
 
     with_actions: bool = False
     with_variables: bool = False
+    with_difference: bool = True
     _number: int = 0
-    _has_differed: bool = False
     _variables: dict[str, dict[str, Any]] = field(factory=dict)
 
     def step(self, step: Step) -> Text:
@@ -52,8 +55,7 @@ class StepFormatter:
             notes.append(Text(f"      ! skipped in the replay: {step.skipped}", style="yellow"))
         elif step.error:
             notes.append(Text(f"      ! the replay fails: {step.error}", style="bold red"))
-        elif step.difference and not self._has_differed:
-            self._has_differed = True
+        elif step.difference and self.with_difference:
             notes.append(Text(f"      ! the replay first differs at line {step.difference.line}", style="yellow"))
         return Text("\n").join([heading, *self.lines(step.recorded), *notes])
 
@@ -87,11 +89,16 @@ class StepFormatter:
 
 
 def describe_step(step: Step) -> str:
-    """Describe the move of a step; one that this version cannot read is shown with its fields."""
+    """Describe the move of a step, even if only another version can make it."""
     if step.move is not None:
         return describe_move(step.move)
+    match step.fields:
+        case {"move": "multicast", "process": process, "payload": payload}:
+            return f"Process {process} multicasts {payload!r}"
+        case {"move": "leave_group", "process": process}:
+            return f"Process {process} leaves the group"
     fields = {name: value for name, value in step.fields.items() if name not in ("move", "at_ms")}
-    return f"{step.fields['move']} {shown(fields)}"
+    return f"Unknown move {step.fields['move']} {shown(fields)}"
 
 
 def describe_move(move: Move) -> str:
@@ -159,10 +166,10 @@ def describe_move(move: Move) -> str:
         case moves.CrashProcess():
             return f"Process {move.process} crashes"
         case moves.CrashSite():
-            lost = "; ".join(f"the last {packets} packets to {to} are lost" for to, packets in move.lost)
+            lost = "; ".join(_lost(packets, to) for to, packets in move.lost)
             return f"Site {move.site} crashes{f': {lost}' if lost else ''}"
         case moves.CrashDuring():
-            return f"Site {move.site} will crash in its next step, after {move.effects} effects"
+            return f"Site {move.site} will crash in its next step, after {counted(move.effects, 'effect')}"
         case moves.Suspect():
             return f"Site {move.site} suspects site {move.suspected}"
         case moves.Trust():
@@ -222,6 +229,10 @@ def shown(value: Any) -> str:
 def _object(fields: Line, name: str) -> dict[str, Any]:
     value = fields.get(name)
     return value if isinstance(value, dict) else {}
+
+
+def _lost(packets: int, to: object) -> str:
+    return f"the last packet to {to} is lost" if packets == 1 else f"the last {packets} packets to {to} are lost"
 
 
 def _names(values: Iterable[object]) -> str:

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pty
+import re
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -84,6 +85,25 @@ def test_a_departure_from_a_trace_of_another_version_is_no_fault(vsync: CommandL
     assert vsync.json["departure"]["line"] == number
 
 
+def test_an_old_trace_departs_at_one_line(vsync: CommandLine) -> None:
+    """The line at which protocol steps first differ is another, and is not mentioned."""
+    old = FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz"
+    assert vsync("replay", old, "--json") == 2
+    line = vsync.json["departure"]["line"]
+    assert vsync("replay", old, "--step") == 2
+    assert re.findall(r"(?:differs?|departs from the trace) at line (\d+)", unwrapped(vsync.out)) == [str(line)]
+
+
+def test_one_of_something_is_singular(vsync: CommandLine, trace: Path) -> None:
+    """That holds in the summary and in the sentences for moves."""
+    header, move, *_ = lines_of(trace)
+    trace.write_bytes(encoded(header | {"release": "0.0.9"}) + encoded(move))
+    vsync("replay", trace)
+    assert "Repeated 1 of 1 move." in unwrapped(vsync.out)
+    crash = move_from_json({"move": "crash_site", "site": "1.1", "lost": [["2.1", 1], ["3.1", 2]]})
+    assert describe_move(crash).endswith("the last packet to 2.1 is lost; the last 2 packets to 3.1 are lost")
+
+
 def test_an_old_trace_with_the_same_events_succeeds(vsync: CommandLine) -> None:
     """Only its protocol steps differ."""
     assert vsync("replay", FIRST_RELEASE / "waits_for_its_number.jsonl.gz", "--json") == 0
@@ -102,7 +122,8 @@ def test_a_bug_in_the_replay_of_an_old_trace_is_a_fault(vsync: CommandLine, monk
 def test_an_old_trace_is_shown_as_it_was_recorded(vsync: CommandLine) -> None:
     """That includes the moves that this version cannot read, and their events."""
     assert vsync("replay", FIRST_RELEASE / "moves_of_an_earlier_form.jsonl.gz", "--step") == 2
-    assert "multicast {process: 2.1.1, payload: m1}" in vsync.out
+    assert "Process 2.1.1 multicasts 'm1'" in vsync.out
+    assert "{process:" not in vsync.out
     assert "2.1.1 multicasts 2.1.1:1 ('m1')" in vsync.out
     assert "skipped in the replay: this version has no such move" in vsync.out
 
