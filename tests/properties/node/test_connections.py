@@ -76,14 +76,17 @@ async def test_a_newer_release_joins_and_one_that_is_too_new_is_refused_by_name(
     one, _ = await live.start(1, 2, new=True)
     (other,) = await live.start(3, cluster=live.addresses[::2])
     await until(lambda: "another list of nodes" in error_at(other, one))
-    for versions in ((6, 7), (5, 6)):
+    oldest, newest = frames.VERSIONS
+    too_new, overlapping = (newest + 1, newest + 2), (newest, newest + 1)
+    rejection = f"{oldest} to {newest}, and this node {newest + 1} to {newest + 2}: upgrade it"
+    for versions in (too_new, overlapping):
         live.crash(3)
         (newer,) = await live.start(3)
         discovery = newer._access.supervisor.discovery
         discovery.hello = lambda hello=discovery.hello, own=versions: msgspec.structs.replace(hello(), versions=own)
         newer._access.supervisor.reconsider()
-        if versions == (6, 7):
-            await until(lambda node=newer: error_at(node, one).endswith("4 to 5, and this node 6 to 7: upgrade it"))
+        if versions == too_new:
+            await until(lambda node=newer: error_at(node, one).endswith(rejection))
             await until(lambda node=newer: error_at(one, node).endswith("upgrade this node"))
     await newer.ready()
 
