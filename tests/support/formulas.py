@@ -1,13 +1,14 @@
 """The formulas of VSProperties and VSGroups, transcribed word by word into sets and loops, for tests only.
 
-Slow and simple, and independent of the checkers: it shares no code with them but the classes of the events. It
-evaluates every formula on every prefix of a sequence of events.
+Slow and simple, and independent of the checkers: it shares no code with them but the classes of the events, and takes
+from them only which guarantees span all groups. It evaluates every formula on every prefix of a sequence of events.
 """
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import pairwise, product
 from typing import NamedTuple
 
+from vsync.check.guarantees import GUARANTEES
 from vsync.traces.format import (
     NO_VIEW,
     Crashed,
@@ -23,6 +24,8 @@ from vsync.traces.format import (
 
 Key = tuple[str, str]
 ABCASTS = {"abcast", "uniform"}
+OPTIONAL = tuple(name for name, checker in GUARANTEES.items() if checker.if_promised)
+"""What a checker must be promised so that, like `first_false`, it evaluates all formulas."""
 
 
 class Entry(NamedTuple):
@@ -446,18 +449,6 @@ def gbcast_order(h: History) -> bool:
     return all(d == e for d, e in product(deliveries, repeat=2) if d[0] == e[0])
 
 
-ACROSS_GROUPS = {
-    "DeliveryIntegrity",
-    "NoDuplication",
-    "SenderIntegrity",
-    "FIFO",
-    "Causal",
-    "CausalAcrossPrimitives",
-    "ABCASTOrder",
-    "StrongTotalOrder",
-    "FailureOrder",
-}
-
 FORMULAS: dict[str, Callable[[History], bool]] = {
     "SelfInclusion": self_inclusion,
     "LocalMonotonicity": local_monotonicity,
@@ -537,7 +528,7 @@ def first_false(events: Iterable[ServiceEvent]) -> dict[tuple[str, str], int]:
             found["", "FailureOrder"] = event.line
         for group, history, across in scopes:
             for name, formula in FORMULAS.items():
-                applies = (name in ACROSS_GROUPS) == across and (group, name) not in found
+                applies = GUARANTEES[name].across_groups == across and (group, name) not in found
                 if applies and not formula(history):
                     found[group, name] = event.line
     return found

@@ -4,7 +4,8 @@
 2. Its profile and the gaps in its logs are taken into account (`vsync.check.normalized`).
 3. A short trace goes to the `TraceChecker` whole. A longer one goes through the prefilter (`vsync.check.prefilter`),
    and the checker gets only the membership events and the messages that the prefilter suspects. If there are no
-   suspects and the views are orderly, the checker is not needed.
+   suspects and the views are orderly, the checker is not needed. If the prefilter does not cover one of the
+   guarantees, the checker gets a trace of any length whole.
 
 If logs have gaps and nothing is violated, steps 2 and 3 are repeated with each log cut off at its first gap. That
 compares the complete logs on the messages that the others lack.
@@ -29,7 +30,7 @@ from vsync.check.checker import check_without
 from vsync.check.histories import Histories
 from vsync.check.normalized import NEED_ALL_INSTALLS, VIEW_UNKNOWN, NormalizedTrace
 from vsync.check.origins import located, origin_of
-from vsync.check.prefilter import find_suspects
+from vsync.check.prefilter import COVERED, find_suspects
 from vsync.check.prefilter.membership import OrderlyGroup, orderly_groups
 from vsync.check.prefilter.suspects import KEPT_MAX, Suspects
 from vsync.check.profiles import PRIMARY, CheckOptions, CheckPlan, plan_for
@@ -166,6 +167,8 @@ class _Pass:
         normalized, size = self.normalized, self.normalized.compact.kinds.total()
         if self.has_custom:
             return self._run_checker(_whole_record(normalized).events)
+        if GUARANTEES.keys() - normalized.excluded.keys() - COVERED:
+            return self._run_checker(normalized.events())
         if size > UNFILTERED_MAX and not self.suspects.times and (groups := orderly_groups(normalized)):
             return [*self._without_checker(groups)]
         if size <= WHOLE_MAX:

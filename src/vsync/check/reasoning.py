@@ -2,7 +2,8 @@
 
 An argument says what must follow from the events ("..., so 3.1.1 must deliver it, too"), and then what happened
 instead. It is derived from the events of the explanation, which need not be those that the checker named. If they do
-not have the expected shape, as in a trace with many errors, the checker's own sentence is used.
+not have the expected shape, as in a trace with many errors, the checker's own sentence is used. A guarantee needs
+no function here: without one, its argument is the last event and the checker's sentence.
 
 Spec: VSProperties.
 """
@@ -12,6 +13,7 @@ from itertools import combinations, pairwise, permutations
 from typing import Final
 
 from vsync.check.failure_order import cycle_in
+from vsync.check.minimise import violation_by
 from vsync.check.wording import CALLED, Evidence, Move, at, first, listed
 from vsync.traces.format import (
     CBCAST,
@@ -33,9 +35,18 @@ Argument = tuple[list[str], str]
 def argument(evidence: Evidence) -> Argument:
     """Returns why the evidence contradicts its guarantee."""
     try:
-        return _ARGUMENTS[evidence.violation.guarantee](evidence)
+        return _ARGUMENTS.get(evidence.violation.guarantee, _by_default)(evidence)
     except LookupError:
         return [], evidence.violation.sentence
+
+
+def _by_default(evidence: Evidence) -> Argument:
+    """Checks the events of the explanation again, so that the checker's sentence mentions no others."""
+    original = evidence.violation
+    events = evidence.record.only([event.line for event in evidence.events])
+    violation = violation_by(events, original.guarantee, original.group) or original
+    last = evidence.record.at_line[violation.line]
+    return [f"The rule must still hold when {evidence.told(last)} {at(last)}"], violation.sentence
 
 
 # ------------------------------------------------------------------------------------------------- membership

@@ -16,14 +16,14 @@ import pytest
 from hypothesis import HealthCheck, Phase, find, settings
 from hypothesis import strategies as st
 
-from support.formulas import first_false
+from support.formulas import OPTIONAL, first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
 from support.sample_traces import read
 from vsync.check import failure_order, groups, membership, multicasts, no_loss, order, properties, total_order
 from vsync.check.checker import TraceChecker
 from vsync.check.histories import Delivery, Multicast
 from vsync.locate import traces_directory
-from vsync.traces.format import PROMISED, Multicasted, ServiceEvent
+from vsync.traces.format import Multicasted, ServiceEvent
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 
@@ -276,7 +276,7 @@ def a_crash_excuses_everybody(patch: pytest.MonkeyPatch) -> None:
 
 def wrong(merged: list[ServiceEvent]) -> set[str]:
     """The guarantees for which the checker and the formulas name different events."""
-    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+    checker = TraceChecker(groups=named_groups(merged), promised=OPTIONAL)
     found = {((each.group, each.guarantee), each.line) for event in merged for each in checker.observe(event)}
     return {name for (_, name), _ in found ^ set(first_false(merged).items())}
 
@@ -285,7 +285,7 @@ def wrong(merged: list[ServiceEvent]) -> set[str]:
 @pytest.mark.parametrize("path", TRACES, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_without_a_bug_the_checker_is_right(path: Path) -> None:
     """Without a planted bug, the checker agrees with the formulas on each bad trace."""
-    assert wrong(read(path)) == set()
+    assert wrong(read(path)) == set(), "these checkers differ from their functions in tests/support/formulas.py"
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 
 from support.planted_violations import PLANTED, long_run
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise
+from vsync.check import reasoning
 from vsync.check.checker import TraceChecker, check_events, check_file
 from vsync.check.explain import Explanation, contradicting, explanation, explanations
 from vsync.check.minimise import ViolationTest, minimised, write_minimised
@@ -111,11 +112,11 @@ def test_an_explanation_is_sufficient_and_minimal(guarantee: str) -> None:
             if violation.guarantee == guarantee:
                 count += 1
                 found = explanation(record, violation)
-                assert found.because, "the argument has the shape of the guarantee, and is not the checker's sentence"
+                assert found.because, f"the argument in src/vsync/check/reasoning.py does not fit {path}"
                 told = [line for line in found.lines if f"line {line}" in found.short or f"lines {line}" in found.short]
-                assert told, "the argument names lines"
+                assert told, "the argument, or else the checker's sentence, must name lines"
                 assert_smallest(record, found.lines, violation)
-    assert count >= 2
+    assert count >= 2, f"traces/bad needs two traces that violate {guarantee}"
 
 
 @pytest.mark.slow
@@ -138,6 +139,17 @@ def test_a_violation_in_a_long_run_is_explained(guarantee: str, run: Record, tmp
     whole = {name for _, name in check_events(record.events).first_events}
     assert {name for _, name in check_result.first_events} <= whole
     assert len(small) <= 3 * EVENTS_MAX
+
+
+def test_a_guarantee_without_an_argument_gets_a_default(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It names the event that breaks the rule, and continues with the checker's sentence."""
+    assert reasoning._ARGUMENTS.keys() <= GUARANTEES.keys()
+    monkeypatch.delitem(reasoning._ARGUMENTS, "NoDuplication")
+    events = [Delivered(line=line, process="p", message="a") for line in (2, 3)]
+    (violation,) = check_events(events).violations
+    found = explanation(Record(events), violation)
+    assert found.because == ("The rule must still hold when p delivers a (line 3)",)
+    assert found.however == violation.sentence
 
 
 def test_a_shorter_chain_is_preferred() -> None:

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
-from support.formulas import FORMULAS, History, first_false
+from support.formulas import FORMULAS, OPTIONAL, History, first_false
 from support.random_histories import (
     ANY,
     ANY_ORDER,
@@ -25,7 +25,7 @@ from vsync.check.properties import FOLLOWS, GUARANTEES
 from vsync.check.results import CheckResult, Status, disagreement, lacking
 from vsync.engines.service import check_with_tlc
 from vsync.locate import spec_file
-from vsync.traces.format import PROMISED, Delivered, ServiceEvent
+from vsync.traces.format import Delivered, ServiceEvent
 from vsync.traces.groups import named_groups
 from vsync.traces.merge import merge
 
@@ -36,7 +36,7 @@ from vsync.traces.merge import merge
 def test_checkers_are_false_exactly_when_the_formulas_are(events: list[ServiceEvent]) -> None:
     """A checker reports the event that ends the shortest prefix on which the formula is false."""
     merged = list(merge(events))
-    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+    checker = TraceChecker(groups=named_groups(merged), promised=OPTIONAL)
     found = {(each.group, each.guarantee): each.line for event in merged for each in checker.observe(event)}
     assert found == first_false(merged)
 
@@ -80,7 +80,7 @@ def test_tlc_and_the_checkers_agree() -> None:
         batch.append(list(merge(events)))
 
     collect()
-    verdicts = check_with_tlc(batch, promised=PROMISED)
+    verdicts = check_with_tlc(batch, promised=OPTIONAL)
     differences = [
         (number, difference)
         for number, (events, verdict) in enumerate(zip(batch, verdicts, strict=True))
@@ -91,7 +91,7 @@ def test_tlc_and_the_checkers_agree() -> None:
 
 
 def _checked(merged: list[ServiceEvent]) -> CheckResult:
-    checker = TraceChecker(groups=named_groups(merged), promised=PROMISED)
+    checker = TraceChecker(groups=named_groups(merged), promised=OPTIONAL)
     for event in merged:
         checker.observe(event)
     return checker.result()
@@ -133,14 +133,30 @@ def test_names_are_those_of_the_specification() -> None:
     helpers = {"Sent", "Caused", "OrderedMoves", "Departures", "Entries", "OneSequenceOfViews", "SomebodyGoesOn"}
     of_groups = {"FailureOrder"}
     assert all(f"\n{name} ==\n" in spec_file("VSGroups.tla").read_text() for name in of_groups)
-    assert (defined - helpers) | of_groups == GUARANTEES.keys()
-    trace_service = spec_file("TraceService.tla").read_text()
-    checked_by_tlc = set(re.findall(r'"(\w+)" +-> \1', trace_service))
-    assert checked_by_tlc == GUARANTEES.keys() == FORMULAS.keys() | of_groups
+    assert (defined - helpers) | of_groups == GUARANTEES.keys(), (
+        "each formula in spec/VSProperties.tla needs a checker in src/vsync/check (or a place in `helpers` above), "
+        "and each checker a formula"
+    )
     modules = {name: "VSGroups" if name in of_groups else "VSProperties" for name in GUARANTEES}
     assert {name: checker.formula for name, checker in GUARANTEES.items()} == {
         n: f"{m}!{n}" for n, m in modules.items()
     }
+
+
+def test_each_guarantee_is_registered_with_tlc() -> None:
+    """TLC evaluates each formula, and in the same scope as the checker."""
+    text, file = spec_file("TraceService.tla").read_text(), "spec/traces/TraceService.tla"
+    assert set(re.findall(r'"(\w+)" +-> \1', text)) == GUARANTEES.keys(), f"add the guarantee to Holds in {file}"
+    for scope, across in (("AcrossGroups", True), ("InOneGroup", False)):
+        listed = set(re.findall(r'"(\w+)"', text.partition(f"\n{scope} ==")[2].partition("}")[0]))
+        expected = {name for name, checker in GUARANTEES.items() if checker.across_groups == across}
+        expected.discard("DeliveryIntegrity")  # TLC evaluates it while it reads the trace
+        assert listed == expected, f"{scope} in {file} must list the checkers that have across_groups = {across}"
+
+
+def test_each_guarantee_has_a_plain_formula() -> None:
+    """Otherwise random histories could not test its checker."""
+    assert FORMULAS.keys() | {"FailureOrder"} == GUARANTEES.keys(), "add it to FORMULAS in tests/support/formulas.py"
 
 
 def test_what_follows_is_a_guarantee_and_never_goes_in_a_cycle() -> None:

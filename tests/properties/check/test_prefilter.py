@@ -7,10 +7,12 @@ import tempfile
 from pathlib import Path
 from unittest.mock import patch
 
+import attrs
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support.formulas import OPTIONAL
 from support.random_histories import ANY_ORDER, bent, legal, legal_of_groups, numbered
 from support.sample_traces import BAD, GOOD, named, run_of, written
 from vsync.check import file_check, prefilter
@@ -19,12 +21,12 @@ from vsync.check.file_check import FileCheck
 from vsync.check.prefilter import Causes, TotalOrder, ViewDelivery
 from vsync.check.prefilter.membership import orderly_groups
 from vsync.check.profiles import PROFILES
+from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.check.results import Status
 from vsync.jobs.time_limit import time_limit
 from vsync.traces import compact
 from vsync.traces.format import (
     GAP,
-    PROMISED,
     Crashed,
     Delivered,
     Installed,
@@ -34,6 +36,8 @@ from vsync.traces.format import (
     View,
 )
 
+PROMISED = tuple(name for name in OPTIONAL if name in prefilter.COVERED)
+"""Promising any other guarantee would bypass the prefilter."""
 RECORDED = st.integers(2, 7).map(lambda seed: list(run_of(seed)))
 RUNS = st.one_of(legal(), legal_of_groups(), RECORDED)
 
@@ -163,6 +167,34 @@ def test_a_trace_of_medium_length_gets_its_first_violation(tmp_path: Path) -> No
     assert broken.check_result.first_events["", "NoDuplication"] == len(lines) + 2
 
 
+def test_the_prefilter_covers_the_default_profile() -> None:
+    """Otherwise no long trace would be filtered, and most of these tests would compare the checker with itself."""
+    assert {*PROFILES["primary"]} <= prefilter.COVERED <= GUARANTEES.keys(), (
+        "set if_promised in the checker, or extend src/vsync/check/prefilter and its COVERED"
+    )
+
+
+class NoEcho(Checker):
+    """No process delivers a message with the name `echo`."""
+
+    formula, needs, concerns = "VSProperties!NoEcho", ("deliver",), ("deliver",)
+    unexercised, if_promised = "nothing is delivered", True
+
+    def check(self, now, histories) -> Violation | None:
+        self.cases += 1
+        return self.violation("an echo", now.event) if now.event.message == "echo" else None
+
+
+@pytest.mark.parametrize(("name", "status"), [("echo", Status.VIOLATED), ("other", Status.HELD)])
+def test_a_guarantee_that_the_prefilter_does_not_cover_is_checked(name: str, status: Status, tmp_path: Path) -> None:
+    """The checker gets the whole trace, but only if that guarantee is promised."""
+    events = history(f"p : {name}", f"p < {name}")
+    with patch.dict(GUARANTEES, NoEcho=NoEcho):
+        assert "NoEcho" in prefiltered(written(events, str(tmp_path), promises=("NoEcho",))).with_status(status)
+        with patch.object(file_check, "UNFILTERED_MAX", 0):
+            assert not FileCheck(written(events, str(tmp_path))).events
+
+
 def history(*told: str) -> list[ServiceEvent]:
     """Three processes in one view. "p: a" means that p multicasts a, "p < a" that p delivers a."""
     view = View(id=1, members=("p", "q", "r"))
@@ -176,6 +208,15 @@ def history(*told: str) -> list[ServiceEvent]:
         else:
             events.append(Multicasted(line=0, process=process, message=name, to=tuple(to) or None))
     return numbered(events)
+
+
+def test_strong_total_order_is_exercised_although_the_first_log_ends_early(tmp_path: Path) -> None:
+    """Two processes deliver both messages, and the first process only one of them."""
+    events = history("p : a", "p : b", "p < a", "q < a", "q < b", "r < a", "r < b")
+    events = [attrs.evolve(e, primitive="uniform") if isinstance(e, Multicasted) else e for e in events]
+    path = written(events, str(tmp_path))
+    for result in (check_file(path), prefiltered(path)):
+        assert "StrongTotalOrder" in result.with_status(Status.HELD)
 
 
 def in_two_groups() -> list[ServiceEvent]:

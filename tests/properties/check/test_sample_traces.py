@@ -53,7 +53,7 @@ def test_a_good_trace_is_accepted(path: Path) -> None:
     """A good trace violates no guarantee, and exercises several."""
     check_result = check_file(path)
     assert check_result.violations == ()
-    assert len(check_result.with_status(Status.HELD)) >= 3
+    assert len(check_result.with_status(Status.HELD)) >= 3, "a good trace must exercise at least three guarantees"
 
 
 @pytest.mark.parametrize("path", BAD, ids=named)
@@ -99,9 +99,10 @@ def test_each_guarantee_says_no_and_yes() -> None:
         if path.parent.name != SEVERAL:
             for violation in check_file(path).violations:
                 rejects[violation.guarantee] += 1
-    assert {name for name in GUARANTEES if rejects[name] >= 2} == GUARANTEES.keys()
+    for name in GUARANTEES:
+        assert rejects[name] >= 2, f"traces/bad/{directory(name)} needs two traces that violate {name}"
     held = {name for path in GOOD for name in check_file(path).with_status(Status.HELD)}
-    assert held == GUARANTEES.keys()
+    assert held == GUARANTEES.keys(), "add a trace to traces/good/just_legal that promises and exercises the guarantee"
 
 
 @pytest.mark.java

@@ -60,7 +60,7 @@ class TotalOrder:
         found.cases[DEFAULT_GROUP, "ABCASTOrder"] = max(
             0, sum(len(self._first(delivered)) > 1 for delivered in settled()) - 1
         )
-        found.cases[DEFAULT_GROUP, "StrongTotalOrder"] = self._pairs_in_common(uniform)
+        found.cases[DEFAULT_GROUP, "StrongTotalOrder"] = self._pairs_in_common(uniform) or _repeat_a_pair(uniform)
         if not self._exists:
             for name, sequences in (("ABCASTOrder", settled()), ("StrongTotalOrder", uniform)):
                 for cycle in (
@@ -150,6 +150,19 @@ class TotalOrder:
                 m, cycle = holders.cycle(next(reversed(waiting)), places)
                 yield cycle
                 needed[m], ready = 0, waiting.pop(m)
+
+
+def _repeat_a_pair(sequences: list[array[int]]) -> int:
+    """Returns 1 if two sequences have the same two successive messages, else 0.
+
+    The quick count misses a pair whose messages first appear in different sequences.
+    """
+    seen = set[tuple[int, int]]()
+    for earlier, later in pairwise(filter(None, sequences)):
+        seen.update((one, other) for one, other in pairwise(earlier) if one != other)
+        if not seen.isdisjoint(pairwise(later)):
+            return 1
+    return 0
 
 
 class _Holders:
