@@ -51,6 +51,7 @@ class Measured:
         self.doors = tools.Semaphores(self.plain)
         self.item, self.logged = (tools.Replicated(each, "table", Table) for each in (self.plain, self.durable))
         tools.Recovery(self.durable)
+        self.is_serving = asyncio.Event()
         self._raw: Group | None = None
         self._undelivered: deque[asyncio.Future[None]] = deque()
 
@@ -64,6 +65,7 @@ class Measured:
 
         async with self.node.spawn() as own, own.join("raw") as raw, in_background(read), self.plain, self.durable:
             self._raw = raw
+            self.is_serving.set()
             await STEPS[5].main(self.node)
 
     async def _abcast(self, *, uniform: bool) -> None:
@@ -99,7 +101,8 @@ async def rates(seconds: float, rounds: int = 1) -> dict[str, tuple[list[float],
     """Calls per second at one of four nodes, by kind: a sample per round with one in flight, and with ``AT_ONCE``."""
     async with real_cluster(NODES - 1, "-m", __name__) as (node, _), in_background((measured := Measured(node)).serve):
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            for name, number in (("durable", NODES), (relation.NAME, STEPS[5].nodes)):
+            await measured.is_serving.wait()
+            for name, number in (("raw", NODES), ("durable", NODES), (relation.NAME, STEPS[5].nodes)):
                 await wait_for_members(node, name, number)
         samples = {name: (list[float](), list[float]()) for name in measured.calls()}
         for name, call in [*measured.calls().items()] * rounds:
