@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 
 import pytest
@@ -45,6 +46,15 @@ def test_a_process_of_its_own_says_what_it_took(long_trace: Path) -> None:
     assert min(decoding.peak_mb, checking.peak_mb) > 5
     with pytest.raises(EngineError, match="no such file"):
         measure_in_subprocess(DECODE, long_trace.with_name("missing"))
+
+
+@pytest.mark.slow
+def test_the_checker_of_another_python_is_measured(long_trace: Path) -> None:
+    """`--beside` gives the other version's result, and says what to do if that Python does not start."""
+    other = measure_in_subprocess(CHECK, long_trace, Path(sys.executable))
+    assert (other.events, other.accepted) == (1500, True)
+    with pytest.raises(EngineError, match="give the path of a Python that has vsync"):
+        measure_in_subprocess(CHECK, long_trace, long_trace.with_name("missing"))
 
 
 def test_ratios_are_of_traces_in_the_same_time() -> None:
