@@ -191,8 +191,7 @@ class SiteSupervisor:
             self._begin_site()
         if self.driver:
             self._admit(self.driver)
-        with self._storing():
-            self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
+        self._store_attempt()
         self.review()
         if self.recovery:
             self.recovery.advance()
@@ -285,6 +284,10 @@ class SiteSupervisor:
                 self.log.error("stopping the node", reason=self.failure)
                 self._on_failure()
 
+    def _store_attempt(self) -> None:
+        with self._storing():
+            self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
+
     def _hello(self) -> Hello:
         ended = remembered(self.storage, self.discovery.site)
         unreached = () if self.discovery.system else self.peers.unreached()
@@ -368,6 +371,9 @@ class SiteSupervisor:
         self.services = SiteServices(driver, discovery.system, self)
         self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
         self.has_stored(driver.site)
+        self._store_attempt()
+        if self.is_open:
+            self.peers.announce(self._hello())  # first, because a node drops the datagrams of an unannounced site
         if discovery.bootstrap_view:
             self.log.info("bootstrapping", site=discovery.site, system=discovery.system)
             driver.do(driver.site.bootstrap(driver.now_ms()))

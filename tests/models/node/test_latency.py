@@ -1,4 +1,4 @@
-"""Batching and delayed acknowledgements do not delay single messages or flushes."""
+"""Single messages, flushes and restarted nodes do not wait for a timer."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import asyncio
 import pytest
 
 from support.node_clusters import VIRTUAL, Live, cluster_test
+from vsync.testing import simulate
 
 
 @cluster_test(worlds=VIRTUAL)
@@ -71,3 +72,27 @@ async def test_a_single_message_does_not_wait_for_the_end_of_the_iteration(live:
         (0, 1),
         (0, 1),
     ]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_restarted_node_is_admitted_on_its_first_request(seed: int) -> None:
+    """The others drop a request that arrives before the node has announced its site; the link resends it much later."""
+    joined, took = [], []
+
+    async def main(node):
+        async with node.join("group"):
+            joined.append(asyncio.get_running_loop().time())
+            await asyncio.Event().wait()
+
+    async def faults(cluster):
+        await asyncio.sleep(1)
+        cluster.crash(3)
+        await asyncio.sleep(3)
+        began = asyncio.get_running_loop().time()
+        cluster.start(3)
+        await asyncio.sleep(2)
+        took.append(joined[3] - began)
+        cluster.crash(1, 2, 3)
+
+    simulate(main, seed=seed, faults=faults)
+    assert took[0] < 0.4
