@@ -307,7 +307,8 @@ def test_a_last_holder_that_is_gone_does_not_stop_the_cluster(fault):
             cluster.crash(1, power=False)
         await asyncio.sleep(8)
         assert len(cluster.nodes[2].status()["sites"]) == 2
-        assert cluster.nodes[2].status()["ready"]
+        await asyncio.sleep(5)  # one of the two now blocks in its own save, for the other
+        assert [cluster.nodes[number].status()["ready"] for number in (2, 3)] == [True, True]
 
     with_slow_transfers(inject, save=5, nodes=3)
 
