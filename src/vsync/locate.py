@@ -38,6 +38,21 @@ def spec_file(name: str) -> Path:
     return found
 
 
+def parts_of(module: str) -> tuple[Path, ...]:
+    """Return the file of a module, followed by the modules beside it whose header says `Part of: <module>.`
+
+    A long module is split into parts, which it extends. `SiteViews!Propose` names a definition in any of them.
+    """
+    whole = spec_file(f"{module}.tla")
+    beside = sorted(whole.parent.glob(f"{module}?*.tla"))
+    return (whole, *(path for path in beside if f"(* Part of: {module}." in path.read_text(encoding="utf-8")))
+
+
+def spec_text(module: str) -> str:
+    """Return the text of a module with that of its parts."""
+    return "".join(path.read_text(encoding="utf-8") for path in parts_of(module))
+
+
 def traces_directory() -> Path:
     """Return the directory of the traces and scenarios. Raises EngineError if the installation has none."""
     return _locate("traces")

@@ -21,7 +21,7 @@ from typing import Any, Final
 import attrs
 
 from vsync.engines.tlc_output import Evaluated
-from vsync.locate import spec_file
+from vsync.locate import parts_of
 
 _DEFINITION: Final = re.compile(r"^(\w+)(?:\([^)]*\))? *==")
 _Place = tuple[int, int, int, int]
@@ -66,17 +66,18 @@ class Exercised:
 
     def amounts(self, module: str) -> tuple[int, int]:
         """Returns the number of evaluated expressions of a module, and the number of all."""
-        places = self._places(module)
-        return len(places) - len(self._never(module)), len(places)
+        parts = [path.stem for path in parts_of(module)]
+        places = sum(len(self._places(part)) for part in parts)
+        return places - sum(len(self._never(part)) for part in parts), places
 
     def missing(self, modules: Iterable[str]) -> list[Expression]:
         """Returns the expressions of these modules that were never evaluated."""
-        return sorted({each for module in modules for each in self._missing(module)})
+        return sorted({each for module in modules for part in parts_of(module) for each in self._missing(module, part)})
 
-    def _missing(self, module: str) -> list[Expression]:
-        never = self._never(module)
+    def _missing(self, module: str, part: Path) -> list[Expression]:
+        never = self._never(part.stem)
         outermost = [place for place in never if not any(_within(place, other) for other in never)]
-        return [_expression(module, place) for place in outermost]
+        return [_expression(module, part, place) for place in outermost]
 
     def _places(self, module: str) -> set[_Place]:
         return {place for counts in self._reports[module] for place in counts}
@@ -109,8 +110,8 @@ def _within(place: _Place, other: _Place) -> bool:
     return place != other and other[:2] <= place[:2] and place[2:] <= other[2:]
 
 
-def _expression(module: str, place: _Place) -> Expression:
-    lines = _lines_of(spec_file(f"{module}.tla"))
+def _expression(module: str, part: Path, place: _Place) -> Expression:
+    lines = _lines_of(part)
     first, begin, last, end = place
     text = list(lines[first - 1 : last])
     text[-1] = text[-1][:end]

@@ -26,7 +26,7 @@ from vsync.learn.frames import frame_of, picture_of
 from vsync.learn.lesson import Lesson, Section, errors_at
 from vsync.learn.mistakes import IN_PLAIN_WORDS, RIGHT, planted, protocol
 from vsync.learn.run import LessonRun, Setting
-from vsync.locate import spec_directory
+from vsync.locate import spec_text
 from vsync.show.markup import escape
 from vsync.show.svg import STYLE, as_file
 
@@ -126,7 +126,7 @@ def _free_play() -> dict[str, Any]:
 
 def _actions() -> dict[str, tuple[str, str]]:
     """The formula and the method of each action."""
-    texts = {path.stem: definitions_in(path.read_text(encoding="utf-8")) for path in spec_directory().glob("*.tla")}
+    texts = {module: definitions_in(spec_text(module)) for module in {name.partition("!")[0] for name in ACTIONS}}
     return {
         name: (texts[module].get(action, ""), textwrap.dedent(inspect.getsource(resolve_name(method))))
         for name, method in ACTIONS.items()

@@ -54,12 +54,12 @@ def test_an_explanation_names_a_function_and_a_statement(fields: dict[str, str],
     assert Explanation(kind="unreached", reason="none", **fields).matches(statement) is matches
 
 
-def evaluated(text: str, count: int) -> Evaluated:
-    """TLC's coverage output for the first line of Flush with this text."""
-    lines = spec_file("Flush.tla").read_text(encoding="utf-8").splitlines()
+def evaluated(text: str, count: int, module: str = "Flush") -> Evaluated:
+    """TLC's coverage output for the first line of a module with this text."""
+    lines = spec_file(f"{module}.tla").read_text(encoding="utf-8").splitlines()
     number = next(number for number, line in enumerate(lines, start=1) if text in line)
     begin = lines[number - 1].index(text) + 1
-    return Evaluated(module="Flush", place=(number, begin, number, begin + len(text) - 1), count=count)
+    return Evaluated(module=module, place=(number, begin, number, begin + len(text) - 1), count=count)
 
 
 def test_an_expression_that_is_never_evaluated_is_a_gap() -> None:
@@ -74,6 +74,16 @@ def test_an_expression_that_is_never_evaluated_is_a_gap() -> None:
     exercised.evaluated([evaluated("<<p, k>> \\notin readies[p]", 1)])
     missing = gaps_of_traces(exercised, explained).unexplained
     assert Expression(module="Flush", definition="Confirm", text="<<p, k>> \\notin readies[p]") not in missing
+
+
+def test_a_gap_in_a_part_of_a_module_is_a_gap_of_the_module() -> None:
+    """SiteViews is split over several files; TLC reports each by its own name."""
+    exercised = Exercised()
+    exercised.evaluated([evaluated("~ Awaits(s)", 0, "SiteViewsAgreement")])
+    assert exercised.missing(["SiteViews"]) == [
+        Expression(module="SiteViews", definition="Propose", text="~ Awaits(s)")
+    ]
+    assert exercised.amounts("SiteViews") == (0, 1)
 
 
 def test_what_is_evaluated_in_parts_is_no_gap() -> None:

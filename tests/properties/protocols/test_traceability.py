@@ -13,7 +13,7 @@ import pytest
 from vsync.actions import ACTIONS
 from vsync.engines.protocol import WRITERS, check_protocol_with_tlc
 from vsync.errors import InputError
-from vsync.locate import spec_file
+from vsync.locate import spec_file, spec_text
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -140,7 +140,7 @@ TRACE_MODULES = {
 
 def definitions(module: str) -> dict[str, str]:
     """The operators that a module defines, with their bodies, without comments."""
-    text = spec_file(f"{module}.tla").read_text(encoding="utf-8")
+    text = spec_text(module)
     text = re.sub(r"\(\*.*?\*\)", "", text, flags=re.DOTALL)
     text = re.sub(r"\\\*.*", "", text)
     pieces = re.split(r"^(\w+)(?:\([^)]*\))? ==", text, flags=re.MULTILINE)
@@ -222,8 +222,8 @@ def test_the_variables_of_a_snapshot_bear_the_names_of_the_specification(module:
         "Link": Links(site).snapshot() | LinkMachine(site, Address.of_site(2)).snapshot(),
         "FailureDetector": FailureDetectorMachine(site).snapshot(),
     }
-    text = spec_file(f"{module}.tla").read_text(encoding="utf-8")
+    text = spec_text(module)
     for below in EXTENDED.get(module, ()):
-        text += spec_file(f"{below}.tla").read_text(encoding="utf-8")
+        text += spec_text(below)
     declared = set(re.findall(r"^    (\w+),? +\\\*", text, flags=re.MULTILINE))
     assert snapshots[module].keys() <= declared

@@ -10,7 +10,7 @@ import z3
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
-from vsync.locate import spec_file
+from vsync.locate import spec_file, spec_text
 from vsync.prove.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
 from vsync.prove.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
 from vsync.prove.proofs import PROOFS
@@ -184,7 +184,7 @@ def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof
 @pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
 def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
     """Each action is one of the module that the proof is about, or a case of one (ProposeFirst, ProposeFreely)."""
-    text = spec_file(f"{proof.module}.tla").read_text(encoding="utf-8")
+    text = spec_text(proof.module)
     for each in proof.actions:
         module, _, operator = each.name.partition("!")
         below = text + spec_file("Flush.tla").read_text(encoding="utf-8")
