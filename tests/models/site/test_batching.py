@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from support.drivers import settle
+from vsync.dev.bench import carried
 from vsync.dev.driven import LATENCY_MS, DrivenSites
 from vsync.effects import Deliver
 from vsync.errors import LocalProtocolError
@@ -214,3 +215,17 @@ def test_a_crashing_process_delivers_the_rest_of_its_batch() -> None:
     events = [(line["event"], line["process"]) for line in lines if line.get("message") == f"{stays}:2"]
     assert events[0] == ("multicast", str(stays))
     assert ("deliver", str(stops)) in events
+
+
+def test_a_batch_waits_for_the_concurrent_abcasts_of_other_sites() -> None:
+    """Three members keep twenty ABCASTs each in flight. Those that replace delivered ones join the ones held back."""
+    run, made = carried.Sites(), [0, 0, 0]
+    before = sum(site.multicasts.sent for site in run.sites)
+    while run.delivered_everywhere() < 1000:
+        for number in range(3):
+            free = 20 - made[number] + run.delivered_of(number)
+            made[number] += free
+            run.multicast(number, free, SMALL, "abcast")
+        assert run.step()
+    batches = sum(site.multicasts.sent for site in run.sites) - before
+    assert sum(made) / batches > 12, "without that wait, batches of 1 and of 19 take turns"
