@@ -23,10 +23,10 @@ import griffe
 import msgspec
 
 from vsync import Settings
+from vsync.campaign.progress import PROGRESS
 from vsync.check.properties import GUARANTEES
 from vsync.cli.parser import Command, all_commands
 from vsync.dev.mutants.matrix import markdown_table
-from vsync.dev.nodes.progress import PROGRESS
 from vsync.dev.tools.table1 import table1
 from vsync.engines.models import load_models
 from vsync.locate import spec_directory

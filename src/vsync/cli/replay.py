@@ -70,7 +70,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     steps: list[dict[str, Any]] = []
     with open_trace(arguments.file) as reader:
         if reader.header.configuration.get(REAL_NODES):
-            from vsync.cli.dev.nodes import replay_nodes
+            from vsync.cli.node_runs import replay_nodes
 
             return replay_nodes(reader, terminal, step=arguments.step)
         replay = Replay(reader)

@@ -23,9 +23,9 @@ import msgspec
 from attrs import frozen
 
 from vsync.actions import ACTIONS
+from vsync.campaign.configuration import LARGE, NodeConfiguration
+from vsync.campaign.run import run_nodes
 from vsync.dev.mutants.whole_view import WholeViewRun
-from vsync.dev.nodes.configuration import LARGE, NodeConfiguration
-from vsync.dev.nodes.run import run_nodes
 from vsync.dev.recorded.catalogue import recipes
 from vsync.dev.recorded.recipes import RUNS, write
 from vsync.dev.statements import Statement, StatementCoverage

@@ -16,9 +16,9 @@ import pytest
 from hypothesis.stateful import run_state_machine_as_test
 
 from support.multicast_models import OrderingSearch
+from vsync.campaign.configuration import node_configuration_for
+from vsync.campaign.run import run_nodes
 from vsync.dev.cost import growth, primitives
-from vsync.dev.nodes.configuration import node_configuration_for
-from vsync.dev.nodes.run import run_nodes
 from vsync.dev.recorded.multicasts import Multicasts
 from vsync.messages import Delivered
 from vsync.protocols import cbcast_lists, heartbeats

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from vsync.campaign.workloads import WORKLOADS
 from vsync.cli import main
 from vsync.dev.live import faults, faults_member
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import ProxiedLoop, Proxies
-from vsync.dev.workloads import WORKLOADS
 from vsync.errors import EngineError
 from vsync.node.local import LocalCluster
 

@@ -13,8 +13,8 @@ import pytest
 
 from support.pages import DOCS, page
 from support.paths import ROOT
+from vsync.campaign.premises import VIEW_SECONDS
 from vsync.cli import main
-from vsync.dev.nodes.premises import VIEW_SECONDS
 from vsync.locate import spec_file
 from vsync.node import calls
 from vsync.node.metrics import open_metrics

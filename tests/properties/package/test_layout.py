@@ -20,13 +20,10 @@ LAYERS = [
     *("node", "tools"),
     *("sim", "testing"),
     *("engines", "prove"),
-    *("examples", "learn", "cli", "__main__"),
+    *("examples", "learn", "campaign", "cli", "__main__"),
     "dev",
 ]
 """The modules and packages in src/vsync/, from the bottom up. The commands in cli/dev belong to the layer dev."""
-
-DEV_OPTIONS = {"cli/replay.py", "cli/simulate.py"}
-"""`simulate --nodes`, and `replay` of its traces, are released options for developers. They load cli/dev/nodes.py."""
 
 
 def layer_of(module: str) -> str:
@@ -56,8 +53,6 @@ def upward_imports(source: Path) -> Iterator[str]:
             yield f"{path.as_posix()} is in no layer"
             continue
         for module in imports_in(ast.parse(file.read_text(encoding="utf-8"))):
-            if path.as_posix() in DEV_OPTIONS and module.startswith("vsync.cli.dev.nodes"):
-                continue
             last = "cli" if here == "compat" else here  # old names may refer to anything, once they are used
             if layer_of(module) not in LAYERS[: LAYERS.index(last) + 1]:
                 yield f"{path.as_posix()} imports {module}"

@@ -15,8 +15,8 @@ from random import Random
 import attrs
 import pytest
 
-from vsync.dev.workloads import WORKLOADS
-from vsync.dev.workloads.register import of_item
+from vsync.campaign.workloads import WORKLOADS
+from vsync.campaign.workloads.register import of_item
 from vsync.testing import COUNTER, KEY_VALUE, REGISTER, History, check_linearizable, simulate
 
 HISTORIES = int(os.environ.get("VSYNC_PORCUPINE_HISTORIES", "900"))

@@ -6,7 +6,7 @@ some time the faults stop. Then the system must settle, or block if its majority
 The samples are also replayed, and checked by TLC. Some runs are made twice, and must be the same line by line. The
 traces of failing runs are kept.
 
-With `--nodes`, each run is one of whole nodes with a workload (`vsync.dev.nodes`); the JSON object then has `kinds`,
+With `--nodes`, each run is one of whole nodes with a workload (`vsync.campaign`); the JSON object then has `kinds`,
 the numbers of runs by cluster, workload and scenario.
 
 With `--dask ADDRESS`, the workers of a Dask cluster make the runs. The results are the same, and all traces are written
@@ -98,7 +98,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 def _on_nodes(mutant: str) -> MakeRun:
     """Returns what makes a run on whole nodes."""
-    from vsync.dev.nodes.campaign import campaign_run
+    from vsync.campaign.seeds import campaign_run
 
     return partial(campaign_run, mutant=mutant)
 

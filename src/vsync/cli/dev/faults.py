@@ -18,13 +18,13 @@ import attrs
 from rich.table import Table
 from rich.text import Text
 
+from vsync.campaign.workloads import WORKLOADS
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.dev.live.faults import Report, inject_faults
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import Proxies
-from vsync.dev.workloads import WORKLOADS
 from vsync.errors import EngineError
 
 DESCRIPTION = (

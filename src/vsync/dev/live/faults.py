@@ -24,11 +24,11 @@ from typing import Final
 
 from attrs import Factory, define
 
+from vsync.campaign.workloads import WORKLOADS, Fault, Workload
 from vsync.check.checker import check_file
 from vsync.dev.live import faults_member
 from vsync.dev.live.hosts import Hosts
 from vsync.dev.live.proxies import Proxies
-from vsync.dev.workloads import WORKLOADS, Fault, Workload
 from vsync.errors import EngineError
 from vsync.jobs.runner import run_seeds
 from vsync.node.keys import write_key

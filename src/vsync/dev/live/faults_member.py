@@ -21,9 +21,9 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
+from vsync.campaign.workloads import WORKLOADS, Workload
 from vsync.dev.live.member import end_with_the_parent
 from vsync.dev.live.proxies import ProxiedLoop
-from vsync.dev.workloads import WORKLOADS, Workload
 from vsync.node import Message, Node
 from vsync.node.running import served
 from vsync.testing import History

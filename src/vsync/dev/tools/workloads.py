@@ -1,8 +1,8 @@
 """Workloads on single tools: each runs under faults drawn from a seed, and raises if a guarantee is violated.
 
-Unlike those of `vsync.dev.workloads`, they look inside the tools, and check what no client history shows: the order in
-which cohorts act, fairness of semaphores, nested transactions, migration. Each returns counts of what happened, so that
-a campaign can show that it was not idle.
+Unlike those of `vsync.campaign.workloads`, they look inside the tools, and check what no client history shows: the
+order in which cohorts act, fairness of semaphores, nested transactions, migration. Each returns counts of what
+happened, so that a campaign can show that it was not idle.
 
 Spec: CoordinatorCohort, Semaphores, Recovery, Transactions, Migration.
 Paper: Birman and Joseph 1987, sections 3 and 6.

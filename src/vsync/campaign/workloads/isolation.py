@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from vsync import tools
-from vsync.dev.workloads.workload import Session, Workload, node_of
+from vsync.campaign.workloads.workload import Session, Workload, node_of
 from vsync.node import Excluded, Message, Node, NoGroup
 from vsync.testing.histories import Operation, Verdict
 from vsync.testing.histories.verdict import violated

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from vsync.dev.workloads import WORKLOADS
+from vsync.campaign.workloads import WORKLOADS
 from vsync.testing import History, simulate
 
 

@@ -8,8 +8,8 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.generations import Replica, complete
-from vsync.dev.workloads.workload import Session, Workload
+from vsync.campaign.workloads.generations import Replica, complete
+from vsync.campaign.workloads.workload import Session, Workload
 from vsync.testing.histories import COUNTER, REGISTER, Model, Operation, Verdict, check_linearizable
 from vsync.testing.histories.verdict import by_key, violated
 from vsync.tools.background import in_background

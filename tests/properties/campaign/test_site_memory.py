@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from vsync.dev.nodes.site_memory import snapshot, table_sizes
+from vsync.campaign.site_memory import snapshot, table_sizes
 from vsync.errors import LocalProtocolError
 from vsync.sim import moves
 from vsync.sim.initial_world import world_of

@@ -13,18 +13,18 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
+from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.campaign.mutants import MUTANTS
+from vsync.campaign.premises import Premises
+from vsync.campaign.progress import PROGRESS
+from vsync.campaign.run import run_nodes
+from vsync.campaign.scenarios import SCENARIOS
+from vsync.campaign.seeds import campaign_run
+from vsync.campaign.workloads import WORKLOADS
 from vsync.check.checker import check_file
 from vsync.cli import main
 from vsync.dev.coverage import released_traces
-from vsync.dev.nodes import campaign
-from vsync.dev.nodes.configuration import NodeConfiguration, node_configuration_for
-from vsync.dev.nodes.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
-from vsync.dev.nodes.mutants import MUTANTS
-from vsync.dev.nodes.premises import Premises
-from vsync.dev.nodes.progress import PROGRESS
-from vsync.dev.nodes.run import run_nodes
-from vsync.dev.nodes.scenarios import SCENARIOS
-from vsync.dev.workloads import WORKLOADS
 from vsync.errors import RemoteProtocolError
 from vsync.jobs.runner import first_failure
 from vsync.node import Group, Refused, calls
@@ -58,7 +58,7 @@ def seed_that_violates(configuration: NodeConfiguration, guarantees: Collection[
 def test_a_short_campaign_holds(tmp_path: Path) -> None:
     """No run violates anything, those made twice are the same, and the report counts faults and checks."""
     seeds = range(30)
-    report = run_campaign(seeds, cores=1, keep=tmp_path, twice=seeds[::10], make_run=campaign.campaign_run)
+    report = run_campaign(seeds, cores=1, keep=tmp_path, twice=seeds[::10], make_run=campaign_run)
     assert [f"seed {run.seed}: {run.failure}" for run in report.failures] == []
     assert report.twice == 3
     assert report.cases.keys() >= PROGRESS.keys()
@@ -285,7 +285,7 @@ def test_a_mutant_is_found_by_its_check(name: str) -> None:
 def test_runs_that_differ_with_one_seed_are_found(tmp_path: Path) -> None:
     """If tasks hash by their address, a cancelled task group leaves its groups in another order each time."""
     options = {"sample": None, "twice": True, "all_steps": False, "keep": tmp_path, "mutant": "tasks_hash_by_address"}
-    assert any("two different runs" in campaign.campaign_run(seed, **options).failure for seed in range(100))
+    assert any("two different runs" in campaign_run(seed, **options).failure for seed in range(100))
 
 
 # -- Commands and traces ------------------------------------------------------------------------

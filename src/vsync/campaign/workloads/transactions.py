@@ -7,8 +7,8 @@ import contextlib
 from typing import Final
 
 from vsync import tools
-from vsync.dev.workloads.recovery import Logged
-from vsync.dev.workloads.workload import Session
+from vsync.campaign.workloads.recovery import Logged
+from vsync.campaign.workloads.workload import Session
 from vsync.node import Refused
 from vsync.testing.histories import Verdict, check_serializable
 

@@ -20,15 +20,15 @@ from typing import Any, Final, Protocol
 
 import attrs
 
+from vsync.campaign.configuration import GROUPS, NodeConfiguration
+from vsync.campaign.faults import Faults
+from vsync.campaign.group_calls import GroupCalls
+from vsync.campaign.histories import RecordedClients
+from vsync.campaign.progress import Progress, Stuck
+from vsync.campaign.scenarios import Scenarios
+from vsync.campaign.workloads import WORKLOADS
 from vsync.check.checker import check_file
 from vsync.check.results import CheckResult, Counts
-from vsync.dev.nodes.configuration import GROUPS, NodeConfiguration
-from vsync.dev.nodes.faults import Faults
-from vsync.dev.nodes.group_calls import GroupCalls
-from vsync.dev.nodes.histories import RecordedClients
-from vsync.dev.nodes.progress import Progress, Stuck
-from vsync.dev.nodes.scenarios import Scenarios
-from vsync.dev.workloads import WORKLOADS
 from vsync.errors import VsyncError
 from vsync.node import Node
 from vsync.sim.campaign import KIND, REAL_NODES, SOURCE, Run, Verdict

@@ -8,7 +8,7 @@ from random import Random
 from typing import Any, Final
 
 from vsync import tools
-from vsync.dev.workloads.workload import Session, Workload
+from vsync.campaign.workloads.workload import Session, Workload
 from vsync.node import Message
 from vsync.testing.histories import Verdict, check_order
 from vsync.tools.background import in_background

@@ -10,8 +10,8 @@ import asyncio
 from random import Random
 from typing import Any
 
-from vsync.dev.workloads.generations import Replica
-from vsync.dev.workloads.workload import Session, Workload
+from vsync.campaign.workloads.generations import Replica
+from vsync.campaign.workloads.workload import Session, Workload
 from vsync.node import Group, Message
 from vsync.testing.histories import Verdict, check_mutual_exclusion
 from vsync.tools.background import in_background

@@ -7,9 +7,9 @@ from collections.abc import AsyncIterator
 from random import Random
 from typing import Any, Final
 
-from vsync.dev.workloads.generations import Replica
-from vsync.dev.workloads.recovery import unless_unread
-from vsync.dev.workloads.workload import Session, Workload, node_of
+from vsync.campaign.workloads.generations import Replica
+from vsync.campaign.workloads.recovery import unless_unread
+from vsync.campaign.workloads.workload import Session, Workload, node_of
 from vsync.node import Group, Message
 from vsync.testing import block
 from vsync.testing.histories import Operation, Verdict, check_durable

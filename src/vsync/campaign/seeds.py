@@ -9,9 +9,9 @@ from pathlib import Path
 import attrs
 import msgspec
 
-from vsync.dev.nodes.configuration import NodeConfiguration, node_configuration_for
-from vsync.dev.nodes.mutants import MUTANTS
-from vsync.dev.nodes.run import Recorded, run_nodes
+from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
+from vsync.campaign.mutants import MUTANTS
+from vsync.campaign.run import Recorded, run_nodes
 from vsync.errors import InputError
 from vsync.sim.campaign import Run
 from vsync.sim.replay import Difference

@@ -7,13 +7,13 @@ from typing import Final
 
 from attrs import frozen
 
-from vsync.dev.nodes.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
-from vsync.dev.nodes.scenarios import NEED_FIVE_NODES, SCENARIOS
-from vsync.dev.workloads import WORKLOADS
+from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
+from vsync.campaign.workloads import WORKLOADS
 from vsync.errors import InputError
 
 GROUPS: Final = "groups"
-"""The workload of `vsync.dev.nodes.group_calls`; the others are those of `vsync.dev.workloads`."""
+"""The workload of `vsync.campaign.group_calls`; the others are those of `vsync.campaign.workloads`."""
 LARGE: Final = 9
 """In a view of so many sites, heartbeats and acknowledgements no longer go from all to all."""
 MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
@@ -42,7 +42,7 @@ class NodeConfiguration:
     - ``latency_ms_max``: the longest time that bytes take;
     - ``unread_seconds_max``: the setting of the nodes. It has to be longer than the slowest ``save``;
     - ``all_steps``: whether the traces have the steps of the protocols. That changes what nodes send, and so the run;
-    - ``mutant``: the name of a planted bug (`vsync.dev.nodes.mutants`), or none.
+    - ``mutant``: the name of a planted bug (`vsync.campaign.mutants`), or none.
     """
 
     nodes: bool = True

@@ -8,8 +8,8 @@ import zlib
 from typing import Any
 
 from vsync import tools
-from vsync.dev.workloads.generations import Replica
-from vsync.dev.workloads.workload import Session, Workload, check_agreement
+from vsync.campaign.workloads.generations import Replica
+from vsync.campaign.workloads.workload import Session, Workload, check_agreement
 from vsync.node import Refused
 from vsync.node.bodies import UNREADABLE
 from vsync.testing.histories import Verdict

@@ -19,7 +19,7 @@ from typing import Any, Final
 import msgspec
 from attrs import define, field
 
-from vsync.dev.nodes.progress import Progress, now
+from vsync.campaign.progress import Progress, now
 from vsync.errors import InputError
 from vsync.node import Configured, Excluded, Group, Message, Node, Refused, View
 from vsync.node.client.process import Process

@@ -13,9 +13,9 @@ import contextlib
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from typing import Final
 
-from vsync.dev.nodes.faults import Faults, Link
-from vsync.dev.nodes.premises import RECOVERY_SECONDS
-from vsync.dev.nodes.progress import now, within
+from vsync.campaign.faults import Faults, Link
+from vsync.campaign.premises import RECOVERY_SECONDS
+from vsync.campaign.progress import now, within
 from vsync.node import Excluded, Group, Node, Refused
 from vsync.node.network import DIAL_SECONDS
 from vsync.protocols.failure_detector import Pace

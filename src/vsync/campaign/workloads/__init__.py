@@ -22,17 +22,17 @@ The same code runs in virtual time and in real processes. A driver uses a worklo
 
 from typing import Final
 
-from vsync.dev.workloads.first_come import FirstCome
-from vsync.dev.workloads.isolation import Isolation
-from vsync.dev.workloads.locks import Locks
-from vsync.dev.workloads.order import Order
-from vsync.dev.workloads.recovery import Durability
-from vsync.dev.workloads.register import Register
-from vsync.dev.workloads.replicas import Replicas
-from vsync.dev.workloads.standby import Standby
-from vsync.dev.workloads.state import StateTransfer
-from vsync.dev.workloads.transactions import Transactions
-from vsync.dev.workloads.workload import Fault, Workload
+from vsync.campaign.workloads.first_come import FirstCome
+from vsync.campaign.workloads.isolation import Isolation
+from vsync.campaign.workloads.locks import Locks
+from vsync.campaign.workloads.order import Order
+from vsync.campaign.workloads.recovery import Durability
+from vsync.campaign.workloads.register import Register
+from vsync.campaign.workloads.replicas import Replicas
+from vsync.campaign.workloads.standby import Standby
+from vsync.campaign.workloads.state import StateTransfer
+from vsync.campaign.workloads.transactions import Transactions
+from vsync.campaign.workloads.workload import Fault, Workload
 
 WORKLOADS: Final[dict[str, type[Workload]]] = {
     "register": Register,

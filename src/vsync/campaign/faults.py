@@ -15,8 +15,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import permutations
 from typing import Final
 
-from vsync.dev.nodes.progress import Progress, now
-from vsync.dev.workloads import Fault
+from vsync.campaign.progress import Progress, now
+from vsync.campaign.workloads import Fault
 from vsync.sim.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
 from vsync.testing.cluster import Part
 from vsync.testing.virtual_loop import block

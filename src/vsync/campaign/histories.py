@@ -1,4 +1,4 @@
-"""Runs a workload of `vsync.dev.workloads`: tells it of the faults, and collects the verdicts on its history."""
+"""Runs a workload of `vsync.campaign.workloads`: tells it of the faults, and collects the verdicts on its history."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from collections import Counter
 from random import Random
 from typing import Final
 
-from vsync.dev.nodes.faults import Faults
-from vsync.dev.nodes.premises import RECOVERY_SECONDS
-from vsync.dev.workloads import WORKLOADS
+from vsync.campaign.faults import Faults
+from vsync.campaign.premises import RECOVERY_SECONDS
+from vsync.campaign.workloads import WORKLOADS
 from vsync.node import Node, Refused
 from vsync.sim.campaign import KIND, Verdict
 from vsync.testing import histories

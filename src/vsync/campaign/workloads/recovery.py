@@ -11,7 +11,7 @@ from typing import Any
 import attrs
 
 from vsync import tools
-from vsync.dev.workloads.workload import Session, Workload, node_of
+from vsync.campaign.workloads.workload import Session, Workload, node_of
 from vsync.testing.histories import Operation, Verdict, check_durable
 
 

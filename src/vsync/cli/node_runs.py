@@ -6,10 +6,10 @@ from pathlib import Path
 import attrs
 from rich.text import Text
 
+from vsync.campaign.configuration import node_configuration_for
+from vsync.campaign.seeds import replay_trace, run_seed
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
-from vsync.dev.nodes.campaign import replay_trace, run_seed
-from vsync.dev.nodes.configuration import node_configuration_for
 from vsync.sim.campaign import Run
 from vsync.sim.replay import ReplayResult, is_from_this_version
 from vsync.traces.format import STANDARD_STREAM, TraceReader
