@@ -13,9 +13,8 @@ from typing import Generic, get_args
 from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import calls
-from vsync.node.bodies import UNENCODABLE, encoded
 from vsync.node.client.membership import Membership
-from vsync.node.client.outbox import Route, unencodable
+from vsync.node.client.outbox import Route, encode_body
 from vsync.node.client.process import Process
 from vsync.node.events import Event, Refused, T, View
 from vsync.types import Address
@@ -93,11 +92,7 @@ class Group(Generic[T]):
             Refused: The body cannot be encoded, or is too large.
             Excluded: This member has failed.
         """
-        route = self._routes["cbcast"]
-        try:
-            data = encoded(body)
-        except UNENCODABLE as error:
-            raise unencodable(error) from None
+        route, data = self._routes["cbcast"], encode_body(body)
         if not self._try_append(route, data):
             await self._process.multicast(route, data)
 
@@ -113,11 +108,7 @@ class Group(Generic[T]):
             Refused: The body cannot be encoded, or is too large.
             Excluded: This member has failed.
         """
-        route = self._routes["uniform" if uniform else "abcast"]
-        try:
-            data = encoded(body)
-        except UNENCODABLE as error:
-            raise unencodable(error) from None
+        route, data = self._routes["uniform" if uniform else "abcast"], encode_body(body)
         if not self._try_append(route, data):
             await self._process.multicast(route, data)
 
@@ -131,11 +122,7 @@ class Group(Generic[T]):
             Refused: The body cannot be encoded, or is too large.
             Excluded: This member has failed.
         """
-        route = self._routes["gbcast"]
-        try:
-            data = encoded(body)
-        except UNENCODABLE as error:
-            raise unencodable(error) from None
+        route, data = self._routes["gbcast"], encode_body(body)
         if not self._try_append(route, data):
             await self._process.multicast(route, data)
 

@@ -35,12 +35,7 @@ def encode_body(body: object) -> bytes:
     try:
         return encoded(body)
     except UNENCODABLE as error:
-        raise unencodable(error) from None
-
-
-def unencodable(error: Exception) -> Refused:
-    """Return the error for a body that the encoder has rejected."""
-    return Refused(f"this message cannot be sent: {error}")
+        raise Refused(f"this message cannot be sent: {error}") from None
 
 
 def too_large(data: bytes) -> Refused:
