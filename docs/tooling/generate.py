@@ -256,7 +256,7 @@ def models() -> str:
                 model.kind,
                 "verify" if model.verify else model.tier,
                 "holds" if model.verdict == "holds" else f"violates `{model.by}`",
-                f"{model.states:,}" if model.states else "",
+                f"{model.states:,}" if model.states else f"{model.random.runs} random runs" if model.random else "",
                 sentence(model.note),
             )
             for model in group

@@ -86,6 +86,8 @@ def _of_model(result: ModelResult) -> Text:
     assert result.tlc is not None, "an expected result comes from TLC"
     if result.tlc.violated:
         return Text(f"violates {result.tlc.violated}, as expected")
+    if result.model.random:
+        return Text(f"holds in {result.model.random.runs} random runs, with {result.tlc.generated} states")
     return Text(f"holds in all {result.tlc.distinct} states{'' if result.pinned else ', not pinned'}")
 
 

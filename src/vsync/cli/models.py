@@ -201,7 +201,8 @@ def _describe(result: ModelResult) -> str:
         return "; ".join(result.reasons)
     assert result.tlc is not None, "an expected result comes from TLC"
     verdict = f"violates {result.tlc.violated}, as expected" if result.tlc.violated else "holds"
-    return f"{verdict}, {result.tlc.distinct} states, {result.tlc.seconds:.1f} s"
+    states = f"{result.tlc.generated} random" if result.model.random else result.tlc.distinct
+    return f"{verdict}, {states} states, {result.tlc.seconds:.1f} s"
 
 
 def _as_json(model: Model) -> dict[str, Any]:

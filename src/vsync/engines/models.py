@@ -17,6 +17,12 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
     heap_mb = 1024                   # bound on the Java heap, in megabytes; 1024 if left out
 
+    [MCSystemRandom]                 # too large to explore: TLC makes random runs, and no count is pinned
+    ...
+    runs = 20                        # how many
+    steps = 3000                     # the most steps in each; 100 if left out
+    seed = 1                         # the same seed gives the same runs; 1 if left out
+
     [MCFlush_NoForward]
     checks = "Flush"
     kind = "planted bug"
@@ -55,6 +61,7 @@ from vsync.engines.distributed import WORKERS_MIN, can_be_distributed, run_distr
 from vsync.engines.reached import kind_of, reached_in
 from vsync.engines.tlc import (
     Progress,
+    RandomRuns,
     TlcResult,
     Verdict,
     find_jar,
@@ -94,11 +101,12 @@ class Model:
     note: str
     length: str
     heap_mb: int
+    random: RandomRuns | None = None
 
     @property
     def runs_alone(self) -> bool:
         """Whether the model is long enough to run alone, and can use all cores."""
-        return self.tier == "full" and self.kind != "liveness" and self.length == "long"
+        return self.tier == "full" and self.kind != "liveness" and self.length == "long" and not self.random
 
     @property
     def brief(self) -> bool:
@@ -127,7 +135,8 @@ class ModelResult:
     @property
     def pinned(self) -> bool:
         """Whether `models.toml` has all counts that can be pinned."""
-        return self.model.verdict != "holds" or None not in (self.model.states, self.model.depth)
+        model = self.model
+        return model.verdict != "holds" or model.random is not None or None not in (model.states, model.depth)
 
 
 @attrs.frozen(kw_only=True)
@@ -219,7 +228,7 @@ def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
 
 _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length"), (str,)),
-    **dict.fromkeys(("states", "depth", "heap_mb"), (int,)),
+    **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed"), (int,)),
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify"), (bool,)),
     "reaches": (list,),
@@ -252,11 +261,23 @@ def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
         note=table["note"],
         length=_length(name, table),
         heap_mb=table.get("heap_mb", 1024),
+        random=_random_runs(name, table),
     )
     _check_files(model)
     _check_verdict(model)
     _check_reaches(model)
     return model
+
+
+def _random_runs(name: str, table: dict[str, Any]) -> RandomRuns | None:
+    """Returns the random runs that a table asks for, if any."""
+    if "runs" not in table:
+        if stray := sorted({"steps", "seed"} & table.keys()):
+            raise InputError(f"{name}: `{stray[0]}` is for random runs: add `runs`, or remove it")
+        return None
+    if {"states", "depth"} & table.keys() or table["kind"] == "liveness":
+        raise InputError(f"{name}: random runs have no counts to pin, and show no liveness: remove `runs` or those")
+    return RandomRuns(runs=table["runs"], steps=table.get("steps", 100), seed=table.get("seed", 1))
 
 
 def _length(name: str, table: dict[str, Any]) -> str:
@@ -358,7 +379,7 @@ def run_models(
     find_jar()
     cores = max(1, cores or os.cpu_count() or 1)
     runner = _Runner(on_event=on_event or (lambda _: None), library=tuple(library))
-    remote = {model.name for model in models if distributed and can_be_distributed(model.config)}
+    remote = {model.name for model in models if distributed and not model.random and can_be_distributed(model.config)}
     longest_first = sorted(models, key=lambda model: (-LENGTHS.index(model.length), -(model.states or 0)))
     results: dict[str, ModelResult] = {}
     with exit_on_signals():
@@ -431,7 +452,7 @@ class _Runner:
         self.report(ModelStarted(model=model, workers=workers))
         tlc: TlcResult | None = None
         try:
-            alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches)
+            alone = partial(run_tlc, liveness=model.kind == "liveness", reaches=model.reaches, random=model.random)
             check = run_distributed if distributed else alone
             tlc = check(
                 model.module,
@@ -495,6 +516,7 @@ def results_json(results: Sequence[ModelResult]) -> list[dict[str, Any]]:
             "as_expected": result.as_expected,
             "reasons": list(result.reasons),
             "pinned": result.pinned,
+            "runs": result.model.random.runs if result.model.random else None,
             "verdict": result.tlc.verdict.value if result.tlc else None,
             "violated": result.tlc.violated if result.tlc else None,
             "states": result.tlc.distinct if result.tlc else None,
@@ -516,4 +538,6 @@ def _summary(result: ModelResult) -> str:
         return "failed"
     if result.tlc.violated:
         return f"violates {escape(result.tlc.violated)}"
+    if result.model.random and result.tlc.verdict is Verdict.HOLDS:
+        return f"holds in {result.model.random.runs} random runs"
     return result.tlc.verdict.value + ("" if result.pinned else ", not pinned")

@@ -28,10 +28,13 @@ def kind_of(name: str) -> str | None:
     return next((section for ending, section in _SECTIONS.items() if name.endswith(ending)), None)
 
 
-def watching(module: Path, reaches: Sequence[str], library: Sequence[Path] = ()) -> tuple[str, str]:
+def watching(
+    module: Path, reaches: Sequence[str], library: Sequence[Path] = (), *, once: bool = True
+) -> tuple[str, str]:
     """Returns the text of a module that watches these formulas in `module`, and what its configuration needs for that.
 
-    `library` names further directories of modules.
+    `library` names further directories of modules. Without `once`, a formula is reported each time that it is false:
+    the workers of TLC's simulation mode do not see the registers that remember a report.
     """
     folders = (module.parent, *library)
     extended = dict.fromkeys([module.stem, *(_defining(name, module, folders).stem for name in reaches)])
@@ -40,7 +43,8 @@ def watching(module: Path, reaches: Sequence[str], library: Sequence[Path] = ())
     config = []
     for number, name in enumerate(reaches, 1):
         report = f'VsyncTLC!PrintT("{_PREFIX}{name}") /\\ VsyncTLC!TLCSet({number}, TRUE)'
-        lines.append(f"VsyncWatch{number} == VsyncTLC!TLCGet({number}) \\/ {name} \\/ ({report})")
+        reported = f"VsyncTLC!TLCGet({number})" if once else "FALSE"
+        lines.append(f"VsyncWatch{number} == {reported} \\/ {name} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
 

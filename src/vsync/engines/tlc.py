@@ -54,6 +54,7 @@ __all__ = [
     "ActionCoverage",
     "Listed",
     "Progress",
+    "RandomRuns",
     "SanyResult",
     "State",
     "TlcResult",
@@ -83,6 +84,20 @@ class SanyResult:
     ok: bool
     message: str
     output: str
+
+
+@attrs.frozen(kw_only=True)
+class RandomRuns:
+    """TLC's simulation mode: it makes `runs` random runs of at most `steps` steps, in place of exploring all states."""
+
+    runs: int
+    steps: int
+    seed: int
+
+    @property
+    def options(self) -> tuple[str, ...]:
+        """The options of TLC for this."""
+        return ("-simulate", f"num={self.runs}", "-depth", str(self.steps), "-seed", str(self.seed))
 
 
 # ----------------------------------------------------------------------------------------------- entry points
@@ -138,6 +153,7 @@ def run_tlc(
     brief: bool = False,
     dump: Path | None = None,
     reaches: Sequence[str] = (),
+    random: RandomRuns | None = None,
 ) -> TlcResult:
     """Checks `module` under `config`, and returns TLC's verdict.
 
@@ -145,15 +161,17 @@ def run_tlc(
     properties need; without it, TLC may have to start twice. `heap_mb` limits the Java heap, in megabytes. `library`
     names directories of modules, searched after the module's own. Setting `stop` from another thread ends the run.
     `coverage` counts how often each action was taken. `brief` is for runs of a few seconds. `dump` names a file, ending
-    in .dot, for the state graph. `reaches` names formulas as `vsync.engines.reached` describes them.
+    in .dot, for the state graph. `reaches` names formulas as `vsync.engines.reached` describes them. With
+    `random`, the verdict is about those runs only, which one worker makes so that the seed determines them.
 
     Raises InputError if a file is missing; EngineTimeout and EngineStopped for `timeout_seconds` and `stop`; and
     EngineError if TLC reaches no verdict, or if its output and exit code contradict each other.
     """
+    mode = random.options if random else ()
     run = TlcRun(
         module=_existing(module, "a TLA+ module"),
         config=_existing(config, "a TLC configuration"),
-        options=("-coverage", "1") * coverage + ("-deadlock",) * (not deadlock) + _dumping(dump),
+        options=("-coverage", "1") * coverage + ("-deadlock",) * (not deadlock) + _dumping(dump) + mode,
         heap_mb=heap_mb,
         deadline=None if timeout_seconds is None else time.monotonic() + timeout_seconds,
         library=tuple(library),
@@ -163,7 +181,7 @@ def run_tlc(
     )
     with exit_on_signals():
         try:
-            result = _check(run, 1 if liveness else workers, on_progress)
+            result = _check(run, 1 if liveness or random else workers, on_progress)
         except _TemporalWithSeveralWorkers:
             result = _check(run, 1, on_progress)
         return result if result.violated or len(result.candidates) < 2 else _identify_property(run, result)
@@ -270,7 +288,7 @@ def scratch_for(run: TlcRun) -> Iterator[Path]:
                 if run.only_property is not None:
                     text = with_only_property(text, run.only_property)
                 if run.reaches:
-                    watch, more = watching(run.module, run.reaches, run.library)
+                    watch, more = watching(run.module, run.reaches, run.library, once="-simulate" not in run.options)
                     (scratch / f"{run.root}.tla").write_text(watch, encoding="utf-8")
                     text += more
                 (scratch / "model.cfg").write_text(text, encoding="utf-8")

@@ -152,6 +152,7 @@ _CRASH_IN_MESSAGE = re.compile(
 _NOT_PRINTED = ("LazyValue is disabled.",)
 
 _SANY_ENDS, _FINISHED, _SUCCESS, _STATISTICS, _DEPTH, _VERSION = 2219, 2186, 2193, 2199, 2194, 2262
+_SIMULATION_PROGRESS = 2209
 _COVERAGE_BEGINS, _EXPRESSION = 2201, (2221, 2775)
 _PLACE = re.compile(
     r"\s*\|*line (\d+), col (\d+) to line (\d+), col (\d+) of module (?P<module>\w+): (?P<count>[\d,]+)"
@@ -227,7 +228,9 @@ def result_of(done: Done, listed: Listed, workers: int, seconds: float) -> TlcRe
     counterexample, loops_to = _behaviour(messages, decisive)
     statistics = _STATS.search(_last(messages, _STATISTICS, _PROGRESS_STATISTICS))
     generated, distinct, queue = map(_count, statistics.groups()) if statistics else (None, None, None)
-    if verdict is Verdict.HOLDS and queue != 0:
+    if simulated := re.search(r"([\d,]+) states generated", _last(messages, _SIMULATION_PROGRESS)):
+        generated = _count(simulated[1])
+    elif verdict is Verdict.HOLDS and queue != 0:
         raise EngineError(not_understood("TLC", done, "it reported success before every state was explored"))
     depth = re.search(r"(\d+)\.?\s*$", _last(messages, _DEPTH))
     return TlcResult(
@@ -304,6 +307,8 @@ def _verdict(done: Done, messages: Sequence[_Message], printed: Sequence[str]) -
         raise EngineError(not_understood("TLC", done, "it failed before the end"))
     errors = [message for message in messages if message.severity == 1 or message.code in _VERDICT_OF_CODE]
     if not errors:
+        if simulated := [message for message in messages if message.code == _SIMULATION_PROGRESS]:
+            return Verdict.HOLDS, simulated[-1]  # a simulation reports no success; it ends with its count of states
         success = next((message for message in messages if message.code == _SUCCESS), None)
         if success is None or "No error has been found" not in success.text:
             raise EngineError(not_understood("TLC", done, "it reported neither an error nor success"))

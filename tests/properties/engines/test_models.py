@@ -5,6 +5,7 @@ import json
 import tomllib
 from pathlib import Path
 
+import attrs
 import pytest
 from rich.console import Console
 
@@ -270,6 +271,30 @@ def test_models_are_run_and_reported(spec: Path) -> None:
     assert (told["MCCounter_Tiny"]["violated"], told["MCCounter_Tiny"]["as_expected"]) == ("Tiny", True)
     assert "violates Tiny" in printed(results)
     assert sorted(path.suffix for path in spec.iterdir()) == [".cfg", ".cfg", ".tla", ".toml"]
+
+
+@pytest.mark.java
+def test_random_runs_find_what_lies_within_their_steps(spec: Path) -> None:
+    """A model with `runs` is simulated: it ends although its states do not, and reaches only as far as `steps`."""
+    (spec / "MCCounter.tla").write_text(COUNTER.replace("x < 3 /\\ ", "").replace("Never", "FarInv == x < 9\nNever"))
+    (spec / "MCCounter.cfg").write_text("SPECIFICATION Spec\n")
+    path = edited(spec, "states = 4          # 0 to 3\ndepth = 4", 'runs = 2\nsteps = 5\nreaches = ["FarInv"]')
+    path.write_text(f"{path.read_text()}runs = 1\nsteps = 20\n")
+    short, bug = load_models(path)
+    too_short, enough, found = run_models([short, attrs.evolve(short, name="Long", random=bug.random), bug], cores=1)
+    assert too_short.reasons == ("FarInv is never false: the model does not reach that case",)
+    assert (enough.reasons, found.reasons) == ((), ())
+    assert "holds in 1 random runs" in " ".join(printed([enough]).split())
+    assert update_pins([enough]) == ()
+
+
+@pytest.mark.parametrize(
+    ("keys", "problem"), [("depth = 4\nruns = 2", "no counts to pin"), ("depth = 4\nsteps = 2", "add `runs`")]
+)
+def test_keys_of_random_runs_go_together(spec: Path, keys: str, problem: str) -> None:
+    """Random runs have no pinned counts, and `steps` means nothing without them."""
+    with pytest.raises(InputError, match=problem):
+        load_models(edited(spec, "depth = 4", keys))
 
 
 @pytest.mark.java
