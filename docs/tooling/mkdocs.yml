@@ -75,6 +75,7 @@ nav:
       - start/replicated-service.md
       - start/fault-testing.md
       - start/check-a-log.md
+      - start/conform.md
       - start/replay.md
       - start/model-checking.md
       - start/teaching.md
@@ -108,6 +109,7 @@ nav:
       - guides/callback-applications.md
       - guides/checking-traces.md
       - guides/other-systems.md
+      - guides/conformance.md
       - guides/protocol-simulator.md
       - guides/models.md
   - Operations:
@@ -135,6 +137,7 @@ nav:
       - reference/commands.md
       - reference/settings.md
       - reference/trace-format.md
+      - reference/conform-protocol.md
       - reference/history-format.md
       - reference/scenario-format.md
       - reference/lesson-format.md

@@ -33,6 +33,9 @@ GROUPS: Final = {
         "show": "draw a trace as a space-time diagram",
         "import": "convert logs of Corosync, JGroups or Spread to a trace",
     },
+    "Test your own implementation": {
+        "conform": "test a program in any language, and shrink a failing run",
+    },
     "Simulate and replay": {
         "simulate": "simulate one run with faults, and write its trace",
         "replay": "replay a recorded run, optionally step by step",

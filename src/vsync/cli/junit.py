@@ -1,7 +1,7 @@
-"""The verdicts of `vsync check` as JUnit XML: a suite for each trace, a test for each guarantee."""
+"""Verdicts as JUnit XML. For `vsync check`, that is a suite for each trace, and a test for each guarantee."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from vsync.check.properties import GUARANTEES
@@ -12,14 +12,22 @@ from vsync.cli.outcome import Exit
 COUNT_ATTRIBUTES = {"failure": "failures", "error": "errors", "skipped": "skipped"}
 INVALID_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
+TestCase = tuple[str, str, list[str]]
+"""The name of a test, the tag of its result ("" if it passed), and its messages."""
+
 
 def junit(results: Sequence[FileResult]) -> str:
-    """Return the XML text of the report."""
-    suites = Element("testsuites", name="vsync check")
-    for each in results:
-        suite = SubElement(suites, "testsuite", name=each.file)
-        for name, result, sentences in _test_cases(each):
-            test = SubElement(suite, "testcase", classname=each.file, name=name)
+    """Return the XML text of the report of `vsync check`."""
+    return junit_text("vsync check", [(each.file, _test_cases(each)) for each in results])
+
+
+def junit_text(title: str, named_suites: Iterable[tuple[str, Iterable[TestCase]]]) -> str:
+    """Return the XML text for suites, each of which is a name and its tests."""
+    suites = Element("testsuites", name=title)
+    for suite_name, cases in named_suites:
+        suite = SubElement(suites, "testsuite", name=suite_name)
+        for name, result, sentences in cases:
+            test = SubElement(suite, "testcase", classname=suite_name, name=name)
             if result:
                 SubElement(test, result, message=sentences[0]).text = "\n".join(sentences)
     for element in (suites, *suites):

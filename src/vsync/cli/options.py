@@ -25,12 +25,17 @@ positive = at_least(1)
 """An argparse type for integers from 1."""
 
 
-def add_check_options(parser: argparse.ArgumentParser) -> None:
+def add_profile_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that select which guarantees a system promises."""
     parser.add_argument(
         "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
     )
     parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
+
+
+def add_check_options(parser: argparse.ArgumentParser) -> None:
+    """Add the options that say how a trace is checked."""
+    add_profile_options(parser)
 
 
 def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:

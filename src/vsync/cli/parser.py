@@ -1,6 +1,7 @@
 """Builds the argparse parser of a command from the declarations in its module."""
 
 import argparse
+import contextlib
 import difflib
 import re
 import shutil
@@ -26,7 +27,15 @@ class Parser(argparse.ArgumentParser):
         raise InputError(f"{message}. See '{self.prog} --help'.")
 
     def parse(self, words: Sequence[str]) -> argparse.Namespace:
-        """Parse options and positional arguments in any order; for an unknown option, suggest a similar one."""
+        """Parse options and positional arguments in any order; for an unknown option, suggest a similar one.
+
+        If the command has the argument `program`, that gets the words after `--` as they are.
+        """
+        if "--" in words and any(action.dest == "program" for action in self._actions):
+            with contextlib.suppress(InputError):  # what follows may also be a file whose name begins with a dash
+                arguments = self.parse(words[: words.index("--")])
+                arguments.program = [*arguments.program, *words[words.index("--") + 1 :]]
+                return arguments
         arguments, unknown = self.parse_known_intermixed_args(words)
         if not unknown:
             return arguments

@@ -9,7 +9,8 @@ the trace, null before 0.2.0); `moves` (how many were read), `skipped` (how many
 that differs: `line`, `expected` and `came`, the last two each a line or null); `departure` (the same for the first
 service event that differs, if another version recorded the trace); `failure` (null, or `line` and `sentence`). With
 `--step` also `steps`, a list of objects with `line`, `at_ms`, `words`, `move`, `recorded` (the lines that follow it in
-the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null).
+the trace), `lines` (those that it produced in the replay) and `skipped` (the reason, or null). For a run of
+`vsync conform`: `file`, `result` ("passed" or "failed"), `as_recorded`, and `failure` as in that command.
 """
 
 import argparse
@@ -26,16 +27,18 @@ from vsync.cli.options import refuse_alone
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.replay_steps import StepFormatter, describe_event, describe_step
 from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
 from vsync.sim.campaign import REAL_NODES
 from vsync.sim.comparison import Difference
 from vsync.sim.replay import NoMoves, Replay, ReplayResult, Step
-from vsync.traces.format import STANDARD_STREAM, Header, TraceReader, open_trace
+from vsync.traces.format import CONFORM, STANDARD_STREAM, Header, TraceReader, open_trace
 
 DESCRIPTION = (
     "Repeat a recorded run, and compare it with its trace. If this version of vsync recorded the trace, every line "
     "must be the same.\n\n"
     "A trace of another version is repeated as far as its moves still apply. Its protocol steps may differ, so the "
-    "events of each process are compared, and the command says where the run departs from them."
+    "events of each process are compared, and the command says where the run departs from them.\n\n"
+    "A run of vsync conform is repeated against the program that you name after --. The file itself names none."
 )
 EXAMPLES = ("vsync replay run.jsonl", "vsync replay run.jsonl --step", "vsync replay run.jsonl --step --variables")
 EXIT_CODES = {
@@ -56,6 +59,9 @@ EXITS = {
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("file", metavar="FILE", help="a trace of vsync simulate or scenario, or - for standard input")
+    parser.add_argument(
+        "program", nargs="*", metavar="PROGRAM", help="for a run of vsync conform, after --: the program"
+    )
     parser.add_argument("--step", action="store_true", help="show each move and its events; Enter shows the next")
     parser.add_argument("--actions", action="store_true", help="with --step: also show the protocol actions")
     parser.add_argument(
@@ -69,10 +75,18 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     pager = _pager(arguments)
     steps: list[dict[str, Any]] = []
     with open_trace(arguments.file) as reader:
+        if arguments.program and CONFORM not in reader.header.configuration:
+            raise InputError(f"{reader.name} is not a run of vsync conform, so leave out {command(*arguments.program)}")
         if reader.header.configuration.get(REAL_NODES):
             from vsync.cli.node_runs import replay_nodes
 
             return replay_nodes(reader, terminal, step=arguments.step)
+        if CONFORM in reader.header.configuration:
+            from vsync.cli.conform import replay_against
+
+            if arguments.step:
+                raise InputError("--step does not apply to a run of vsync conform: its steps are in steps.jsonl")
+            return replay_against(reader, arguments.program, terminal)
         replay = Replay(reader)
         formatter = StepFormatter(
             with_actions=arguments.actions, with_variables=arguments.variables, with_difference=replay.is_strict

@@ -20,6 +20,7 @@ LAYERS = [
     *("node", "tools"),
     *("sim", "testing"),
     *("engines", "prove"),
+    "conform",
     *("examples", "learn", "campaign", "cli", "__main__"),
     "dev",
 ]

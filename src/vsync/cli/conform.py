@@ -1,0 +1,172 @@
+"""`vsync conform`: tests a program in any language against the guarantees (`vsync.conform`).
+
+JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `seconds`; `exercised` (for each
+guarantee and rule, in how many runs); `costs` (objects with `operation`, `packets`, `delays`, `reference_packets`,
+`reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two runs differ);
+`failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
+`details`, `nodes`, `moves`, `steps`, `explanations` (as in `vsync explain`), `moves_found`, `shrink_runs` and `files`.
+With `--init`, only `file`.
+"""
+
+import argparse
+import contextlib
+import os
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from rich.text import Text
+
+from vsync.check.profiles import PRIMARY
+from vsync.cli.conform_report import failure_as_json, junit_of, report_as_json, show_failure, show_report
+from vsync.cli.layout import command, suggested
+from vsync.cli.options import add_profile_options, at_least, positive, refuse_beside
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.conform.evidence import recorded_in, save
+from vsync.conform.levels import FAULTS, LEVELS, Settings
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, check_program, run_scenario
+from vsync.conform.starters import STARTERS, write_starter
+from vsync.errors import InputError
+from vsync.traces.format import TraceReader
+from vsync.traces.writer import write_whole
+
+DESCRIPTION = (
+    "Test an implementation of group communication, in any language. The command starts copies of the program, plays "
+    "the network, the clock, the failure detector and the application, and checks each run. A run that fails is "
+    "shrunk, explained and saved.\n\n"
+    "The program exchanges JSON lines on standard input and output. --init writes one to begin with."
+)
+EXAMPLES = (
+    "vsync conform --init python",
+    "vsync conform --level causal -- python3 node.py",
+    "vsync conform --level views --faults delay,crash -- ./node",
+)
+EXIT_CODES = {
+    0: "every run has passed",
+    1: "a run violates a guarantee, makes no progress, or breaks the protocol",
+    2: "the program does not start, invalid input, an error, or Ctrl-C",
+}
+OUTPUT = "conform-failure"
+DEFAULTS = Settings(level="fifo")
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    add = parser.add_argument
+    add("program", nargs="*", metavar="PROGRAM", help="after --: the program and its arguments")
+    add("--level", choices=LEVELS, metavar="LEVEL", help=f"what to test: {', '.join(LEVELS)}")
+    add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
+    add("--runs", type=positive, metavar="N", help=f"how many runs (default: {RUNS}; in real time {REAL_TIME_RUNS})")
+    add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
+    add("--nodes", type=positive, metavar="N", help="how many nodes a run begins with (default: 2 to 5)")
+    add("--faults", metavar="LIST", help=f"none, or some of {', '.join(FAULTS)}, with commas (default: all)")
+    add_profile_options(parser)
+    add("--real-time", action="store_true", help="the program has its own timers and writes no done; no shrinking")
+    patience = f"virtual time for progress after the faults (default: {DEFAULTS.patience_ms})"
+    add("--patience", type=positive, default=DEFAULTS.patience_ms, metavar="MS", help=patience)
+    timeout = f"real time for one step of a node (default: {DEFAULTS.step_seconds:g})"
+    add("--step-timeout", type=float, default=DEFAULTS.step_seconds, metavar="SECONDS", help=timeout)
+    add("-o", "--output", metavar="DIR", help=f"the folder for a failing run (default: {OUTPUT}), or for the starter")
+    add("--junit", metavar="FILE", help="also write the result as JUnit XML")
+    add("--cores", type=positive, metavar="N", help="search this many seeds at once (default: 1)")
+    add("--dask", default="", metavar="ADDRESS", help="have the workers of this Dask scheduler search the seeds")
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the command."""
+    if arguments.init:
+        return _init(arguments, terminal)
+    if not arguments.level or not arguments.program:
+        raise InputError(
+            "give a level and a program, as in: vsync conform --level fifo -- ./node. "
+            "To get a program, run: vsync conform --init python"
+        )
+    refuse_beside(arguments, "--dask", ["--cores"], why="all work is done on the cluster")
+    settings, folder = _settings(arguments), Path(arguments.output or OUTPUT)
+    if folder.exists() and not folder.is_dir():
+        raise InputError(f"{folder} is not a folder: name another with --output")
+    if arguments.junit and not Path(arguments.junit).parent.is_dir():
+        raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
+    runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
+    with _no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
+        report = check_program(
+            arguments.program,
+            settings,
+            runs=runs,
+            seed=arguments.seed,
+            cores=arguments.cores or 1,
+            scheduler=arguments.dask,
+            on_progress=lambda count: meter.advance(count) if count else meter.note("shrinking"),
+        )
+    show_report(report, terminal)
+    files = save(report.failed, folder) if report.failed else {}
+    if files:
+        replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
+        terminal.show(Text(), Text(f"The picture is {files['picture']}, and all lines are in {files['steps']}."))
+        terminal.show(suggested({replay: "repeats this run"}, terminal.columns))
+    if arguments.junit:
+        write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
+    fields = {"program": arguments.program, **report_as_json(report, files)}
+    return Outcome(exit=Exit.HOLDS if report.passed else Exit.VIOLATED, fields=fields)
+
+
+def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) -> Outcome:
+    """Repeat the run of a trace of this command, for `vsync replay`. Only the given program is started."""
+    recorded = recorded_in(reader.header, reader.name)
+    if not program:
+        typed = command("vsync", "replay", reader.name, "--", "./node")
+        raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
+    events = [fields for _, fields in reader.objects()]
+    result = run_scenario(program, recorded.settings, recorded.scenario)
+    is_same = result.events == events and (result.failure and result.failure.rule) == recorded.failure
+    if result.failure:
+        how = "as recorded" if is_same else "but it differs from the recorded one"
+        terminal.show(Text(f"{reader.name}: the run fails, {how}.", style="bold red"))
+        show_failure(result, terminal)
+    else:
+        before = f" It failed {recorded.failure} when it was recorded." if recorded.failure else ""
+        terminal.show(Text(f"{reader.name}: the run passes.{before}", style="green"))
+    fields = {"file": reader.name, "result": "failed" if result.failure else "passed", "as_recorded": is_same}
+    failure = failure_as_json(result) if result.failure else None
+    return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields={**fields, "failure": failure})
+
+
+def _settings(arguments: argparse.Namespace) -> Settings:
+    faults = arguments.faults
+    return Settings(
+        level=arguments.level,
+        faults=FAULTS if faults is None else () if faults == "none" else faults.replace(" ", ""),
+        nodes=arguments.nodes,
+        profile=arguments.profile or PRIMARY,
+        without=arguments.without or (),
+        patience_ms=arguments.patience,
+        step_seconds=arguments.step_timeout,
+        real_time=arguments.real_time,
+    )
+
+
+def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    if arguments.program or arguments.level:
+        raise InputError("--init only writes a starter: leave out the level and the program")
+    starter = STARTERS[arguments.init]
+    path = write_starter(arguments.init, Path(arguments.output or ""))
+    steps = {command("cd", path.parent): ""} if arguments.output else {}
+    steps |= {command(*starter.build): "builds it"} if starter.build else {}
+    for level, outcome in (("fifo", "passes"), ("causal", "fails, and shows why")):
+        steps[command("vsync", "conform", "--level", level, "--", *starter.run)] = outcome
+    terminal.show(Text(f"Wrote {path}."), Text(), suggested(steps, terminal.columns))
+    return Outcome(exit=Exit.HOLDS, fields={"file": str(path)})
+
+
+@contextlib.contextmanager
+def _no_hypothesis_folder() -> Iterator[None]:
+    """Keep Hypothesis from leaving its cache in the user's directory."""
+    name = "HYPOTHESIS_STORAGE_DIRECTORY"
+    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
+        is_set_here = os.environ.setdefault(name, folder) == folder
+        try:
+            yield
+        finally:
+            if is_set_here:
+                del os.environ[name]

@@ -1,0 +1,151 @@
+"""The result of `vsync conform` for people, as JSON and as JUnit XML."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import attrs
+import msgspec
+from rich.table import Table
+from rich.text import Text
+
+from vsync.cli.explain import render_explanation
+from vsync.cli.junit import TestCase, junit_text
+from vsync.cli.layout import Hanging, counted
+from vsync.cli.terminal import Terminal
+from vsync.conform.application import RULES
+from vsync.conform.cost import COST_NODES
+from vsync.conform.evidence import explained, told_moves
+from vsync.conform.levels import LEVELS
+from vsync.conform.results import PROTOCOL_RULE, RunResult
+from vsync.conform.search import Report
+
+EVENTS_SHOWN_MAX = 24
+
+
+def show_report(report: Report, terminal: Terminal) -> None:
+    """Print the verdict; then the failing run, or what was exercised and what it cost."""
+    level = f"Level {report.settings.level} ({LEVELS[report.settings.level]})"
+    if report.failed:
+        terminal.show(Text(f"{level}: failed in run {report.runs}.", style="bold red"))
+        if report.shrink_runs:
+            terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
+        show_failure(report.failed, terminal)
+    else:
+        size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
+        terminal.show(Text(f"{level}: passed {size}.", style="green"), Text())
+        terminal.show(*_coverage(report))
+        terminal.show(Text(), _costs(report))
+    if report.nondeterminism:
+        terminal.show(Text(), Text(_nondeterminism(report), style="yellow"))
+    elif report.failed and report.settings.real_time:
+        terminal.show(Text(), Text("In real time a run is not shrunk, and may turn out otherwise when repeated."))
+
+
+def show_failure(result: RunResult, terminal: Terminal) -> None:
+    """Print the moves of a failing run, and why it fails."""
+    failure = result.failure
+    assert failure is not None
+    size = f"{counted(result.scenario.nodes, 'node')}, {counted(len(result.steps), 'step')}"
+    terminal.show(Text(), Text(f"The run ({size}):" if result.made else f"The run ({size}) has no moves."))
+    terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
+    if failure.kind == "safety":
+        terminal.show(render_explanation(explained(result)[0]))
+    elif failure.kind == "protocol":
+        terminal.show(Text(f"The protocol is broken: {failure.sentence}.", style="bold red"))
+        terminal.show(*(Text(line, no_wrap=True) for line in failure.details))
+    else:
+        terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {RULES[failure.rule]}")))
+        terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
+        terminal.show(Hanging("  - ", Text(f"However, {failure.sentence}.", style="bold")))
+
+
+def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
+    """Return the fields of the command's JSON object."""
+    settings, failure = report.settings, None
+    if report.failed:
+        search = {"moves_found": report.moves_found, "shrink_runs": report.shrink_runs}
+        failure = failure_as_json(report.failed) | search | {"files": {kind: str(p) for kind, p in files.items()}}
+    return {
+        "level": settings.level,
+        "profile": settings.profile,
+        "faults": settings.possible_faults(),
+        "features": report.features,
+        "runs": report.runs,
+        "steps": report.steps,
+        "seconds": round(report.seconds, 3),
+        "exercised": dict(report.exercised),
+        "costs": [attrs.asdict(cost) for cost in report.costs],
+        "deterministic": None if settings.real_time else not report.nondeterminism,
+        "nondeterminism": report.nondeterminism or None,
+        "failure": failure,
+    }
+
+
+def failure_as_json(result: RunResult) -> dict[str, Any]:
+    """Return a failing run as JSON."""
+    assert result.failure is not None
+    return attrs.asdict(result.failure, filter=lambda field, _: field.name != "is_costly") | {
+        "nodes": result.scenario.nodes,
+        "moves": [msgspec.to_builtins(made.move) for made in result.made],
+        "steps": len(result.steps),
+        "explanations": [attrs.asdict(each) for each in explained(result)],
+    }
+
+
+def junit_of(report: Report, program: str) -> str:
+    """Return the report as JUnit XML: one suite, with a test for the protocol and for each guarantee and rule."""
+    return junit_text("vsync conform", [(f"{program}: {report.settings.level}", _test_cases(report))])
+
+
+def _test_cases(report: Report) -> Iterator[TestCase]:
+    failure = report.failed.failure if report.failed else None
+    for name, runs in {PROTOCOL_RULE: report.runs, **report.exercised}.items():
+        if report.failed and failure and name == failure.rule:
+            yield name, "failure", [failure.sentence, *failure.details, *told_moves(report.failed)]
+        elif failure:
+            yield name, "skipped", [f"not checked to the end: the search stopped at {failure.rule}"]
+        else:
+            yield (name, "", []) if runs else (name, "skipped", ["not checked: no run exercised it"])
+
+
+def _coverage(report: Report) -> Iterator[Hanging]:
+    parts = {
+        "Faults": report.settings.possible_faults() or ["none"],
+        "Features": report.features or ['none; with "reset", the processes would be reused, which is faster'],
+        "Exercised": [f"{name} in {runs}" for name, runs in report.exercised.items() if runs],
+        "Not exercised": [name for name, runs in report.exercised.items() if not runs],
+    }
+    return (Hanging(f"{heading + ':':15}", Text(", ".join(names))) for heading, names in parts.items() if names)
+
+
+def _costs(report: Report) -> Table:
+    table = Table(box=None, pad_edge=False)
+    table.add_column(f"Cost with {COST_NODES} nodes")
+    for heading in ("packets", "reference", "delays", "reference"):
+        table.add_column(heading, justify="right")
+    for cost in report.costs:
+        figures = (cost.packets, cost.reference_packets, cost.delays, cost.reference_delays)
+        table.add_row(cost.operation, *map(str, figures))
+    return table
+
+
+def _nondeterminism(report: Report) -> str:
+    return (
+        "The program is not deterministic, so failing runs are not shrunk, and may not repeat. Look for the order of a "
+        f"hash table, random numbers, clocks and threads.\n{report.nondeterminism}"
+    )
+
+
+def _histories(result: RunResult) -> Iterator[tuple[str, str]]:
+    """Yield each node with the last of its events, in a few words each."""
+    words = {"multicast": "multicasts", "deliver": "delivers", "crash": "stops", "join": "starts", "leave": "leaves"}
+    histories: dict[str, list[str]] = {}
+    for event in result.events:
+        history = histories.setdefault(event["process"], [])
+        if event["event"] == "install":
+            history.append(f"view {event['view']['id']} ({', '.join(event['view']['members'])})")
+        elif event["event"] in words:
+            history.append(f"{words[event['event']]} {event.get('message', '')}".rstrip())
+    for node, history in histories.items():
+        yield node, "; ".join(["..."] * (len(history) > EVENTS_SHOWN_MAX) + history[-EVENTS_SHOWN_MAX:])

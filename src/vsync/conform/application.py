@@ -1,0 +1,262 @@
+"""The application on top of the nodes: it records what they tell it as service events, and knows what they still owe.
+
+The checker decides the safety guarantees from these events. What a trace cannot say is decided here: progress, and
+that views exclude nobody without cause.
+
+Spec: the service events of VSProperties. Paper: Chockler, Keidar and Vitenberg 2001, for the names of liveness.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.profiles import PRIMARY
+from vsync.conform.levels import Settings
+from vsync.conform.protocol import RUN_EVENTS_MAX, Deliver, Install, Left, Misbehaviour, MulticastOk, Safe, View
+
+RULES: Final = {
+    "MulticastLiveness": "Once the faults have ended, every multicast of a running member is delivered to all.",
+    "MembershipPrecision": "Once the faults have ended, the running members install a view of just themselves.",
+    "SafeLiveness": "Once the faults have ended, the multicasts before a flush are reported as safe.",
+    "MembershipAccuracy": "Views are as given, or exclude only nodes that were suspected or asked to leave.",
+}
+"""What the harness checks beyond the guarantees of a trace."""
+
+
+@attrs.frozen
+class Breach:
+    """A rule of `RULES` is broken, as the sentence says."""
+
+    rule: str
+    sentence: str
+
+
+@attrs.define
+class Member:
+    """What the application knows of one node."""
+
+    name: str
+    view: View | None
+    contacts: tuple[str, ...] = ()
+    is_running: bool = True
+    has_crashed: bool = False
+    is_doubted: bool = False
+    """Whether it took part in a wrong suspicion, on either side. The group may exclude such a node."""
+    is_leaving: bool = False
+    has_left: bool = False
+    first_view: int = 1
+    delivered: set[str] = attrs.field(factory=set)
+    """With the state that it joined with."""
+    requested: dict[str, str] = attrs.field(factory=dict)
+    """The primitive of each multicast that has not begun."""
+    sent: dict[str, int] = attrs.field(factory=dict)
+    """The number of the view in which each multicast began."""
+    flushed: set[str] = attrs.field(factory=set)
+    safe: set[str] = attrs.field(factory=set)
+
+
+class Application:
+    """The application side of all nodes of a run.
+
+    Attributes:
+        events: The service events so far, as lines of a trace.
+        given: The views that the harness has given, at the level that has those.
+        breaches: The rules that were broken, other than those of progress.
+    """
+
+    def __init__(self, settings: Settings, first: View) -> None:
+        self.members = {name: Member(name, first) for name in first.members}
+        self.events: list[dict[str, Any]] = []
+        self.given = [first]
+        self.breaches: list[Breach] = []
+        self.now_ms = 0
+        self._settings = settings
+        self._installed = {first.id: first}
+        self._messages = 0
+        self._has_state = settings.reaches("state")
+        for name in first.members:
+            self._record("install", name, view=_as_json(first))
+
+    # -- What happens to the nodes --------------------------------------------------------------
+
+    def running(self) -> list[str]:
+        """Return the nodes that run, whether or not they are in the group."""
+        return [name for name, member in self.members.items() if member.is_running]
+
+    def in_group(self) -> list[Member]:
+        """Return the running nodes that have a view."""
+        return [member for member in self.members.values() if member.is_running and member.view and not member.has_left]
+
+    def add_joiner(self, name: str) -> None:
+        """Note that a node has started, and wants to join."""
+        self.members[name] = Member(name, None, contacts=tuple(self.running()))
+        self._record("join", name)
+
+    def request(self, name: str, primitive: str) -> str:
+        """Return the name of a new message, which a node is asked to multicast."""
+        self._messages += 1
+        self.members[name].requested[message := f"m{self._messages}"] = primitive
+        return message
+
+    def stop(self, name: str, *, is_crash: bool) -> None:
+        """Note that a node has crashed, or has stopped because it is excluded."""
+        member = self.members[name]
+        member.is_running, member.has_crashed = False, is_crash
+        self._record("crash", name)
+
+    def outsiders(self) -> list[str]:
+        """Return the running nodes that an installed view has excluded, although they did not ask to leave."""
+        if self._settings.profile != PRIMARY:
+            return []
+        latest = self._installed[max(self._installed)]
+        once_in = {name for view in self._installed.values() for name in view.members}
+        gone = (self.members[name] for name in self.running() if name in once_in and name not in latest.members)
+        return [member.name for member in gone if member.is_doubted and not member.has_left]
+
+    # -- What the nodes say ---------------------------------------------------------------------
+
+    def told(self, name: str, output: MulticastOk | Deliver | Install | Safe | Left) -> None:
+        """Record an output of a node. Raises Misbehaviour if the protocol does not allow it here."""
+        member = self.members[name]
+        if len(self.events) > RUN_EVENTS_MAX:
+            raise Misbehaviour(f"floods the application: a run may have {RUN_EVENTS_MAX:,} events", is_costly=True)
+        match output:
+            case Deliver(message=message, sender=sender):
+                member.delivered.add(message)
+                self._record("deliver", name, message=message, sender=sender)
+            case MulticastOk(message=message):
+                self._multicast(member, message)
+            case Install():
+                self._install(member, output)
+            case Safe(message=message):
+                member.safe.add(message)
+                self._record("safe", name, message=message)
+            case Left():
+                if not member.is_leaving or member.has_left:
+                    raise Misbehaviour("wrote left, but there is no leave to answer")
+                member.has_left = True
+                self._record("leave", name)
+
+    def excluded(self, name: str) -> None:
+        """Take the word of a node that it is excluded."""
+        member = self.members[name]
+        if not self._settings.reaches("views"):
+            raise Misbehaviour(f"wrote excluded, but the group never changes at the level {self._settings.level}")
+        has_cause = member.is_doubted or member.has_left or (member.view is None and not self._can_join(member))
+        if not has_cause:
+            self._breach(f"{name} says that it is excluded, but it was never suspected")
+
+    def _multicast(self, member: Member, message: str) -> None:
+        if (primitive := member.requested.get(message)) is None:
+            raise Misbehaviour(f'wrote multicast_ok for "{message}", which it was not asked for, or has begun before')
+        first = next(each for each, kind in member.requested.items() if kind == primitive)
+        if first != message:
+            raise Misbehaviour(f"began the multicast of {message} before that of {first}, which was requested earlier")
+        del member.requested[message]
+        member.sent[message] = member.view.id if member.view else 0
+        if self._settings.level == "total" and primitive == "abcast":
+            primitive = "uniform"  # nobody crashes at this level
+        self._record("multicast", member.name, message=message, primitive=primitive)
+
+    def _install(self, member: Member, install: Install) -> None:
+        view, before = install.view, member.view
+        if not self._settings.reaches("views"):
+            raise Misbehaviour(f"wrote install, but the group never changes at the level {self._settings.level}")
+        if before is None:
+            member.first_view = view.id
+            self._take_state(member, install)
+        self._check_accuracy(member, view)
+        member.view = view
+        self._installed.setdefault(view.id, view)
+        told = {"came_with": list(install.came_with)} if install.came_with else {}
+        self._record("install", member.name, view=_as_json(view), **told)
+        if self._has_state and (before is None or not set(view.members) <= set(before.members)):
+            state = " ".join(sorted(member.delivered, key=lambda message: (len(message), message)))
+            self._record("state", member.name, view=view.id, state=f"{{{state}}}")
+
+    def _take_state(self, joiner: Member, install: Install) -> None:
+        if install.state is None and not install.state_lost:
+            raise Misbehaviour('joined without a state: its first install needs "state", or "state_lost": true')
+        joiner.delivered.update(install.state or ())
+        donors = [m for m in self.in_group() if m.first_view < install.view.id and not (m.is_doubted or m.is_leaving)]
+        if install.state_lost and not donors:
+            self._has_state = False
+
+    def _check_accuracy(self, member: Member, view: View) -> None:
+        if self._settings.level == "views":
+            if view not in self.given:
+                self._breach(f"{member.name} installs {view}, which is not one of the given views")
+            return
+        for name in view.members:
+            if name not in self.members:
+                self._breach(f"{member.name} installs {view}, but there is no node {name}")
+        for name in member.view.members if member.view else ():
+            other = self.members.get(name)
+            if other and other.is_running and not (name in view.members or other.is_doubted or other.is_leaving):
+                self._breach(f"{member.name} installs {view}, which excludes {name}, but {name} was never suspected")
+
+    def _breach(self, sentence: str) -> None:
+        self.breaches.append(Breach("MembershipAccuracy", sentence))
+
+    def _record(self, event: str, process: str, **fields: Any) -> None:
+        self.events.append({"event": event, "process": process, **fields, "at_ms": self.now_ms})
+
+    # -- Progress -------------------------------------------------------------------------------
+
+    def is_progress_due(self) -> bool:
+        """Return whether the group must make progress, because it cannot have lost its majority.
+
+        The harness does not see which views the nodes have agreed on but not installed. So it assumes the worst: that
+        any doubted node may be out of them, and any joiner in them.
+        """
+        if not self._settings.reaches("membership"):
+            return True
+        views = [member.view for member in self.in_group() if member.view]
+        if not views:
+            return False
+        oldest = min(views, key=lambda view: view.id)
+        settled = {name for view in self._installed.values() if view.id <= oldest.id for name in view.members}
+        voters = [m for name, m in self.members.items() if name in oldest.members or name not in settled]
+        sure = [m for m in voters if m.name in settled and m.is_running and not (m.is_doubted or m.is_leaving)]
+        return not any(m.has_crashed for m in voters) or len(sure) > sum(not m.is_running for m in voters)
+
+    def debts(self) -> Iterator[Breach]:
+        """Yield what the group has still to do."""
+        group = self.in_group()
+        yield from (Breach("MembershipPrecision", sentence) for sentence in self._missing_views(group))
+        for sender in group:
+            for message in sender.requested:
+                yield Breach("MulticastLiveness", f"{sender.name} never begins to multicast {message} (multicast_ok)")
+            for message, view in sender.sent.items():
+                for member in group:
+                    if message not in member.delivered and self._is_receiver(member, sender, view):
+                        yield Breach("MulticastLiveness", f"{member.name} never delivers {message} of {sender.name}")
+            for message in sorted(sender.flushed - sender.safe):
+                yield Breach("SafeLiveness", f"{sender.name} never reports {message} as safe")
+
+    def _is_receiver(self, member: Member, sender: Member, view: int) -> bool:
+        if self._settings.profile == PRIMARY or member is sender:
+            return member.first_view <= view
+        return member.view is not None and member.view.id == view  # the two may have been apart in an earlier one
+
+    def _missing_views(self, group: list[Member]) -> Iterator[str]:
+        names = [member.name for member in group]
+        for member in map(self.members.__getitem__, self.running()):
+            if member.view is None and not member.is_doubted and self._can_join(member):
+                yield f"{member.name} never joins"
+            elif member.is_leaving and not member.has_left:
+                yield f"{member.name} never leaves"
+        for member in group:
+            assert member.view is not None
+            if set(member.view.members) != set(names):
+                yield f"{member.name} stays in {member.view}, but the running members are {', '.join(names)}"
+
+    def _can_join(self, joiner: Member) -> bool:
+        return any(m.name in joiner.contacts and not (m.is_doubted or m.is_leaving) for m in self.in_group())
+
+
+def _as_json(view: View) -> dict[str, Any]:
+    return {"id": view.id, "members": list(view.members)}

@@ -1,0 +1,208 @@
+"""A batch: the runs that Hypothesis draws from one seed, and the shrinking of the first that fails."""
+
+from __future__ import annotations
+
+import contextlib
+from collections import Counter
+from collections.abc import Callable, Iterator
+from typing import Final
+
+import attrs
+import hypothesis
+
+from vsync.conform.moves import Scenario
+from vsync.conform.processes import Nodes
+from vsync.conform.repeatability import NotRepeatable, repeat
+from vsync.conform.results import RunResult, play
+from vsync.conform.shrinking import prune, size
+from vsync.conform.strategies import scenarios
+
+HYPOTHESIS_TRIES_MAX: Final = 100
+"""How many smaller scenarios Hypothesis may offer, before `prune` takes over."""
+SHRINK_RUNS_MAX: Final = 600
+SHRINK_STEPS_MAX: Final = 300_000
+
+
+@attrs.define(kw_only=True)
+class Tally:
+    """What a number of runs have shown.
+
+    Attributes:
+        runs: How many were made, up to the first that failed.
+        steps: How many inputs the nodes handled in them.
+        exercised: For each guarantee and rule, in how many runs it was exercised.
+        failed: The failing run, after shrinking.
+        moves_found: How many moves it had before.
+        shrink_runs: How many runs the shrinking took.
+        nondeterminism: Where two runs of one scenario differed, if the program is not deterministic.
+    """
+
+    runs: int = 0
+    steps: int = 0
+    exercised: Counter[str] = attrs.field(factory=Counter)
+    failed: RunResult | None = None
+    moves_found: int = 0
+    shrink_runs: int = 0
+    nondeterminism: str = ""
+
+    def count(self, result: RunResult) -> None:
+        """Add a run."""
+        self.runs += 1
+        self.steps += len(result.steps)
+        self.exercised.update(result.exercised)
+
+    def add(self, other: Tally) -> None:
+        """Add the runs of another tally."""
+        self.runs += other.runs
+        self.steps += other.steps
+        self.exercised += other.exercised
+        self.nondeterminism = self.nondeterminism or other.nondeterminism
+        if other.failed and not self.failed:
+            self.failed, self.moves_found, self.shrink_runs = other.failed, other.moves_found, other.shrink_runs
+
+
+class _Enough(BaseException):
+    """Ends Hypothesis's work. It would take an Exception for a failure."""
+
+
+class _Fails(Exception):
+    """Tells Hypothesis that a scenario fails."""
+
+
+class Batch:
+    """Searches for a failing run and shrinks it.
+
+    Args:
+        nodes: The copies of the program.
+        first: A run in new processes. It has the settings and the features, and is repeated to test the reset.
+        is_repeatable: False if the program is known not to repeat its runs.
+        on_run: Called after each run, with whether it was one of shrinking.
+    """
+
+    def __init__(self, nodes: Nodes, first: RunResult, *, is_repeatable: bool, on_run: Callable[[bool], object]):
+        self.tally = Tally()
+        self._nodes, self._first, self._settings = nodes, first, first.settings
+        self._is_repeatable, self._on_run = is_repeatable, on_run
+        self._longest = first
+        self._fails: dict[Scenario, bool] = {}
+        self._tries = self._shrink_steps = 0
+
+    def search(self, seed: int, runs: int) -> Tally:
+        """Make this many runs, or fewer if one fails."""
+
+        @hypothesis.seed(seed)
+        @hypothesis.settings(
+            hypothesis.settings.get_profile("default"),
+            max_examples=2 * runs,  # a scenario that is drawn twice does not count
+            phases=(hypothesis.Phase.generate, hypothesis.Phase.shrink),
+            database=None,
+            deadline=None,
+            derandomize=False,
+            report_multiple_bugs=False,
+            suppress_health_check=list(hypothesis.HealthCheck),
+            verbosity=hypothesis.Verbosity.quiet,
+        )
+        @hypothesis.given(scenarios(self._settings, self._first.features))
+        def test(scenario: Scenario) -> None:
+            if self._try_smaller(scenario) if self.tally.failed else self._try_new(scenario, runs):
+                raise _Fails
+
+        with self._noting_differences():
+            with contextlib.suppress(_Enough, _Fails):
+                test()
+            if self.tally.failed:
+                self._finish_shrinking()
+            elif self._is_repeatable:
+                repeat(self._nodes, self._first, fresh=False)
+                repeat(self._nodes, self._longest, fresh=False)
+        return self.tally
+
+    def shrink(self, failed: RunResult) -> Tally:
+        """Shrink a failing run that Hypothesis has not drawn."""
+        with self._noting_differences():
+            self._found(failed)
+            self._finish_shrinking()
+        return self.tally
+
+    @contextlib.contextmanager
+    def _noting_differences(self) -> Iterator[None]:
+        try:
+            yield
+        except NotRepeatable as difference:
+            self._note(difference)
+
+    def _note(self, difference: NotRepeatable) -> None:
+        self._is_repeatable = False
+        if difference.leak:
+            self.tally.failed, self.tally.moves_found = difference.leak, len(difference.leak.made)
+        else:
+            self.tally.nondeterminism = str(difference)
+
+    def _try_new(self, scenario: Scenario, runs: int) -> bool:
+        if self.tally.runs >= runs:
+            raise _Enough
+        if scenario not in self._fails:
+            result = play(self._nodes, self._settings, scenario)
+            self.tally.count(result)
+            self._on_run(False)
+            self._longest = max(self._longest, result, key=lambda each: len(each.made))
+            self._fails[scenario] = result.failure is not None
+            if result.failure:
+                self._found(result)
+                if not self._may_shrink():
+                    raise _Enough
+        return self._fails[scenario]
+
+    def _found(self, failed: RunResult) -> None:
+        self.tally.failed, self.tally.moves_found = failed, len(failed.made)
+        if self._may_shrink():
+            with self._noting_differences():
+                repeat(self._nodes, failed, fresh=True)
+
+    def _may_shrink(self) -> bool:
+        failure = self.tally.failed.failure if self.tally.failed else None
+        has_budget = self.tally.shrink_runs < SHRINK_RUNS_MAX and self._shrink_steps < SHRINK_STEPS_MAX
+        return self._is_repeatable and has_budget and failure is not None and not failure.is_costly
+
+    def _try_smaller(self, scenario: Scenario) -> bool:
+        self._tries += 1
+        if self._tries > HYPOTHESIS_TRIES_MAX or self._shrink_steps > SHRINK_STEPS_MAX // 3:
+            raise _Enough
+        return self._still_fails(scenario)
+
+    def _still_fails(self, scenario: Scenario) -> bool:
+        """Return whether a scenario fails in the same kind of way, and keep its run if it is the smallest so far."""
+        best = self.tally.failed
+        assert best is not None
+        assert best.failure is not None
+        if scenario not in self._fails and self._may_shrink():
+            result = play(self._nodes, self._settings, scenario)
+            self.tally.shrink_runs += 1
+            self._shrink_steps += len(result.steps)
+            self._on_run(True)
+            failure = result.failure
+            if failure and failure.is_costly:
+                self._shrink_steps += SHRINK_STEPS_MAX // 3
+            self._fails[scenario] = bool(failure and failure.kind == best.failure.kind and not failure.is_costly)
+            if self._fails[scenario] and size(_applied(result)) < size(_applied(best)):
+                self.tally.failed = result
+        return self._fails.get(scenario, False)
+
+    def _finish_shrinking(self) -> None:
+        def best() -> Scenario:
+            assert self.tally.failed is not None
+            return _applied(self.tally.failed)
+
+        def is_better(scenario: Scenario) -> bool:
+            before = self.tally.failed
+            return self._still_fails(scenario) and self.tally.failed is not before
+
+        if self._may_shrink():
+            prune(best, is_better, keep_nodes=self._settings.nodes is not None)
+        if self.tally.shrink_runs and self.tally.failed and self._is_repeatable:
+            self.tally.failed = repeat(self._nodes, attrs.evolve(self.tally.failed, scenario=best()), fresh=True)
+
+
+def _applied(result: RunResult) -> Scenario:
+    """Return the scenario of a run without the moves that were skipped."""
+    return Scenario(result.scenario.nodes, tuple(made.move for made in result.made))

@@ -1,0 +1,72 @@
+"""What a multicast and a view change cost when nothing else happens, in a program and in the reference."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+import attrs
+
+from vsync.conform.levels import Settings
+from vsync.conform.moves import Crash, Join, Move, Multicast, Scenario
+from vsync.conform.processes import Node, Nodes
+from vsync.conform.protocol import Output, read_output
+from vsync.conform.results import RunResult, play
+
+COST_NODES: Final = 4
+
+
+@attrs.frozen(kw_only=True)
+class Cost:
+    """The cost of one operation among four nodes.
+
+    Attributes:
+        operation: A primitive, `"crash"` or `"join"`.
+        packets: The packets that arrive until the last node has delivered or installed, acknowledgements included.
+        delays: The longest chain of packets before that.
+        reference_packets: The same for this project's site.
+        reference_delays: Likewise.
+    """
+
+    operation: str
+    packets: int
+    delays: int
+    reference_packets: int
+    reference_delays: int
+
+
+def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iterator[tuple[RunResult, Cost]]:
+    """Yield a run for each operation of the level, with its cost. That means nothing if the run has failed."""
+    operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.primitives(features)}  # type: ignore[arg-type]
+    operations |= {"crash": Crash(f"n{COST_NODES}")} if "crash" in settings.possible_faults() else {}
+    operations |= {"join": Join()} if settings.reaches("state") else {}
+    for operation, move in operations.items():
+        scenario = Scenario(COST_NODES, (move,))
+        own = play(nodes, settings, scenario)
+        reference = play(ReferenceNodes(), attrs.evolve(settings, real_time=False), scenario)
+        figures = {"reference_packets": reference.packets, "reference_delays": reference.delays}
+        yield own, Cost(operation=operation, packets=own.packets, delays=own.delays, **figures)
+
+
+class ReferenceNodes:
+    """Copies of the reference that run in this process."""
+
+    def start(self, names: Iterable[str]) -> dict[str, Node]:
+        """Return a new copy for each name."""
+        return {name: _ReferenceNode(name) for name in names}
+
+    def end_run(self, *, keep: bool) -> None:
+        """Do nothing, because no copy is used twice."""
+
+
+class _ReferenceNode:
+    def __init__(self, name: str) -> None:
+        from vsync.conform.reference import Program  # not with the package, since the module is also run as a script
+
+        self.stderr = bytearray()
+        self.last_lines: deque[bytes] = deque()
+        self._name, self._program = name, Program()
+
+    def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
+        return [read_output(text, self._name) for text in self._program.answer(line).splitlines()]

@@ -1,0 +1,116 @@
+"""What is kept of a failing run, how it is told, and how it is read back to be repeated."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+import msgspec
+
+from vsync.check.explain import Explanation, explanations
+from vsync.check.file_check import FileCheck
+from vsync.conform.levels import Settings
+from vsync.conform.moves import Crash, Join, Multicast, Scenario
+from vsync.conform.protocol import VERSION
+from vsync.conform.repeatability import output_line
+from vsync.conform.results import RunResult, trace_file
+from vsync.errors import InputError
+from vsync.show.layout import laid_out
+from vsync.show.page import Sheet, as_page
+from vsync.show.selection import Part, rows_of
+from vsync.traces.format import CONFORM, DEFAULT_GROUP, Header
+from vsync.traces.writer import whole_file
+
+TRACE: Final = "run.jsonl"
+PICTURE: Final = "run.html"
+STEPS: Final = "steps.jsonl"
+
+
+@attrs.frozen(kw_only=True)
+class Recorded:
+    """What the header of a trace says of its run. It never names a program. `failure` is a guarantee or a rule."""
+
+    version: int
+    settings: Settings
+    scenario: Scenario
+    failure: str | None = None
+
+
+def recorded_in(header: Header, name: str) -> Recorded:
+    """Return the run that a trace of `vsync conform` records. Raises InputError if the header is not valid."""
+    fields: Any = header.configuration[CONFORM]
+    if isinstance(fields, dict) and fields.get("version", VERSION) != VERSION:
+        raise InputError(f"{name}: the run is of version {fields['version']} of the protocol: upgrade vsync")
+    try:
+        return msgspec.convert(fields, Recorded)
+    except (msgspec.ValidationError, InputError) as error:
+        raise InputError(f"{name}: line 1: the header does not describe a run of vsync conform: {error}") from None
+
+
+def explained(result: RunResult) -> tuple[Explanation, ...]:
+    """Return the explanations of the guarantees that a run violates. Their lines are those of its trace."""
+    if result.check_result.accepted:
+        return ()
+    with trace_file(result.trace()) as path:
+        loaded = FileCheck(path)
+        return explanations(loaded.record(), loaded.check_result)
+
+
+def told_moves(result: RunResult) -> Iterator[str]:
+    """Yield a line for each move of a run, with its time."""
+    for made in result.made:
+        match move := made.move:
+            case Multicast():
+                words = f"{move.node} multicasts {made.created} ({move.primitive})"
+            case Join():
+                words = f"{made.created} starts, and joins"
+            case Crash() if not any(e["event"] == "crash" and e["process"] == move.node for e in result.events):
+                words = f"{move} (there is no such step)"
+            case _:
+                words = str(move)
+        yield f"{made.at_ms:>5} ms  {words}"
+
+
+def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
+    """Write the files of a run into a folder, in place of those of an earlier run.
+
+    Args:
+        result: The run.
+        folder: It is created if it is missing.
+
+    Returns:
+        The paths by kind: `trace`, `picture`, `steps`, and the name of each node that wrote to standard error.
+
+    Raises:
+        InputError: If a file cannot be written.
+    """
+    place = Path(folder)
+    try:
+        place.mkdir(parents=True, exist_ok=True)
+        for stale in (*place.glob("n[0-9].stderr"), *place.glob("n[0-9][0-9].stderr")):
+            stale.unlink()
+    except OSError as error:
+        raise InputError(f"{place}: cannot use the folder ({error.strerror}): name another") from None
+    steps = b"".join(
+        line for step in result.steps for line in (step.line, *(output_line(step.node, o) for o in step.outputs))
+    )
+    files = {"trace": (TRACE, result.trace()), "picture": (PICTURE, _picture(result).encode()), "steps": (STEPS, steps)}
+    files |= {node: (f"{node}.stderr", text) for node, text in result.stderr.items() if text}
+    for name, content in files.values():
+        with whole_file(place / name) as partial:
+            partial.write_bytes(content)
+    return {kind: place / name for kind, (name, _) in files.items()}
+
+
+def _picture(result: RunResult) -> str:
+    with trace_file(result.trace()) as path:
+        record = FileCheck(path).record(whole=True)
+    found = explained(result)
+    marked = [event.line for event in found[0].events] if found else []
+    rows, which = rows_of(record, record.events, Part(), marked)
+    diagram = laid_out(record, record.events, group=DEFAULT_GROUP, rows=rows, marked=marked)
+    verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
+    return as_page([Sheet(name="the group", note=which, diagram=diagram)], record, TRACE, verdict, found, None)

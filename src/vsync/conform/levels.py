@@ -1,0 +1,122 @@
+"""The levels of conformance, and the settings of a test: what happens in its runs, and what is checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+import attrs
+
+from vsync.check.profiles import PRIMARY, PROFILES
+from vsync.check.results import selected
+from vsync.errors import InputError
+
+LEVELS: Final = {
+    "fifo": "reliable FIFO multicast",
+    "causal": "causal multicast",
+    "total": "total order",
+    "views": "virtual synchrony, with the views given",
+    "membership": "membership by majority",
+    "state": "joins with state transfer",
+}
+"""The levels, each of which includes those before it."""
+
+NETWORK_FAULTS: Final = ("delay", "reorder", "duplicate", "loss", "partition")
+FAULTS: Final = (*NETWORK_FAULTS, "crash", "suspicion")
+NODES_MAX: Final = 9
+JOINS_MAX: Final = 3
+
+_FIFO: Final = ("DeliveryIntegrity", "NoDuplication", "SenderIntegrity", "FIFO")
+_WITHOUT_VIEWS: Final = {
+    "fifo": _FIFO,
+    "causal": (*_FIFO, "Causal"),
+    "total": (*_FIFO, "Causal", "WeakTotalOrder", "StrongTotalOrder"),
+}
+_NEEDS_FEATURE: Final = {
+    "UniformAgreement": "uniform",
+    "StrongTotalOrder": "uniform",
+    "ReliableTotalOrder": "uniform",
+    "GBCASTOrder": "gbcast",
+    "SafeIndication": "flush",
+}
+_OF_SEVERAL_GROUPS: Final = ("FailureOrder", "CleanFailureAcrossGroups")
+
+
+def _names(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(name for name in names.split(",") if name) if isinstance(names, str) else tuple(names)
+
+
+@attrs.frozen(kw_only=True)
+class Settings:
+    """What a program is tested for.
+
+    Attributes:
+        level: One of `fifo`, `causal`, `total`, `views`, `membership` and `state`.
+        faults: The faults that may occur, as far as the level has them. By default, all.
+        nodes: How many nodes a run begins with. By default, from 2 to 5.
+        profile: What the program promises, as for `vsync check`.
+        without: Guarantees that are not checked.
+        patience_ms: How long the group may take to make progress once the faults have ended, in virtual time.
+        step_seconds: How long a node may take for one step, in real time. Its start may take three times as long.
+        real_time: Whether the program has timers of its own, and does not say when a step is done.
+
+    Raises:
+        InputError: If a name is unknown, or a number is out of range.
+    """
+
+    level: str
+    faults: tuple[str, ...] = attrs.field(default=FAULTS, converter=_names)
+    nodes: int | None = None
+    profile: str = PRIMARY
+    without: tuple[str, ...] = attrs.field(default=(), converter=_names)
+    patience_ms: int = 10_000
+    step_seconds: float = 10.0
+    real_time: bool = False
+
+    def __attrs_post_init__(self) -> None:
+        for kind, names, known in (
+            ("level", [self.level], LEVELS),
+            ("fault", self.faults, FAULTS),
+            ("profile", [self.profile], PROFILES),
+        ):
+            if unknown := [name for name in names if name not in known]:
+                raise InputError(f"unknown {kind} {unknown[0]!r}: choose from {', '.join(known)}")
+        selected(self.without, None)
+        if self.nodes is not None and not 2 <= self.nodes <= NODES_MAX:
+            raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
+        if not (0 < self.patience_ms <= 3_600_000 and 0 < self.step_seconds <= 3_600):
+            raise InputError("the patience and the step timeout must be more than 0, and at most an hour")
+
+    def reaches(self, level: str) -> bool:
+        """Return whether the level of the test includes this one."""
+        order = list(LEVELS)
+        return order.index(self.level) >= order.index(level)
+
+    def possible_faults(self) -> tuple[str, ...]:
+        """Return the faults that are allowed, and that the level has."""
+        return tuple(name for name in (FAULTS if self.reaches("views") else NETWORK_FAULTS) if name in self.faults)
+
+    def used_features(self, declared: Iterable[str]) -> tuple[str, ...]:
+        """Return those of a program's features that this level uses."""
+        since = {"reset": "fifo", "uniform": "total", "gbcast": "views", "flush": "views", "leave": "membership"}
+        return tuple(name for name, level in since.items() if name in declared and self.reaches(level))
+
+    def primitives(self, features: Iterable[str]) -> tuple[str, ...]:
+        """Return the kinds of multicast that a program with these features is asked for."""
+        optional = [name for name in self.used_features(features) if name in ("uniform", "gbcast")]
+        return ("cbcast", "abcast", *optional) if self.reaches("total") else ("cbcast",)
+
+    def guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
+        """Return the safety guarantees that are checked for a program with these features."""
+        used = {
+            "",
+            *self.used_features(features),
+            *(["uniform"] if self.profile != PRIMARY or self.level == "total" else []),
+        }
+        left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}
+        promised = PROFILES[self.profile]
+        return tuple(
+            name
+            for name in _WITHOUT_VIEWS.get(self.level, promised)
+            if name in promised and name not in left_out and _NEEDS_FEATURE.get(name, "") in used
+        )

@@ -1,0 +1,60 @@
+"""The network between the nodes: when a packet arrives, if at all, under the faults that are in effect."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from vsync.conform.moves import ANY, Delay, Duplicate, LinkFault, Lose, Partition, Reorder
+from vsync.conform.protocol import HARNESS
+
+LATENCY_MS: Final = 1
+
+
+class Network:
+    """Links that keep the order of packets and lose none, except as faults say.
+
+    Args:
+        is_lossy: Whether a partition loses packets. Otherwise, it holds them back.
+
+    Attributes:
+        faults_until_ms: When the last fault so far ends.
+    """
+
+    def __init__(self, *, is_lossy: bool) -> None:
+        self.faults_until_ms = 0
+        self._is_lossy = is_lossy
+        self._lasting: list[tuple[int, Delay | Lose | Partition]] = []  # each with its end
+        self._for_next_packet: list[Reorder | Duplicate] = []
+
+    def add(self, fault: LinkFault | Partition, now_ms: int) -> None:
+        """Let a fault begin."""
+        if isinstance(fault, Reorder | Duplicate):
+            self._for_next_packet.append(fault)
+        else:
+            self._lasting.append((now_ms + fault.ms, fault))
+            self.faults_until_ms = max(self.faults_until_ms, now_ms + fault.ms)
+
+    def arrivals(self, source: str, dest: str, now_ms: int) -> tuple[int, ...]:
+        """Return the times at which a packet that is sent now arrives."""
+        at_ms = now_ms + LATENCY_MS
+        if source == dest:
+            return (at_ms,)
+        for until_ms, fault in self._lasting if now_ms < self.faults_until_ms else ():
+            if now_ms < until_ms and _affects(fault, source, dest):
+                if isinstance(fault, Lose) or (isinstance(fault, Partition) and self._is_lossy):
+                    return ()
+                at_ms = max(at_ms, until_ms + LATENCY_MS)
+        for once in self._for_next_packet:
+            if _affects(once, source, dest):
+                self._for_next_packet.remove(once)
+                self.faults_until_ms = max(self.faults_until_ms, at_ms + once.ms)
+                return (at_ms, at_ms + once.ms) if isinstance(once, Duplicate) else (at_ms + once.ms,)
+        return (at_ms,)
+
+
+def _affects(fault: LinkFault | Partition, source: str, dest: str) -> bool:
+    if source == HARNESS:
+        return isinstance(fault, Delay) and fault.source == HARNESS and fault.dest in (dest, ANY)
+    if isinstance(fault, Partition):
+        return (source in fault.side) != (dest in fault.side)
+    return fault.source in (source, ANY) and fault.dest in (dest, ANY)

@@ -1,0 +1,277 @@
+"""The copies of a program: starting them, exchanging lines with them within limits, and ending them.
+
+Each copy leads a process group, which is killed as a whole. A small separate process (`reaper`) does that if the
+harness itself is killed.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import signal
+import subprocess
+import sys
+import time
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import Final, Protocol, Self
+
+from vsync.conform.protocol import (
+    LINE_BYTES_MAX,
+    STEP_BYTES_MAX,
+    STEP_LINES_MAX,
+    Done,
+    InitOk,
+    Misbehaviour,
+    Output,
+    read_output,
+)
+from vsync.errors import EngineError, InputError
+from vsync.jobs.interrupts import deferred_signals
+
+STDERR_BYTES_MAX: Final = 1 << 20
+"""How much of the end of a node's standard error is kept for one run."""
+LAST_LINES: Final = 5
+_CHUNK: Final = 1 << 16
+
+
+class Node(Protocol):
+    """A copy of a program, as a run sees it."""
+
+    stderr: bytearray
+    last_lines: deque[bytes]
+
+    def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
+        """Give the node an input, and return its outputs up to the end of the step. Raises Misbehaviour."""
+
+
+class Nodes(Protocol):
+    """The copies of a program, by the names of their nodes."""
+
+    def start(self, names: Iterable[str]) -> dict[str, Node]:
+        """Return a copy for each name, ready for `init`."""
+
+    def end_run(self, *, keep: bool) -> None:
+        """End the copies, or `keep` them for the next run."""
+
+
+class NodeProcess:
+    """A copy of a program in a process."""
+
+    def __init__(self, name: str, command: Sequence[str], folder: str | None) -> None:
+        self.name = name
+        self.stderr = bytearray()
+        self.last_lines: deque[bytes] = deque(maxlen=LAST_LINES)
+        pipe = subprocess.PIPE
+        environment = {"PYTHONHASHSEED": "0", **os.environ}  # or else the order of a set differs from run to run
+        try:
+            self.process = subprocess.Popen(
+                command, 0, stdin=pipe, stdout=pipe, stderr=pipe, cwd=folder, env=environment, start_new_session=True
+            )
+        except OSError as error:
+            raise InputError(_why_not_started(command[0], error)) from None
+        self._pipes = [each for each in (self.process.stdin, self.process.stdout, self.process.stderr) if each]
+        self._input, self._output, self._errors = (each.fileno() for each in self._pipes)
+        self._poll = select.poll()
+        for descriptor in (self._input, self._output, self._errors):
+            os.set_blocking(descriptor, False)
+        self.readable = [self._output, self._errors]
+        for descriptor in self.readable:
+            self._poll.register(descriptor, select.POLLIN)
+        self._unread = b""  # the beginning of a line
+        self._unsent = b""
+
+    def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
+        """Give the node an input, and return its outputs up to the end of the step. Raises Misbehaviour."""
+        self.send(line)
+        end, other = (InitOk, Done) if is_init else (Done, InitOk)
+        outputs: list[Output] = []
+        deadline, size = time.monotonic() + seconds, 0
+        while (left := deadline - time.monotonic()) > 0:
+            for text in self.lines(left):
+                if outputs and type(outputs[-1]) is end:
+                    self.last_lines.append(text)
+                    raise Misbehaviour(f"wrote a line after the {_word(end)} that ends its step")
+                outputs.append(output := self.read(text))
+                size += len(text)
+                if type(output) is other:
+                    raise Misbehaviour(f"ended this step with {_word(other)}, but it must end with {_word(end)}")
+            if outputs and type(outputs[-1]) is end:
+                return outputs
+            if len(outputs) > STEP_LINES_MAX or size > STEP_BYTES_MAX:
+                limits = f"{STEP_LINES_MAX:,} lines or {STEP_BYTES_MAX >> 20} MiB"
+                raise Misbehaviour(f"floods its output: it wrote more than {limits} in one step", is_costly=True)
+        if self._unread:
+            self.last_lines.append(self._unread)
+        hint = "End each line with a newline" if self._unread else "Flush standard output after each step"
+        own_timers = "" if is_init else ". For a program that never writes done, give --real-time"
+        raise Misbehaviour(f"did not write {_word(end)} within {seconds:g} s. {hint}{own_timers}", is_costly=True)
+
+    def send(self, line: bytes) -> None:
+        """Write an input. What the pipe has no room for is written while waiting for output."""
+        was_waiting = bool(self._unsent)
+        self._unsent += line
+        if len(self._unsent) > STEP_BYTES_MAX:
+            raise Misbehaviour("does not read its standard input", is_costly=True)
+        try:
+            self._unsent = self._unsent[os.write(self._input, self._unsent) :]
+        except BlockingIOError:
+            pass
+        except BrokenPipeError:
+            raise Misbehaviour(self._how_it_ended("closed its standard input")) from None
+        if self._unsent:
+            self._poll.register(self._input, select.POLLOUT)
+        elif was_waiting:
+            self._poll.unregister(self._input)
+
+    def lines(self, seconds: float) -> list[bytes]:
+        """Wait at most so long for output, and return the complete lines that have come."""
+        lines: list[bytes] = []
+        for descriptor, _ in self._poll.poll(seconds * 1000):
+            if descriptor == self._errors:
+                self._read_errors()
+            elif descriptor == self._input:
+                self.send(b"")
+            elif data := os.read(descriptor, _CHUNK):
+                *lines, self._unread = (self._unread + data).split(b"\n")
+                if max(len(self._unread), len(lines[0]) if lines else 0) > LINE_BYTES_MAX:
+                    self.last_lines.append(lines[0] if lines else self._unread)
+                    raise Misbehaviour(f"wrote a line of more than {LINE_BYTES_MAX >> 20} MiB", is_costly=True)
+            else:
+                raise Misbehaviour(self._how_it_ended("closed its standard output"))
+        return [line for line in lines if line and not line.isspace()]
+
+    def read(self, line: bytes) -> Output:
+        """Return what a line says, and keep it for error messages."""
+        self.last_lines.append(line)
+        return read_output(line, self.name)
+
+    def kill(self) -> None:
+        """End the process and all that it has started."""
+        for pid in _descendants(self.process.pid):  # some may have left the group
+            with contextlib.suppress(OSError):
+                os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(OSError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.wait()
+        for pipe in self._pipes:
+            pipe.close()
+
+    def _read_errors(self) -> bool:
+        """Keep what has come on standard error, and return whether there was anything."""
+        try:
+            data = os.read(self._errors, _CHUNK)
+        except BlockingIOError:
+            return False
+        if not data and self._errors in self.readable:
+            self._poll.unregister(self._errors)
+            self.readable.remove(self._errors)
+        self.stderr += data
+        del self.stderr[:-STDERR_BYTES_MAX]
+        return bool(data)
+
+    def _how_it_ended(self, otherwise: str) -> str:
+        deadline = time.monotonic() + 2
+        while self.process.poll() is None and time.monotonic() < deadline:
+            if not self._read_errors():
+                time.sleep(0.002)
+        for _ in range(STDERR_BYTES_MAX // _CHUNK):
+            self._read_errors()
+        with contextlib.suppress(BlockingIOError):
+            self.last_lines.extend(filter(None, (self._unread + os.read(self._output, _CHUNK)).split(b"\n")))
+        code = self.process.returncode
+        if code is None:
+            return otherwise
+        return f"exited with code {code}" if code >= 0 else f"was ended by signal {-code} ({signal.strsignal(-code)})"
+
+
+class Processes:
+    """The copies of a program in processes. Use it in a `with` statement, at whose end none is left.
+
+    Args:
+        command: The program and its arguments.
+        folder: Where it runs; by default in the current directory.
+    """
+
+    def __init__(self, command: Sequence[str], folder: str | None = None) -> None:
+        if os.name != "posix":
+            raise EngineError("vsync conform needs Linux or macOS. On Windows, run it in WSL")
+        self._command, self._folder = command, folder
+        self._reaper: subprocess.Popen[bytes] | None = None
+        self.running: dict[str, NodeProcess] = {}
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with deferred_signals():
+            self.end_run(keep=False)
+            if self._reaper:
+                self._reaper.communicate()
+                self._reaper = None
+
+    def start(self, names: Iterable[str]) -> dict[str, Node]:
+        """Return a copy for each name, ready for `init`. Raises InputError if the program cannot be started."""
+        nodes: dict[str, Node] = {}
+        for name in names:
+            if name not in self.running:
+                with deferred_signals():
+                    self.running[name] = NodeProcess(name, self._command, self._folder)
+                    self._tell_reaper(b"+", self.running[name])
+            nodes[name] = node = self.running[name]
+            node.stderr.clear()
+            node.last_lines.clear()
+        return nodes
+
+    def end_run(self, *, keep: bool) -> None:
+        """End the copies, or `keep` them for the next run."""
+        while self.running and not keep:
+            with deferred_signals():
+                _, node = self.running.popitem()
+                node.kill()
+                self._tell_reaper(b"-", node)
+
+    def wait_for_output(self, names: Iterable[str], seconds: float) -> None:
+        """Wait at most so long until one of these nodes has written something."""
+        poll = select.poll()
+        for name in names:
+            for descriptor in self.running[name].readable:
+                poll.register(descriptor, select.POLLIN)
+        poll.poll(seconds * 1000)
+
+    def _tell_reaper(self, sign: bytes, node: NodeProcess) -> None:
+        if self._reaper is None:
+            script = [sys.executable, "-I", "-S", str(Path(__file__).with_name("reaper.py"))]
+            self._reaper = subprocess.Popen(
+                script, 0, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, start_new_session=True
+            )
+        assert self._reaper.stdin is not None
+        with contextlib.suppress(BrokenPipeError):
+            self._reaper.stdin.write(b"%b%d\n" % (sign, node.process.pid))
+
+
+def _word(end: type) -> str:
+    return "done" if end is Done else "init_ok"
+
+
+def _why_not_started(program: str, error: OSError) -> str:
+    if isinstance(error, FileNotFoundError) and Path(program).is_file():
+        remedy = "check its first line, after #!" if os.sep in program else f"write ./{program}"
+    elif isinstance(error, FileNotFoundError):
+        remedy = "check the path, and that the program is built"
+    else:
+        remedy = "make it executable, or put its interpreter before it, as in: -- python node.py"
+    return f"cannot start {program} ({error.strerror}): {remedy}"
+
+
+def _descendants(pid: int) -> Iterator[int]:
+    """Yield the processes below one, youngest first, where the system lists them as Linux does."""
+    children: list[int] = []
+    with contextlib.suppress(OSError):
+        for thread in os.listdir(f"/proc/{pid}/task"):
+            children += map(int, Path(f"/proc/{pid}/task/{thread}/children").read_text().split())
+    for child in children:
+        yield from _descendants(child)
+        yield child

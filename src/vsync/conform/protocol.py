@@ -1,0 +1,195 @@
+"""The lines that pass between `vsync conform` and a program, and how they are read.
+
+docs/reference/conform-protocol.md specifies the protocol for people, and `schema.json` beside this file for programs.
+"""
+
+from __future__ import annotations
+
+import difflib
+from typing import Annotated, Any, Final, get_args
+
+import msgspec
+from msgspec import Meta, Raw, Struct
+
+PROTOCOL: Final = "vsync-conform"
+VERSION: Final = 1
+HARNESS: Final = "c1"
+"""The name of the harness in `src` and `dest`. Maelstrom's clients have such names."""
+FEATURES: Final = ("reset", "uniform", "gbcast", "leave", "flush")
+
+LINE_BYTES_MAX: Final = 1 << 20
+STEP_LINES_MAX: Final = 10_000
+STEP_BYTES_MAX: Final = 16 << 20
+RUN_STEPS_MAX: Final = 100_000
+RUN_BYTES_MAX: Final = 128 << 20
+RUN_EVENTS_MAX: Final = 10_000
+
+Name = Annotated[str, Meta(min_length=1, max_length=200)]
+
+
+class Misbehaviour(Exception):
+    """A program has broken the protocol. The message continues a sentence whose subject is the node.
+
+    `is_costly` says that repeating it takes long, as for a hang or a flood.
+    """
+
+    def __init__(self, what: str, *, is_costly: bool = False) -> None:
+        super().__init__(what)
+        self.is_costly = is_costly
+
+
+class Packet(Struct, frozen=True):
+    """A line to another node. Its body is passed on as it was written."""
+
+    dest: str
+    body: bytes
+
+
+class View(Struct, frozen=True):
+    """A view, with its members oldest first."""
+
+    id: Annotated[int, Meta(ge=1, le=2**53)]
+    members: Annotated[tuple[Name, ...], Meta(min_length=1, max_length=100)]
+
+    def __str__(self) -> str:
+        return f"view {self.id} ({', '.join(self.members)})"
+
+
+class _Body(Struct, frozen=True, tag_field="type"):
+    """A body that is addressed to the harness."""
+
+
+class Features(_Body, frozen=True, tag="features"):
+    """The optional parts of the protocol that the program implements."""
+
+    features: tuple[str, ...]
+
+
+class InitOk(_Body, frozen=True, tag="init_ok"):
+    """The end of the step of `init`."""
+
+
+class Done(_Body, frozen=True, tag="done"):
+    """The end of any other step."""
+
+
+class SetTimer(_Body, frozen=True, tag="set_timer"):
+    """Sets a timer, in place of an earlier one of this name."""
+
+    timer: Name
+    after_ms: Annotated[int, Meta(ge=1, le=2**53)]
+
+
+class CancelTimer(_Body, frozen=True, tag="cancel_timer"):
+    """Cancels a timer, if it is set."""
+
+    timer: Name
+
+
+class MulticastOk(_Body, frozen=True, tag="multicast_ok"):
+    """The multicast of a message begins."""
+
+    message: Name
+
+
+class Deliver(_Body, frozen=True, tag="deliver"):
+    """The application gets a message."""
+
+    message: Name
+    sender: Name
+
+
+class Install(_Body, frozen=True, tag="install"):
+    """The application gets a view; a joiner gets the state with its first."""
+
+    view: View
+    state: tuple[Name, ...] | None = None
+    state_lost: bool = False
+    came_with: tuple[Name, ...] | None = None
+
+
+class Safe(_Body, frozen=True, tag="safe"):
+    """A message is stable."""
+
+    message: Name
+
+
+class Left(_Body, frozen=True, tag="left"):
+    """The node has left the group, as it was asked to."""
+
+
+class Excluded(_Body, frozen=True, tag="excluded"):
+    """The node has learned that the group continues without it."""
+
+
+class Error(_Body, frozen=True, tag="error"):
+    """What Maelstrom's libraries reply if a handler fails."""
+
+    text: str = ""
+
+
+Body = (
+    Features | InitOk | Done | SetTimer | CancelTimer | MulticastOk | Deliver | Install | Safe | Left | Excluded | Error
+)
+Output = Packet | Body
+TYPES: Final[tuple[str, ...]] = tuple(kind.__struct_config__.tag for kind in get_args(Body))
+
+
+class _Envelope(Struct):
+    src: str
+    dest: str
+    body: Raw
+
+
+_read_envelope = msgspec.json.Decoder(_Envelope).decode
+_read_body = msgspec.json.Decoder(Body).decode
+encode = msgspec.json.Encoder().encode
+
+
+def input_line(source: str, node: str, body: bytes, now_ms: int) -> bytes:
+    """Return the line that gives a node an input. The names are the harness's own, so they need no escapes."""
+    return b'{"src":"%b","dest":"%b","now_ms":%d,"body":%b}\n' % (source.encode(), node.encode(), now_ms, body)
+
+
+def read_output(line: bytes, node: str) -> Output:
+    """Return what a line of a node says. Raises Misbehaviour if the protocol has no such line."""
+    try:
+        envelope = _read_envelope(line)
+    except msgspec.ValidationError as error:
+        raise Misbehaviour(f'wrote a line that is not an object with "src", "dest" and "body": {error}') from None
+    except (msgspec.DecodeError, UnicodeError, RecursionError):
+        raise Misbehaviour(
+            "wrote a line that is not JSON. Write one message a line, and anything else to standard error"
+        ) from None
+    if envelope.src != node:
+        raise Misbehaviour(f'wrote a line with "src": "{envelope.src[:40]}". It must be the "node_id" of the last init')
+    body = bytes(envelope.body)
+    if not body.startswith(b"{"):
+        raise Misbehaviour('wrote a line whose "body" is not an object')
+    return Packet(envelope.dest, body) if envelope.dest != HARNESS else _body_of(body)
+
+
+def _body_of(text: bytes) -> Body:
+    try:
+        body: Body = _read_body(text)
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+        raise Misbehaviour(_what_is_wrong(text, error)) from None
+    if isinstance(body, Error):
+        raise Misbehaviour(f"replied with an error: {body.text[:300]}")
+    if isinstance(body, Install) and len(set(body.view.members)) < len(body.view.members):
+        raise Misbehaviour(f"installed {body.view}, which lists a member twice")
+    return body
+
+
+def _what_is_wrong(text: bytes, error: Exception) -> str:
+    try:
+        kind: Any = msgspec.json.decode(text).get("type")
+    except (msgspec.DecodeError, UnicodeError, RecursionError):
+        kind = None
+    if kind in TYPES:
+        return f"wrote an invalid {kind}: {error}"
+    if not isinstance(kind, str):
+        return f'wrote a body without a "type" to {HARNESS}'
+    similar = difflib.get_close_matches(kind, TYPES, n=1)
+    hint = f'Did you mean "{similar[0]}"?' if similar else f"The types are {', '.join(TYPES)}"
+    return f'wrote the unknown type "{kind[:40]}" to {HARNESS}. {hint}'

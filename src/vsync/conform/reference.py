@@ -1,0 +1,302 @@
+"""This project's own site as a program for `vsync conform`, at every level: `python -m vsync.conform.reference`.
+
+A node is a `LinkedSite`, whose datagrams are its packets, with one process in the group. A second process stays outside
+the group, as most processes of a real site do; nothing may be delivered to it. Where the views are given, they reach
+the site as the commitments that its own agreement would have produced.
+"""
+
+from __future__ import annotations
+
+import base64
+import functools
+import pickle
+import sys
+from collections import deque
+from collections.abc import Iterable
+from typing import Any, Final
+
+import msgspec
+
+from vsync import effects
+from vsync.conform.protocol import FEATURES, HARNESS
+from vsync.messages import Commitment, ProcessMessage, StateBlock
+from vsync.site import Site
+from vsync.site.linked_site import LinkedSite
+from vsync.symbol_table import TEXT
+from vsync.types import Address, SiteView
+from vsync.wire.codec import decode, encode
+
+GROUP: Final = "conform"
+MEMBER, BYSTANDER = 1, 2
+REVIEW: Final = "review suspicions"
+REVIEW_MS: Final = 100
+BULK: Final = "bulk"
+BULK_MS: Final = 50
+
+Line = dict[str, Any]
+
+
+class ReferenceNode:
+    """One node. `handle` takes an input, and returns the lines of its step."""
+
+    def __init__(self, init: Line) -> None:
+        self.name: str = init["node_id"]
+        self._level = init["level"]
+        self._who = _site_of(self.name)
+        self._process = self._who.process(MEMBER)
+        self._out: list[Line] = []
+        self._now_ms = 0
+        self._suspected: list[Address] = []
+        self._state: list[str] = []
+        self._joined_with: Line = {}
+        self._unsafe: list[ProcessMessage] = []
+        self._blocks: dict[str, tuple[str, str]] = {}  # of states, until they are acknowledged; each with its joiner
+        self._blocks_sent = 0
+        self._blocks_had: dict[str, int] = {}  # by donor
+        self._is_reviewing = False
+        self._group: Address | None = None
+        self._contacts = tuple(_site_of(name) for name in init["node_ids"] if name != self.name)
+        self._is_joining = init["view"] is None
+        if self._is_joining:
+            self._site = Site(self._who, recording=False)
+        else:
+            self._site = pickle.loads(_founders(len(init["node_ids"]))[self._who])
+            self._group = self._site.all_groups()[0].address
+            self._given = self._site.agreed_view()
+        self._linked = LinkedSite(self._site, recording=False, wide=True)
+
+    def handle(self, source: str, body: Line, now_ms: int) -> list[Line]:
+        """Take one input, and return what the node writes."""
+        self._out, self._now_ms = [], now_ms
+        if source != HARNESS:
+            self._packet(source, body)
+        else:
+            self._from_harness(body)
+        if not self._site.ceased:
+            self._catch_up()
+        self._tell("init_ok" if source == HARNESS and body["type"] == "init" else "done")
+        return self._out
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def _from_harness(self, body: Line) -> None:
+        site, process = self._site, self._process
+        match body["type"]:
+            case "init":
+                self._tell("features", features=FEATURES)
+                self._call(site.join(self._contacts) if self._is_joining else [])
+            case "multicast":
+                assert self._group is not None
+                cached = [(self._group, 1)]  # stale, as a client's may be
+                self._call(site.multicast(process, [self._group], body["message"], body["primitive"], cached))
+            case "flush":
+                self._call(site.flush(process, body["msg_id"]))
+            case "leave":
+                assert self._group is not None
+                self._call(site.leave_group(process, self._group))
+            case "view":
+                self._give_view(body["view"])
+            case "suspect":
+                self._suspected.append(_site_of(body["node"]))
+            case "trust":
+                self._suspected.remove(_site_of(body["node"]))
+                self._call(site.trust(_site_of(body["node"])))
+            case "timer":
+                self._timer(body["timer"])
+
+    def _give_view(self, given: Line) -> None:
+        before, agreed = self._given, self._site.agreed_view()
+        assert before is not None
+        assert agreed is not None
+        self._given = view = SiteView(id=given["id"], sites=tuple(map(_site_of, given["members"])))
+        if agreed.id < view.id:
+            coordinator = next(each for each in before.sites if each != self._who)
+            self._call(self._site.received(coordinator, Commitment(views=(before, view)), self._now_ms))
+
+    def _timer(self, timer: str) -> None:
+        if timer == REVIEW:
+            self._is_reviewing = False
+            for adopted in [each for each in self._site.suspected() if each not in self._suspected]:
+                self._call(self._site.trust(adopted))
+        elif timer == BULK:
+            self._send_blocks()
+        else:
+            self._perform(self._linked.timer_fired(timer, self._now_ms))
+
+    def _packet(self, source: str, body: Line) -> None:
+        if body["type"] == "datagram":
+            self._perform(self._linked.datagram_received(base64.b64decode(body["data"]), self._now_ms))
+        elif body["type"] == "block_ok":
+            self._blocks.pop(body["key"], None)
+        else:
+            self._send(source, "block_ok", key=body["key"])
+            number = int(body["key"])
+            if number > self._blocks_had.get(source, 0):
+                self._blocks_had[source] = number
+                for data in body["blocks"].split():
+                    block: Any = decode(base64.b64decode(data))
+                    assert isinstance(block, StateBlock)
+                    self._call(self._site.bulk_received(block))
+
+    def _catch_up(self) -> None:
+        """Do what had to wait for a view or for the directory, and keep the site's suspicions those of the harness."""
+        site = self._site
+        if self._is_joining and site.has_directory():
+            self._is_joining = False
+            self._call(site.start(self._process))
+            self._call(site.start(self._who.process(BYSTANDER)))
+            self._call(site.join_group(self._process, GROUP, with_state=True))
+        for suspect in self._suspected:
+            view = site.agreed_view()
+            if view and not site.ceased and suspect in view.sites and suspect not in site.suspected():
+                self._call(site.suspect(suspect, self._now_ms))
+        if not self._is_reviewing and not set(site.suspected()) <= set(self._suspected):
+            self._is_reviewing = True
+            self._tell("set_timer", timer=REVIEW, after_ms=REVIEW_MS)
+
+    # -- Effects --------------------------------------------------------------------------------
+
+    def _call(self, following: list[effects.SiteEffect]) -> None:
+        self._perform(self._linked.outgoing(following, self._now_ms))
+
+    def _perform(self, following: Iterable[object]) -> None:
+        snapshots = []
+        for effect in following:
+            match effect:
+                case effects.SendDatagram(to=to, data=data):
+                    self._send(_name_of(to), "datagram", data=_text(data))
+                case effects.SetTimerFor(timer=timer):
+                    self._tell("set_timer", timer=timer.timer, after_ms=max(1, timer.min_ms))
+                case effects.ForProcess():
+                    self._for_process(effect.effect)
+                case effects.TakeState():
+                    snapshots.append((effect, tuple(message.encode() for message in self._state)))
+                case effects.GiveState(blocks=blocks):
+                    self._state = [block.decode() for block in blocks if block]
+                    self._joined_with = {"state": list(self._state)}
+                case effects.StateLost():
+                    self._joined_with = {"state_lost": True}
+                case effects.OpenBulk(to=to, blocks=bulk):
+                    self._blocks_sent += 1
+                    self._blocks[str(self._blocks_sent)] = _name_of(to), " ".join(_text(encode(b)) for b in bulk)
+                    self._send_blocks()
+                case effects.Cease():
+                    self._tell("excluded")
+        for asked, state in snapshots:
+            self._call(self._site.state_taken(asked.process, asked.group, asked.view, state))
+
+    def _for_process(self, effect: effects.ToProcess) -> None:
+        match effect:
+            case effects.RecordMulticast(message=ProcessMessage() as message):
+                self._unsafe.append(message)
+                self._tell("multicast_ok", message=message.payload[TEXT])
+            case effects.Deliver(message=ProcessMessage() as message):
+                self._state.append(str(message.payload[TEXT]))
+                self._tell("deliver", message=self._state[-1], sender=_name_of(message.id.sender))
+            case effects.InstallView(view=view, group=group):
+                assert group is not None
+                self._group = group
+                # The founders joined one by one, so the group's view with all of them has their number.
+                number = view.id - _founders_in(self._site) + 1
+                members = [_name_of(member) for member in view.members]
+                self._tell("install", view={"id": number, "members": members}, **self._joined_with)
+                self._joined_with = {}
+            case effects.CompleteFlush(multicasts=int(multicasts)):
+                while self._unsafe and self._unsafe[0].id.number <= multicasts:
+                    self._tell("safe", message=self._unsafe.pop(0).payload[TEXT])
+            case effects.Leave():
+                self._tell("left")
+            case effects.Refuse():
+                self._tell("excluded")
+
+    def _send_blocks(self) -> None:
+        """Be the bulk channel, which real nodes have in a stream of its own: repeat until acknowledged."""
+        for key, (joiner, blocks) in self._blocks.items():
+            if not self._site.is_outsider(_site_of(joiner)):
+                self._send(joiner, "block", key=key, blocks=blocks)
+                self._tell("set_timer", timer=BULK, after_ms=BULK_MS)
+
+    def _tell(self, kind: str, **fields: object) -> None:
+        self._send(HARNESS, kind, **fields)
+
+    def _send(self, dest: str, kind: str, **fields: object) -> None:
+        self._out.append({"src": self.name, "dest": dest, "body": {"type": kind, **fields}})
+
+
+class Program:
+    """What one process of the program does with its input: each `init` makes a new node."""
+
+    def __init__(self) -> None:
+        self._node: ReferenceNode | None = None
+
+    def answer(self, text: bytes) -> bytes:
+        """Return the lines of the step that this line begins."""
+        line = msgspec.json.decode(text)
+        if line["src"] == HARNESS and line["body"]["type"] == "init":
+            self._node = ReferenceNode(line["body"])
+        assert self._node is not None, "the first input is init"
+        return _ENCODER.encode_lines(self._node.handle(line["src"], line["body"], line["now_ms"]))
+
+
+def main() -> None:
+    """Speak the protocol on standard input and output."""
+    program = Program()
+    for text in sys.stdin.buffer:
+        sys.stdout.buffer.write(program.answer(text))
+        sys.stdout.buffer.flush()
+
+
+_ENCODER: Final = msgspec.json.Encoder()
+
+
+@functools.cache
+def _founders(count: int) -> dict[Address, bytes]:
+    """Return the sites of a new system, pickled, at the moment when each has a member in the group and all is quiet.
+
+    The protocol gives the first view, but sites form a group by exchanging packets. So each node plays that exchange
+    through by itself, with the same result, and takes its own part.
+    """
+    view = SiteView(id=1, sites=tuple(Address.of_site(number) for number in range(1, count + 1)))
+    sites = {who: Site(who, view, recording=False) for who in view.sites}
+
+    def settle(who: Address, first: list[effects.SiteEffect]) -> None:
+        waiting = deque((who, effect) for effect in first)
+        while waiting:
+            at, effect = waiting.popleft()
+            if isinstance(effect, effects.SendToSite):
+                waiting += ((effect.to, each) for each in sites[effect.to].received(at, effect.payload))
+            elif isinstance(effect, effects.SetTimerFor):
+                waiting += ((at, each) for each in sites[at].timer_fired(effect.timer.timer))
+            elif isinstance(effect, effects.TakeState):
+                waiting += ((at, each) for each in sites[at].state_taken(effect.process, effect.group, effect.view, ()))
+
+    for who, first in [(who, site.bootstrap()) for who, site in sites.items()]:
+        settle(who, first)
+    for who, site in sites.items():
+        settle(who, [*site.start(who.process(MEMBER)), *site.start(who.process(BYSTANDER))])
+        settle(who, site.join_group(who.process(MEMBER), GROUP, create=True, with_state=True))
+    founder = view.sites[0]
+    group = sites[founder].all_groups()[0].address
+    settle(founder, sites[founder].configure(founder.process(MEMBER), group, "founders", str(count)))
+    return {who: pickle.dumps(site) for who, site in sites.items()}
+
+
+def _founders_in(site: Site) -> int:
+    group = site.group_named(GROUP)
+    return int(dict(group.configuration)["founders"]) if group else 1
+
+
+def _site_of(name: str) -> Address:
+    return Address.of_site(int(name[1:]))
+
+
+def _name_of(address: Address) -> str:
+    return f"n{address.site}"
+
+
+def _text(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+if __name__ == "__main__":
+    main()

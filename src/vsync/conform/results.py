@@ -1,0 +1,178 @@
+"""Plays a scenario against a program, and checks the run."""
+
+from __future__ import annotations
+
+import contextlib
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final, Literal
+
+import attrs
+import msgspec
+
+from vsync.check.checker import check_file
+from vsync.check.results import CheckResult, Status
+from vsync.conform.levels import Settings
+from vsync.conform.moves import Scenario
+from vsync.conform.processes import LAST_LINES, Nodes, Processes
+from vsync.conform.protocol import VERSION
+from vsync.conform.run import BadNode, Made, RealTimeRun, Run, Step
+from vsync.traces.format import CONFORM, Header
+from vsync.traces.writer import encoded, header_fields
+
+PROTOCOL_RULE: Final = "Protocol"
+SHOWN_MAX: Final = 200
+
+
+@attrs.frozen(kw_only=True)
+class Failure:
+    """Why a run has failed.
+
+    Attributes:
+        kind: `"safety"` for a guarantee of the trace, `"accuracy"` and `"progress"` for a rule of the harness, and
+            `"protocol"` if the program crashed, hung or wrote something invalid.
+        rule: The name of the guarantee or rule; `"Protocol"` for the last kind.
+        sentence: What happened.
+        details: For the last kind, the node's last input and its last lines.
+        is_costly: Whether repeating the run takes long, as after a hang or a flood.
+    """
+
+    kind: Literal["safety", "accuracy", "progress", "protocol"]
+    rule: str
+    sentence: str
+    details: tuple[str, ...] = ()
+    is_costly: bool = False
+
+
+@attrs.frozen(kw_only=True)
+class RunResult:
+    """One run of a program.
+
+    Attributes:
+        settings: What it was tested for.
+        scenario: What the harness was to do.
+        made: The moves that applied.
+        steps: The inputs and outputs of the nodes.
+        events: The service events, as lines of a trace.
+        features: What the program declared.
+        stderr: What each node wrote to standard error.
+        check_result: The checker's result for the events.
+        exercised: The guarantees and rules that the run put to use, and that held.
+        failure: Why it has failed, if it has.
+        packets: How many packets had arrived by the last delivery or install.
+        delays: The longest chain of packets before a delivery or an install.
+    """
+
+    settings: Settings
+    scenario: Scenario
+    made: list[Made]
+    steps: list[Step]
+    events: list[dict[str, Any]]
+    features: tuple[str, ...]
+    stderr: dict[str, bytes]
+    check_result: CheckResult
+    exercised: tuple[str, ...]
+    failure: Failure | None
+    packets: int
+    delays: int
+
+    def trace(self) -> bytes:
+        """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
+        rule = {"failure": self.failure.rule} if self.failure else {}
+        return _trace(self.settings, self.scenario, self.features, self.events, rule)
+
+
+def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
+    """Make one run, and check it. The copies of the program are kept if it can be reset."""
+    is_real = settings.real_time and isinstance(nodes, Processes)
+    run = RealTimeRun(nodes, settings, scenario) if is_real else Run(nodes, settings, scenario)  # type: ignore[arg-type]
+    bad = None
+    try:
+        run.play()
+    except BadNode as error:
+        bad = _protocol_failure(run, error)
+    stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
+    nodes.end_run(keep="reset" in run.features and not bad and not is_real)
+    events = run.application.events
+    with trace_file(_trace(settings, scenario, run.features, events[: 0 if bad else None], {})) as path:
+        check_result = check_file(path)
+    failure = bad or _failure(run, check_result)
+    return RunResult(
+        settings=settings,
+        scenario=scenario,
+        made=run.made,
+        steps=run.steps,
+        events=events,
+        features=run.features,
+        stderr=stderr,
+        check_result=check_result,
+        exercised=() if failure else (*check_result.with_status(Status.HELD), *_exercised_rules(run)),
+        failure=failure,
+        packets=run.packets,
+        delays=run.delays,
+    )
+
+
+@contextlib.contextmanager
+def trace_file(trace: bytes) -> Iterator[Path]:
+    """Yield a temporary file with this content. Only the checker of files applies profiles."""
+    with tempfile.NamedTemporaryFile(prefix="vsync-", suffix=".jsonl", buffering=0) as file:
+        file.write(trace)
+        yield Path(file.name)
+
+
+def shown(line: bytes) -> str:
+    """Return a line of a program as text, shortened if it is long."""
+    text = line[: 4 * SHOWN_MAX].decode(errors="replace").rstrip()
+    return text if len(text) <= SHOWN_MAX else f"{text[:SHOWN_MAX]}..."
+
+
+def _trace(
+    settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any], more: dict[str, str]
+) -> bytes:
+    run = {"version": VERSION, "settings": attrs.asdict(settings), "scenario": msgspec.to_builtins(scenario), **more}
+    header = Header(
+        source="vsync conform",
+        configuration={CONFORM: run},
+        profile=settings.profile,
+        guarantees=settings.guarantees(features),
+    )
+    return encoded(header_fields(header)) + _ENCODER.encode_lines(events)
+
+
+_ENCODER: Final = msgspec.json.Encoder()
+
+
+def _failure(run: Run, check_result: CheckResult) -> Failure | None:
+    for violation in check_result.violations:
+        return Failure(kind="safety", rule=violation.guarantee, sentence=violation.sentence)
+    for breach in run.application.breaches:
+        return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence)
+    if run.stuck:
+        waited = f"{run.settings.patience_ms / 1000:g} s after the last fault and request"
+        return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
+    return None
+
+
+def _protocol_failure(run: Run, error: BadNode) -> Failure:
+    node = run.nodes[error.node]
+    details = [f"Its last input: {shown(error.line)}"] if error.line else []
+    errors = [line for line in bytes(node.stderr[-(1 << 14) :]).splitlines() if line.strip()]
+    for name, lines in (("output", [*node.last_lines]), ("error", errors[-3 * LAST_LINES :])):
+        if lines:
+            details += [f"The last lines of its standard {name}:", *(f"  {shown(line)}" for line in lines)]
+    return Failure(
+        kind="protocol", rule=PROTOCOL_RULE, sentence=str(error), details=tuple(details), is_costly=error.is_costly
+    )
+
+
+def _exercised_rules(run: Run) -> Iterator[str]:
+    group = run.application.in_group()
+    has_changed = any(member.view and member.view.id > 1 for member in group)
+    if has_changed:
+        yield "MembershipAccuracy"
+    if run.was_progress_due:
+        yield from ["MulticastLiveness"] * any(member.sent for member in group)
+        yield from ["MembershipPrecision"] * has_changed
+        yield from ["SafeLiveness"] * any(member.flushed for member in group)

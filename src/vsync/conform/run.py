@@ -1,0 +1,402 @@
+"""One run: the harness makes the moves of a scenario, and plays network, clock and failure detector for the nodes.
+
+Inputs wait in one queue, by their virtual time, and only one node takes a step at a time. So a scenario and a
+deterministic program always give the same run.
+"""
+
+from __future__ import annotations
+
+import heapq
+import time
+from collections.abc import Callable, Iterable
+from functools import partial
+from itertools import count
+from typing import Any, Final, NamedTuple
+
+import attrs
+
+from vsync.conform import moves, protocol
+from vsync.conform.application import Application, Breach
+from vsync.conform.levels import JOINS_MAX, Settings
+from vsync.conform.moves import ANY, FAULT_OF, Move, Scenario, node_names
+from vsync.conform.network import Network
+from vsync.conform.processes import Node, Nodes, Processes
+from vsync.conform.protocol import HARNESS, Misbehaviour, Output, Packet, View, encode, input_line
+
+LINGER_MS: Final = 250
+LINGER_STEPS: Final = 40
+"""A run continues so long after the group has done everything, to see whether it then does too much."""
+BLOCKED_MS: Final = 500
+"""How long a run continues after its faults if the group need not make progress."""
+START_FACTOR: Final = 3
+
+_MOMENTS: Final[dict[str, type]] = {"send": Packet, "deliver": protocol.Deliver, "install": protocol.Install}
+
+
+class Step(NamedTuple):
+    """An input of a node, with the outputs that took effect or would have, but for a crash."""
+
+    at_ms: int
+    node: str
+    line: bytes
+    outputs: list[Output]
+
+
+class BadNode(Exception):
+    """A node has broken the protocol; `line` is its last input."""
+
+    def __init__(self, node: str, line: bytes, cause: Misbehaviour) -> None:
+        super().__init__(f"{node} {cause}")
+        self.node, self.line, self.is_costly = node, line, cause.is_costly
+
+
+@attrs.frozen
+class Made:
+    """A move that took effect, with its time, and the message or node that it created."""
+
+    at_ms: int
+    move: Move
+    created: str = ""
+
+
+class Run:
+    """A run in virtual time. Call `play` once.
+
+    Attributes:
+        steps: The steps of the nodes so far.
+        made: The moves that took effect.
+        features: What the program has declared.
+        stuck: What the group failed to do, if it had to make progress.
+        was_progress_due: Whether it had to, at the end.
+        packets: How many packets had arrived by the last delivery or install.
+        delays: The longest chain of packets that has led to a delivery or an install.
+    """
+
+    def __init__(self, nodes: Nodes, settings: Settings, scenario: Scenario) -> None:
+        self.settings, self.scenario = settings, scenario
+        self.application = Application(settings, View(1, node_names(scenario.nodes)))
+        self.nodes: dict[str, Node] = {}
+        self.steps: list[Step] = []
+        self.made: list[Made] = []
+        self.features: tuple[str, ...] = ()
+        self.stuck: Breach | None = None
+        self.was_progress_due = True
+        self.now_ms = self.packets = self.delays = 0
+        self._copies = nodes
+        self._members = self.application.members
+        self._faults = settings.possible_faults()
+        self._network = Network(is_lossy="loss" in self._faults)
+        self._queue: list[tuple[int, int, Callable[[], object]]] = []
+        self._numbers = count()
+        self._requests = count(1)
+        self._timers: dict[tuple[str, str], int] = {}
+        self._armed: dict[str, moves.Crash] = {}
+        self._suspicions: dict[tuple[str, str], int] = {}  # by node and suspect: until when
+        self._detected: list[str] = []
+        self._faults_until_ms = self._arrived = self._bytes = 0
+        self._depth: dict[str, int] = {}  # the longest chain of packets that has reached each node
+
+    def play(self) -> None:
+        """Make the moves, and let the group settle. Raises BadNode."""
+        first = self.application.given[0]
+        self.nodes |= self._copies.start(first.members)
+        for name in first.members:
+            self._init(name, first.members, first)
+        for move in self.scenario.moves:
+            if self._applies(move):
+                self.made.append(Made(self.now_ms, move))
+                self._make(move)
+            if self.stuck:
+                break
+        else:
+            self._settle()
+        if not self.stuck:
+            end_ms, steps = self.now_ms + LINGER_MS, len(self.steps) + LINGER_STEPS
+            self._armed.clear()
+            while len(self.steps) < steps and self._next(end_ms):
+                pass
+            self._settle()
+        for name in self.application.outsiders():
+            self.application.stop(name, is_crash=False)
+
+    # -- Moves ----------------------------------------------------------------------------------
+
+    def _applies(self, move: Move) -> bool:
+        if type(move) in FAULT_OF and FAULT_OF[type(move)] not in self._faults:
+            return False
+        features = self.settings.used_features(self.features)
+        active = [member.name for member in self.application.in_group() if not member.is_leaving]
+        match move:
+            case moves.Multicast(node=node, primitive=primitive):
+                return node in active and primitive in self.settings.primitives(features)
+            case moves.Flush(node=node):
+                return node in active and "flush" in features
+            case moves.Leave(node=node):
+                return node in active and len(active) > 2 and "leave" in features
+            case moves.Join():
+                return self.settings.reaches("state") and len(self.nodes) < self.scenario.nodes + JOINS_MAX
+            case moves.Crash(node=node) | moves.Suspect(node=node):
+                by = move.by if isinstance(move, moves.Suspect) else ANY
+                return self._may_fail(node) and by != node and by in (ANY, *self.application.running())
+            case _:
+                return True
+
+    def _may_fail(self, name: str) -> bool:
+        """Whether a node may crash or be excluded: some member of the latest given view must remain."""
+        running = self.application.running()
+        others = {*running} & {*self.application.given[-1].members} if self.settings.level == "views" else {*running}
+        return name in running and not self._members[name].is_leaving and bool(others - {name})
+
+    def _make(self, move: Move) -> None:
+        match move:
+            case moves.Multicast(node=node, primitive=primitive):
+                message = self.application.request(node, primitive)
+                self.made[-1] = Made(self.now_ms, move, message)
+                self._request(node, "multicast", message=message, primitive=primitive)
+            case moves.Flush(node=node):
+                self._members[node].flushed.update(self._members[node].sent, self._members[node].requested)
+                self._request(node, "flush")
+            case moves.Leave(node=node):
+                self._members[node].is_leaving = True
+                self._request(node, "leave")
+            case moves.Join():
+                self._join(node_names(len(self.nodes) + 1)[-1])
+            case moves.Wait(ms=ms):
+                end_ms = self.now_ms + ms
+                while self._next(end_ms):
+                    pass
+            case moves.Settle():
+                self._settle()
+            case moves.Crash(node=node, when="now"):
+                self._stop(node, crash=move)
+            case moves.Crash(node=node):
+                self._armed[node] = move
+            case moves.Suspect(node=node, ms=ms, by=by):
+                self._suspect_wrongly([node], self.application.running() if by == ANY else [by], ms)
+            case moves.Partition(side=side, ms=ms):
+                self._network.add(move, self.now_ms)
+                if move.suspected and "suspicion" in self._faults:
+                    inside = [name for name in self.application.running() if name in side]
+                    outside = [name for name in self.application.running() if name not in side]
+                    self._suspect_wrongly(inside, outside, ms)
+                    if self.settings.reaches("membership"):
+                        self._suspect_wrongly(outside, inside, ms)
+            case _:
+                self._network.add(move, self.now_ms)
+
+    def _join(self, name: str) -> None:
+        self.made[-1] = attrs.evolve(self.made[-1], created=name)
+        self.nodes |= self._copies.start([name])
+        self.application.add_joiner(name)
+        self._init(name, self.application.running(), None)
+        for gone in self._detected:
+            self._notify(name, "suspect", node=gone)
+
+    def _settle(self) -> None:
+        """Let time pass until the faults have ended and the group owes nothing, or its time is up."""
+        application, began_ms, seen = self.application, self.now_ms, -1
+        while True:
+            calm_ms = max(began_ms, self._faults_until_ms, self._network.faults_until_ms)
+            if self.now_ms < calm_ms:
+                self._next(calm_ms)
+                continue
+            if seen != len(application.events):
+                for name in application.outsiders():
+                    self._stop(name)
+                seen = len(application.events)
+                debt, self.was_progress_due = next(application.debts(), None), application.is_progress_due()
+                if debt is None:
+                    return
+                continue
+            if not self._next(calm_ms + (self.settings.patience_ms if self.was_progress_due else BLOCKED_MS)):
+                self.stuck = debt if self.was_progress_due else None
+                return
+
+    # -- Failures and their detection -----------------------------------------------------------
+
+    def _stop(self, name: str, crash: moves.Crash | None = None) -> None:
+        if self._members[name].is_running:
+            self.application.stop(name, is_crash=crash is not None)
+            self._after_fault(crash.ms if crash else 1, partial(self._detect, name))
+
+    def _detect(self, name: str) -> None:
+        if self.settings.level == "views":
+            self._give_view(without=name)
+            return
+        self._detected.append(name)
+        for other in self.application.running():
+            if self._suspicions.pop((other, name), None) is None:
+                self._notify(other, "suspect", node=name)
+
+    def _give_view(self, *, without: str) -> None:
+        latest = self.application.given[-1]
+        members = tuple(name for name in latest.members if name != without)
+        if members != latest.members:
+            self.application.given.append(view := View(latest.id + 1, members))
+            for name in members:
+                self._notify(name, "view", view=view)
+
+    def _suspect_wrongly(self, suspects: Iterable[str], by: list[str], ms: int) -> None:
+        for suspect in suspects:
+            if self.settings.level == "views":
+                if self._may_fail(suspect):
+                    self._members[suspect].is_doubted = True
+                    self._give_view(without=suspect)
+                    self._after_fault(ms, partial(self._stop, suspect))
+                continue
+            for name in (name for name in by if name != suspect):
+                self._members[suspect].is_doubted = self._members[name].is_doubted = True
+                if (name, suspect) not in self._suspicions:
+                    self._notify(name, "suspect", node=suspect)
+                self._suspicions[name, suspect] = max(self._suspicions.get((name, suspect), 0), self.now_ms + ms)
+                self._after_fault(ms, partial(self._trust, name, suspect))
+
+    def _trust(self, name: str, suspect: str) -> None:
+        until_ms = self._suspicions.get((name, suspect))
+        if until_ms is not None and until_ms <= self.now_ms and self._members[suspect].is_running:
+            del self._suspicions[name, suspect]
+            self._notify(name, "trust", node=suspect)
+
+    def _after_fault(self, ms: int, action: Callable[[], object]) -> None:
+        self._faults_until_ms = max(self._faults_until_ms, self.now_ms + ms)
+        self._at(self.now_ms + ms, action)
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def _at(self, at_ms: int, action: Callable[[], object]) -> None:
+        heapq.heappush(self._queue, (at_ms, next(self._numbers), action))
+
+    def _next(self, end_ms: int) -> bool:
+        """Carry out what is next, and return True; or let the time pass to `end_ms`, if nothing is due by then."""
+        if not self._queue or self._queue[0][0] > end_ms:
+            self.now_ms = self.application.now_ms = max(self.now_ms, end_ms)
+            return False
+        self.now_ms, _, action = heapq.heappop(self._queue)
+        self.application.now_ms = self.now_ms
+        action()
+        return True
+
+    def _init(self, name: str, names: Iterable[str], view: View | None) -> None:
+        body = {"type": "init", "msg_id": next(self._requests), "node_id": name, "node_ids": list(names)}
+        body |= {"protocol": protocol.PROTOCOL, "version": protocol.VERSION, "level": self.settings.level}
+        self._input(HARNESS, name, encode(body | {"faults": self._faults, "view": view}), is_init=True)
+
+    def _request(self, name: str, kind: str, **fields: Any) -> None:
+        self._input(HARNESS, name, encode({"type": kind, "msg_id": next(self._requests), **fields}))
+
+    def _notify(self, name: str, kind: str, **fields: Any) -> None:
+        (at_ms,) = self._network.arrivals(HARNESS, name, self.now_ms)
+        self._after_fault(at_ms - self.now_ms, partial(self._input, HARNESS, name, encode({"type": kind, **fields})))
+
+    def _fire(self, name: str, timer: str, number: int) -> None:
+        if self._timers.get((name, timer)) == number:
+            self._input(HARNESS, name, encode({"type": "timer", "timer": timer}))
+
+    def _input(self, source: str, name: str, body: bytes, depth: int = 0, *, is_init: bool = False) -> None:
+        if not self._members[name].is_running:
+            return
+        self._arrived += source not in (HARNESS, name)
+        line = input_line(source, name, body, self.now_ms)
+        self._depth[name] = max(depth, self._depth.get(name, 0))
+        self.steps.append(step := Step(self.now_ms, name, line, []))
+        try:
+            if len(self.steps) > protocol.RUN_STEPS_MAX:
+                raise Misbehaviour(_TOO_BUSY, is_costly=True)
+            step.outputs.extend(self._exchange(name, line, is_init))
+            self._carry_out(name, step.outputs)
+        except Misbehaviour as cause:
+            raise BadNode(name, line, cause) from None
+
+    def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
+        seconds = self.settings.step_seconds * (START_FACTOR if is_init else 1)
+        return self.nodes[name].step(line, seconds, is_init=is_init)
+
+    # -- Outputs --------------------------------------------------------------------------------
+
+    def _carry_out(self, name: str, outputs: list[Output]) -> None:
+        crash = self._armed.get(name)
+        if crash and not (_MOMENTS[crash.when] in map(type, outputs) and self._may_fail(name)):
+            crash = None
+        for output in outputs:
+            match output:
+                case Packet(dest=dest):
+                    if crash is None or dest in crash.reaching:
+                        self._send(name, output)
+                case protocol.Done() | protocol.InitOk() | protocol.Error():
+                    pass
+                case protocol.SetTimer(timer=timer, after_ms=after_ms):
+                    self._timers[name, timer] = number = next(self._numbers)
+                    self._at(self.now_ms + after_ms, partial(self._fire, name, timer, number))
+                case protocol.CancelTimer(timer=timer):
+                    self._timers.pop((name, timer), None)
+                case protocol.Features(features=features):
+                    self.features = features
+                case protocol.Excluded():
+                    self.application.excluded(name)
+                    self._stop(name)
+                    return
+                case _:
+                    self.application.told(name, output)
+                    if isinstance(output, protocol.Deliver | protocol.Install):
+                        self.packets, self.delays = self._arrived, max(self.delays, self._depth[name])
+        if crash:
+            self._stop(name, crash)
+
+    def _send(self, source: str, packet: Packet) -> None:
+        dest = packet.dest
+        if dest not in self._members:
+            known = ", ".join(self._members)
+            raise Misbehaviour(f'sent a packet to "{dest[:40]}", but the nodes are {known}, and the harness is c1')
+        self._bytes += len(packet.body) + _PACKET_OVERHEAD
+        if self._bytes > protocol.RUN_BYTES_MAX:
+            raise Misbehaviour(_TOO_BUSY, is_costly=True)
+        depth = self._depth[source] + (source != dest)
+        for at_ms in self._network.arrivals(source, dest, self.now_ms):
+            self._at(at_ms, partial(self._input, source, dest, packet.body, depth))
+
+
+_PACKET_OVERHEAD: Final = 256  # so that many small packets in flight reach the limit, too
+_TOO_BUSY: Final = (
+    f"and the others flood the network: a run may have {protocol.RUN_STEPS_MAX:,} steps and "
+    f"{protocol.RUN_BYTES_MAX >> 20} MiB of packets. Look for packets that cause more packets, and for short timers"
+)
+
+
+class RealTimeRun(Run):
+    """A run of a program with timers of its own. The clock is the real one, and nodes may write at any time."""
+
+    def __init__(self, nodes: Processes, settings: Settings, scenario: Scenario) -> None:
+        super().__init__(nodes, settings, scenario)
+        self._processes = nodes
+        self._began: float | None = None
+
+    def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
+        node = self._processes.running[name]
+        node.send(line)
+        outputs: list[Output] = []
+        seconds = self.settings.step_seconds * START_FACTOR
+        deadline = time.monotonic() + seconds
+        while is_init and protocol.InitOk() not in outputs:
+            if (left := deadline - time.monotonic()) <= 0 or len(outputs) > protocol.STEP_LINES_MAX:
+                raise Misbehaviour(f"did not write init_ok within {seconds:g} s", is_costly=True)
+            outputs += map(node.read, node.lines(left))
+        return outputs
+
+    def _next(self, end_ms: int) -> bool:
+        self._began = self._began or time.monotonic()
+        due_ms = min(end_ms, self._queue[0][0]) if self._queue else end_ms
+        running = self.application.running()
+        self._processes.wait_for_output(running, max(0.0, self._began + due_ms / 1000 - time.monotonic()))
+        clock_ms = int((time.monotonic() - self._began) * 1000)
+        self.now_ms = self.application.now_ms = max(self.now_ms, min(due_ms, clock_ms))
+        for name in running:
+            node = self._processes.running[name]
+            try:
+                if outputs := [node.read(line) for line in node.lines(0)]:
+                    self.steps.append(Step(self.now_ms, name, b"", outputs))
+                    if len(self.steps) > protocol.RUN_STEPS_MAX:
+                        raise Misbehaviour(_TOO_BUSY, is_costly=True)
+                    self._carry_out(name, outputs)
+            except Misbehaviour as cause:
+                raise BadNode(name, b"", cause) from None
+        return clock_ms < due_ms or super()._next(end_ms)

@@ -1,0 +1,242 @@
+"""Tests a program: a first run that is repeated, a run for the cost of each operation, and then batches of runs."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import attrs
+
+from vsync.conform.application import RULES
+from vsync.conform.cost import Cost, cost_runs
+from vsync.conform.levels import Settings
+from vsync.conform.moves import Crash, Flush, Join, Move, Multicast, Scenario, Wait, node_names
+from vsync.conform.processes import Processes
+from vsync.conform.repeatability import first_difference
+from vsync.conform.results import RunResult, play
+from vsync.errors import EngineError, InputError
+from vsync.jobs.runner import run_seeds
+from vsync.locate import how_to_install
+
+if TYPE_CHECKING:
+    from vsync.conform.batches import Tally
+
+RUNS: Final = 500
+REAL_TIME_RUNS: Final = 30
+BATCH_RUNS: Final = 100
+"""How many runs are drawn from one seed."""
+
+
+@attrs.frozen(kw_only=True)
+class Report:
+    """The result of testing a program.
+
+    Attributes:
+        settings: What it was tested for.
+        features: The features that it has declared, and that the level uses.
+        runs: How many runs were made, up to the first that failed.
+        steps: How many inputs the nodes handled in them.
+        seconds: The elapsed time.
+        exercised: For each guarantee and rule that was checked, in how many runs it was exercised.
+        costs: The cost of each operation, beside that of the reference.
+        failed: The failing run after shrinking, or None if the program has passed.
+        moves_found: How many moves that run had before shrinking.
+        shrink_runs: How many runs the shrinking took.
+        nondeterminism: Where two runs of one scenario differed; empty if none did.
+    """
+
+    settings: Settings
+    features: tuple[str, ...]
+    runs: int
+    steps: int
+    seconds: float
+    exercised: Mapping[str, int]
+    costs: tuple[Cost, ...]
+    failed: RunResult | None
+    moves_found: int
+    shrink_runs: int
+    nondeterminism: str
+
+    @property
+    def passed(self) -> bool:
+        """Whether no run has failed."""
+        return self.failed is None
+
+
+class NotStarted(InputError):
+    """The program did not answer its first `init`, so nothing could be tested."""
+
+
+def check_program(
+    command: Sequence[str | os.PathLike[str]],
+    settings: Settings,
+    *,
+    runs: int | None = None,
+    seed: int = 0,
+    cores: int = 1,
+    scheduler: str = "",
+    on_progress: Callable[[int], object] = lambda runs: None,
+) -> Report:
+    """Test a program that speaks the protocol of `vsync conform`, and shrink the first run that fails.
+
+    Args:
+        command: The program and its arguments.
+        settings: The level, and what else is to be tested.
+        runs: How many runs to make: by default 500, or 30 in real time. A few fixed runs are always made.
+        seed: The first seed. Each gives 100 runs.
+        cores: How many seeds are searched at once, in worker processes.
+        scheduler: The address of a Dask scheduler, whose workers then search the seeds.
+        on_progress: Called with the number of new runs; with 0 for each run of shrinking.
+
+    Returns:
+        The report. A failing run does not raise; see `Report.passed`.
+
+    Raises:
+        InputError: If the program cannot be started, or does not answer `init`.
+        EngineError: If Hypothesis is not installed, or workers are lost.
+    """
+    _require_hypothesis()
+    from vsync.conform.batches import Tally
+
+    words = words_of(command)
+    runs = runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
+    began, tally = time.monotonic(), Tally()
+    with Processes(words) as nodes:
+        first = first_run(nodes, settings, _first_scenario(settings))
+        costs = _fixed_runs(nodes, first, tally, on_progress)
+        left = 0 if tally.failed else runs - tally.runs
+        seeds = [(seed + n, min(BATCH_RUNS, left - done)) for n, done in enumerate(range(0, left, BATCH_RUNS))]
+        is_here = not scheduler and (cores == 1 or len(seeds) < 2)
+
+        def search_here(batch: tuple[int, int]) -> Tally:
+            return _search(nodes, first, bool(tally.nondeterminism), batch, on_progress)
+
+        def add(batch: Tally) -> None:
+            tally.add(batch)
+            on_progress(0 if is_here else batch.runs)
+
+        nodes.end_run(keep=is_here)
+        elsewhere = partial(_search_elsewhere, words, os.getcwd(), first, bool(tally.nondeterminism))
+        report = run_seeds(
+            search_here if is_here else elsewhere,
+            seeds,
+            failed=lambda batch: batch.failed,
+            max_failures=1,
+            on_result=add,
+            cores=cores,
+            scheduler=scheduler if seeds else "",
+        )
+    if report.error:
+        raise EngineError(f"{report.error}. Only {tally.runs} of {runs} runs were made")
+    checked = (*settings.guarantees(first.features), *_rules(settings, first.features))
+    return Report(
+        settings=settings,
+        features=settings.used_features(first.features),
+        runs=tally.runs,
+        steps=tally.steps,
+        seconds=time.monotonic() - began,
+        exercised={name: tally.exercised[name] for name in checked},
+        costs=costs,
+        failed=tally.failed,
+        moves_found=tally.moves_found,
+        shrink_runs=tally.shrink_runs,
+        nondeterminism=tally.nondeterminism,
+    )
+
+
+def run_scenario(command: Sequence[str | os.PathLike[str]], settings: Settings, scenario: Scenario) -> RunResult:
+    """Make one run of a program in new processes, and check it. This does not need Hypothesis.
+
+    Args:
+        command: The program and its arguments.
+        settings: The level, and what else is to be tested.
+        scenario: The moves, from `vsync.conform.moves`.
+
+    Returns:
+        The run; see `RunResult.failure`.
+
+    Raises:
+        InputError: If the program cannot be started, or does not answer `init`.
+    """
+    with Processes(words_of(command)) as nodes:
+        return first_run(nodes, settings, scenario)
+
+
+def words_of(command: Sequence[str | os.PathLike[str]]) -> list[str]:
+    """Return a command as strings. Raises InputError if it is no list of words."""
+    if isinstance(command, str | os.PathLike) or not command:
+        raise InputError('give the program as a list of words, such as ["python", "node.py"]')
+    return [os.fspath(word) for word in command]
+
+
+def first_run(nodes: Processes, settings: Settings, scenario: Scenario) -> RunResult:
+    """Make a run. Raises NotStarted if it fails in the first step."""
+    result = play(nodes, settings, scenario)
+    if result.failure and result.failure.kind == "protocol" and len(result.steps) == 1:
+        raise NotStarted("\n".join([f"the program did not start: {result.failure.sentence}.", *result.failure.details]))
+    return result
+
+
+def _first_scenario(settings: Settings) -> Scenario:
+    """Return a scenario with something of everything, but no fault of the network."""
+    names = node_names(settings.nodes or 4)
+    moves: list[Move] = [Multicast(name, kind) for kind in ("cbcast", "abcast") for name in names[:3]]
+    moves += [Multicast("n2", "uniform"), Multicast("n1", "gbcast"), Flush("n2"), Wait(2), Crash(names[-1]), Join()]
+    return Scenario(len(names), (*moves, Wait(3), Multicast("n1")))
+
+
+def _fixed_runs(
+    nodes: Processes, first: RunResult, tally: Tally, on_progress: Callable[[int], object]
+) -> tuple[Cost, ...]:
+    """Count the first run, test whether the program repeats it, and measure the costs."""
+    from vsync.conform.batches import Batch
+
+    settings, results, costs = first.settings, [first], []
+    if not settings.real_time and not (first.failure and first.failure.is_costly):
+        nodes.end_run(keep=False)
+        tally.nondeterminism = first_difference(first.steps, play(nodes, settings, first.scenario).steps)
+    for result, cost in () if first.failure else cost_runs(nodes, settings, first.features):
+        results.append(result)
+        if result.failure:
+            break
+        costs.append(cost)
+    for result in results:
+        tally.count(result)
+    on_progress(tally.runs)
+    if results[-1].failure:
+        is_repeatable = not (settings.real_time or tally.nondeterminism)
+        tally.add(Batch(nodes, first, is_repeatable=is_repeatable, on_run=lambda _: on_progress(0)).shrink(results[-1]))
+    return tuple(costs)
+
+
+def _search(
+    nodes: Processes, first: RunResult, differs: bool, batch: tuple[int, int], on_progress: Callable[[int], object]
+) -> Tally:
+    from vsync.conform.batches import Batch
+
+    is_repeatable = not (first.settings.real_time or differs)
+    searcher = Batch(nodes, first, is_repeatable=is_repeatable, on_run=lambda shrinks: on_progress(0 if shrinks else 1))
+    return searcher.search(*batch)
+
+
+def _search_elsewhere(words: list[str], folder: str, first: RunResult, differs: bool, batch: tuple[int, int]) -> Tally:
+    with Processes(words, folder if os.path.isdir(folder) else None) as nodes:
+        return _search(nodes, first, differs, batch, lambda runs: None)
+
+
+def _rules(settings: Settings, features: Sequence[str]) -> list[str]:
+    has = {"MulticastLiveness": True, "SafeLiveness": "flush" in settings.used_features(features)}
+    return [name for name in RULES if has.get(name, settings.reaches("views"))]
+
+
+def _require_hypothesis() -> None:
+    try:
+        import hypothesis  # noqa: F401
+    except ModuleNotFoundError:
+        raise EngineError(
+            f"Hypothesis draws and shrinks the runs, but {how_to_install('hypothesis')}. "
+            "It is also part of the extra `testing` of vsync"
+        ) from None
