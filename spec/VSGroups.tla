@@ -126,6 +126,15 @@ FailedAfter(p) ==
 FailureOrder ==
     \A order \in {UNION {FailedAfter(p) : p \in Process}} : WithoutCircle(order)
 
+(* Clean Failure Across Groups. Once a process has seen another fail, in    *)
+(* whichever group, it delivers none of its messages, whatever their        *)
+(* destinations. (Birman and Joseph 1987, sections 2.2 and 2.4. It is       *)
+(* checked as far as `history` goes.)                                       *)
+CleanFailureAcrossGroups ==
+    \A p \in Process : \A failure \in Failures(p) :
+        \A sent \in {{history[failure[2]][k].message : k \in Places(failure[2], "multicast")}} :
+            \A j \in Places(p, "deliver") : j > failure[1] => history[p][j].message \notin sent
+
 (* The same for all groups together.                                        *)
 Whole(p, n) ==
     [i \in 1..n |-> IF Enters(p, i) THEN [log[p][i].entry EXCEPT !.event = "enter"]

@@ -12,13 +12,15 @@
 (* again: whenever something is delivered that nobody has multicast so far, *)
 (* for nothing else can break it. The verdict is printed: for each formula  *)
 (* that becomes false the event by which it does, and how many they are, so *)
-(* that it can be told whether a verdict is complete.                       *)
+(* that it can be told whether a verdict is complete. The formulas of       *)
+(* Survivors are evaluated once, on the whole trace.                        *)
 (*                                                                          *)
 (* Python: src/vsync/engines/service.py, which merges the traces by causality *)
 (* (src/vsync/traces/merge.py) and writes them down, in place of the module  *)
 (* RecordedTraces, as Traces: a trace is a record of                        *)
 (*   groups     the groups, as numbers that are not those of processes      *)
 (*   unsent     the messages whose multicasts may be in a gap of a log      *)
+(*   crashed, complete, lossy   the arguments of Survivors!End              *)
 (*   views      the views, as a sequence                                    *)
 (*   addresses  a sequence of <<group or NoGroup, primitive, destinations>> *)
 (*   events     a sequence of the events, which name views and addresses by *)
@@ -30,7 +32,7 @@
 (* Views and addresses come again and again, and what costs most with many  *)
 (* traces is to parse them.                                                 *)
 (****************************************************************************)
-EXTENDS VSGroups, RecordedTraces, TLC
+EXTENDS Survivors, RecordedTraces, TLC
 
 VARIABLES
     trace,         \* the number of the trace that is checked
@@ -51,7 +53,7 @@ Position == <<trace, scope, phase, length, astray, first>>
 (* About messages alone.                                                    *)
 AcrossGroups ==
     {"NoDuplication", "SenderIntegrity", "FIFO", "Causal", "CausalAcrossPrimitives",
-     "ABCASTOrder", "StrongTotalOrder", "FailureOrder"}
+     "ABCASTOrder", "StrongTotalOrder", "FailureOrder", "CleanFailureAcrossGroups"}
 
 (* About the views of a group.                                              *)
 InOneGroup ==
@@ -93,6 +95,23 @@ Holds(formula) ==
       [] formula = "ReliableTotalOrder"         -> ReliableTotalOrder
       [] formula = "GBCASTOrder"                -> GBCASTOrder
       [] formula = "FailureOrder"               -> FailureOrder
+      [] formula = "CleanFailureAcrossGroups"   -> CleanFailureAcrossGroups
+
+(* The guarantees whose formulas of Survivors are false, in a group or in   *)
+(* all together.                                                            *)
+Conflicts(end, g) ==
+    LET unless(holds, name) == IF holds THEN {} ELSE {name}
+    IN  IF g = NoGroup
+        THEN unless(ABCASTOrderAtEnd(end), "ABCASTOrder")
+            \cup unless(CausalAtEnd(end), "Causal")
+            \cup unless(CausalAcrossPrimitivesAtEnd(end), "CausalAcrossPrimitives")
+        ELSE unless(PrimaryComponentMembershipAtEnd(end, g), "PrimaryComponentMembership")
+            \cup unless(VirtualSynchronyAtEnd(end, g), "VirtualSynchrony")
+            \cup unless(AtomicityAtEnd(end, g), "Atomicity")
+            \cup unless(ReliableFIFOAtEnd(end, g), "ReliableFIFO")
+            \cup unless(ReliableCausalAtEnd(end, g), "ReliableCausal")
+            \cup unless(WeakTotalOrderAtEnd(end, g), "WeakTotalOrder")
+            \cup unless(GBCASTOrderAtEnd(end, g), "GBCASTOrder")
 
 (* The sender of a message whose receiver is not told it.                   *)
 Untold == 0
@@ -175,6 +194,10 @@ HasRead ==
     /\ length = Len(Events)
     /\ phase' = "evaluate"
     /\ history' = Prefix(length, NoGroup)
+    /\ \E end \in {End(Traces[trace].crashed, Traces[trace].complete, Traces[trace].lossy)} :
+       \E found \in {UNION {{g} \X Conflicts(end, g) : g \in scopes}} :
+        /\ \A c \in found : PrintT(<<"conflict", trace, c[1], c[2]>>)
+        /\ PrintT(<<"conflicts", trace, Cardinality(found)>>)
     /\ UNCHANGED <<log, trace, sent, scopes, scope, length, astray, first>>
 
 Evaluate ==
@@ -204,7 +227,7 @@ Report ==
     /\ phase = "search"
     /\ Undecided = {}
     /\ \A f \in DOMAIN first : PrintT(<<"false", trace, scope, f, first[f][2]>>)
-    /\ PrintT(<<"judged", trace, scope, Cardinality(DOMAIN first)>>)
+    /\ PrintT(<<"checked", trace, scope, Cardinality(DOMAIN first)>>)
     /\ first' = <<>>
     /\ \E later \in {{g \in scopes : g > scope}} :
         IF later = {}

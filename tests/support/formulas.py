@@ -482,14 +482,13 @@ FORMULAS: dict[str, Callable[[History], bool]] = {
 }
 
 
-def failure_order(log: Log) -> bool:
-    """The formula of VSGroups: it needs the groups of all events."""
+def failures(log: Log) -> Iterator[tuple[list[Logged], dict[str, int]]]:
+    """Yields each log, with the first position at which it shows each failure."""
     crashed = {
         p: {g: view for g, view in own[-1].views.items() if g not in own[-1].to}
         for p, own in log.of.items()
         if own and own[-1].entry.event == "crash"
     }
-    order = set()
     for own in log.of.values():
         first: dict[str, int] = {}
         for i, (earlier, x) in enumerate(pairwise(own), 1):
@@ -499,12 +498,34 @@ def failure_order(log: Log) -> bool:
                     last = crashed.get(q, {}).get(x.group, NO_VIEW)
                     if last != NO_VIEW and last.id <= before.id:
                         first.setdefault(q, i)
+        yield own, first
+
+
+def failure_order(log: Log) -> bool:
+    order = set()
+    for own, first in failures(log):
         order |= {
             (q, r)
             for (q, i), (r, j) in product(first.items(), repeat=2)
             if any(x.entry.event in ("multicast", "deliver") for x in own[i + 1 : j])
         }
     return without_circle(order)
+
+
+def clean_failure_across_groups(log: Log) -> bool:
+    return not any(
+        x.entry.event == "deliver" and y.entry.event == "multicast" and x.entry.message == y.entry.message
+        for own, first in failures(log)
+        for q, i in first.items()
+        for x, y in product(own[i:], log.of[q])
+    )
+
+
+FORMULAS_OF_GROUPS: dict[str, Callable[[Log], bool]] = {
+    "FailureOrder": failure_order,
+    "CleanFailureAcrossGroups": clean_failure_across_groups,
+}
+"""The formulas of VSGroups: they need the groups of all events."""
 
 
 def named_groups(events: list[ServiceEvent]) -> set[str]:
@@ -524,8 +545,9 @@ def first_false(events: Iterable[ServiceEvent]) -> dict[tuple[str, str], int]:
             continue
         log.append(event)
         scopes = [("", log.whole, True), *((group, log.projected(group), False) for group in log.groups)]
-        if ("", "FailureOrder") not in found and not failure_order(log):
-            found["", "FailureOrder"] = event.line
+        for name, of_groups in FORMULAS_OF_GROUPS.items():
+            if ("", name) not in found and not of_groups(log):
+                found["", name] = event.line
         for group, history, across in scopes:
             for name, formula in FORMULAS.items():
                 applies = GUARANTEES[name].across_groups == across and (group, name) not in found

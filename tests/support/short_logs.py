@@ -36,7 +36,7 @@ CASES = [
     (HEARSAY, {}, "Causal"),
     (HEARSAY, {"profile": "fifo"}, ""),
     (HEARSAY, {"without": ["Causal"]}, ""),
-    (CROSSED, {}, ""),
+    (f"{CROSSED} x", {}, ""),
     (CROSSED, {"profile": "same-view"}, "StrongTotalOrder"),
     (CROSSED, {"profile": "fifo", "promises": ["StrongTotalOrder"]}, "StrongTotalOrder"),
     (SPLIT, {}, "PrimaryComponentMembership"),

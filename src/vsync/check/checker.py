@@ -7,7 +7,9 @@ Guarantees about messages alone are checked for all groups together, because the
 other groups. Guarantees about views are checked for each group, as if it had a trace of its own; `vsync.traces.groups`
 says which events belong to it. A crash belongs to all groups in which the process has had events.
 
-Spec: VSProperties, VSGroups. Paper: 2.4.
+The result also has the conflicts at the end of the events (`vsync.check.survivors`).
+
+Spec: VSProperties, VSGroups, Survivors. Paper: 2.4.
 """
 
 from collections import Counter
@@ -23,6 +25,7 @@ from vsync.check.properties import GUARANTEES, Checker, Violation
 from vsync.check.results import (
     CheckResult,
     Counts,
+    Ending,
     Finding,
     Status,
     implied,
@@ -30,7 +33,9 @@ from vsync.check.results import (
     lacking,
     selected,
     unbroken,
+    with_conflicts,
 )
+from vsync.check.survivors.observed import conflicts_after
 from vsync.compat import keep_old_names
 from vsync.traces.files import rereadable
 from vsync.traces.format import (
@@ -63,6 +68,7 @@ def check_file(
     *,
     profile: str | None = None,
     without: Iterable[str] = (),
+    complete: bool = False,
 ) -> CheckResult:
     """Checks a trace file against the guarantees.
 
@@ -71,9 +77,10 @@ def check_file(
         guarantees: The names of the only guarantees to check. `"module:function"` names a custom one.
         profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
         without: The names of guarantees to leave out.
+        complete: Whether the logs record every crash and leave, even if the header does not say so.
 
     Returns:
-        The result. A violation does not raise; see `CheckResult.accepted`.
+        The result. A violation does not raise; see `CheckResult.holds`.
 
     Raises:
         InputError: If the file is not a valid trace, or a guarantee or the profile is unknown.
@@ -81,27 +88,33 @@ def check_file(
     from vsync.check.file_check import FileCheck
 
     options = CheckOptions(
-        guarantees=None if guarantees is None else tuple(guarantees), profile=profile, without=tuple(without)
+        guarantees=None if guarantees is None else tuple(guarantees),
+        profile=profile,
+        without=tuple(without),
+        complete=complete,
     )
     with rereadable(path) as file:
         return FileCheck(file, options).check_result
 
 
-def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str]) -> CheckResult:
+def check_without(events: Sequence[ServiceEvent], excluded: Mapping[str, str], ending: Ending) -> CheckResult:
     """Checks events against all guarantees except those in `excluded`, which maps each to the reason."""
-    check_result = check_events(events, [name for name in GUARANTEES if name not in excluded])
+    check_result = _having_observed(events, [name for name in GUARANTEES if name not in excluded])._result(ending)
     findings = (
         attrs.evolve(f, reason=excluded[f.guarantee]) if f.guarantee in excluded else f for f in check_result.findings
     )
     return attrs.evolve(check_result, findings=tuple(findings))
 
 
-def check_events(events: Iterable[Event], guarantees: Iterable[str] | None = None) -> CheckResult:
-    """Checks the events of a complete trace of the profile `primary`.
+def check_events(
+    events: Iterable[Event], guarantees: Iterable[str] | None = None, *, complete: bool = False
+) -> CheckResult:
+    """Checks the events of a trace of the profile `primary` that has no gaps.
 
     Args:
         events: The events. Those of each process must be in order; the processes may be interleaved in any way.
         guarantees: The names of the only guarantees to check.
+        complete: Whether the events include every crash and leave. Then a conflict at their end is a violation.
 
     Returns:
         The result.
@@ -109,11 +122,15 @@ def check_events(events: Iterable[Event], guarantees: Iterable[str] | None = Non
     Raises:
         InputError: If a guarantee is unknown.
     """
+    return _having_observed(events, guarantees).result(complete=complete)
+
+
+def _having_observed(events: Iterable[Event], guarantees: Iterable[str] | None) -> "TraceChecker":
     merged = list(merge(events))
     checker = TraceChecker(guarantees=guarantees, groups=named_groups(merged))
     for event in merged:
         checker.observe(event)
-    return checker.result()
+    return checker
 
 
 class TraceChecker:
@@ -141,7 +158,9 @@ class TraceChecker:
         groups: Iterable[str] = (),
         promised: Iterable[str] | None = None,
     ) -> None:
+        claimed, promised = None if claimed is None else tuple(claimed), tuple(promised or ())
         self._excluded = selected(guarantees, claimed, promised)
+        self._unpromised = frozenset(() if claimed is None else GUARANTEES.keys() - {*claimed, *promised})
         self._raising = raising
         self._places = Groups(groups)
         self._whole = _ScopeChecker(DEFAULT_GROUP, self._excluded)
@@ -149,8 +168,7 @@ class TraceChecker:
         self._kinds: Counter[str] = Counter()
         self._processes: set[str] = set()
         self._custom = [name for name, checker in GUARANTEES.items() if checker.own and name not in self._excluded]
-        self._events: list[ServiceEvent] = []
-        """All events; kept only if there are custom guarantees."""
+        self._observed: list[Placed] = []
 
     def observe(self, event: Event) -> list[Violation]:
         """Checks the next event.
@@ -168,9 +186,8 @@ class TraceChecker:
             return []
         self._kinds[event.kind] += 1
         self._processes.add(event.process)
-        if self._custom:
-            self._events.append(event)
         placed = self._places.place(event)
+        self._observed.append(placed)
         observation, violations = self._whole.observe(placed)
         for group in placed.groups:
             violations += self._group(group).observe(placed, observation)[1]
@@ -178,12 +195,18 @@ class TraceChecker:
             raise GuaranteeViolated(violations)
         return violations
 
-    def result(self) -> CheckResult:
-        """Returns the result for the events observed so far.
+    def result(self, *, complete: bool = False) -> CheckResult:
+        """Returns the result for the events observed so far, with the conflicts at their end.
+
+        Args:
+            complete: Whether the events include every crash and leave. Then a conflict is a violation.
 
         Raises:
             InputError: If the function of a custom guarantee fails.
         """
+        return self._result(Ending(complete=complete, unpromised=self._unpromised))
+
+    def _result(self, ending: Ending) -> CheckResult:
         groups = list(self._groups.values()) or [_ScopeChecker(DEFAULT_GROUP, self._excluded, self._whole)]
         findings = [finding for scope in (self._whole, *groups) for finding in scope.findings(self._excluded)]
         findings = list(in_order(findings))
@@ -193,13 +216,23 @@ class TraceChecker:
             if weaker is not None:
                 reason = f"follows from {weaker}"
                 findings[index] = attrs.evolve(finding, status=Status.FOLLOWS, reason=reason)
+        if not any(finding.status in (Status.VIOLATED, Status.FOLLOWS) for finding in findings):
+            findings = with_conflicts(findings, self._conflicts(ending), complete=ending.complete)
         return CheckResult(findings=(*findings, *map(self._custom_finding, self._custom)), counts=self._counts())
 
+    def _conflicts(self, ending: Ending) -> list[Violation]:
+        def counts(name: str, group: str) -> bool:
+            kinds = self._kinds if GUARANTEES[name].across_groups else self._groups[group].kinds
+            return name not in self._excluded and ending.concerns(name) and not lacking(name, kinds)
+
+        return [each for each in conflicts_after(self._observed, ending) if counts(each.guarantee, each.group)]
+
     def _custom_finding(self, name: str) -> Finding:
-        violation = custom_violation(name, self._events)
+        events = [placed.event for placed in self._observed]
+        violation = custom_violation(name, events)
         if violation is None:
-            return unbroken(name, kinds=self._kinds, cases=len(self._events), excluded=self._excluded)
-        return Finding(guarantee=name, status=Status.VIOLATED, cases=len(self._events), violation=violation)
+            return unbroken(name, kinds=self._kinds, cases=len(events), excluded=self._excluded)
+        return Finding(guarantee=name, status=Status.VIOLATED, cases=len(events), violation=violation)
 
     def _group(self, name: str) -> "_ScopeChecker":
         group = self._groups.get(name)

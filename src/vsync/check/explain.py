@@ -99,10 +99,12 @@ def explanation(
     """
     lines = None
     with contextlib.suppress(SearchLimitReached):
-        if not GUARANTEES[violation.guarantee].own:
+        if not GUARANTEES[violation.guarantee].own and not violation.unless:
             lines = contradicting(record, violation, on_step, events_max=events_max)
     evidence = Evidence(record, violation, _in_order(record.only(lines or violation.lines)))
     because, however = argument(evidence) if lines else ([], violation.sentence)
+    if violation.unless:
+        because = [f"The logs are complete, so it cannot be that {violation.unless}"]
     return Explanation(
         guarantee=violation.guarantee,
         group=violation.group,

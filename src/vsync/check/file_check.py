@@ -114,7 +114,7 @@ class FileCheck:
             profile=plan.profile,
             notes=tuple(notes),
         )
-        self.check_result = self._annotated(result) if result.first_events else result
+        self.check_result = self._annotated(result) if result.first_events or result.in_conflict else result
 
     def _fields(self, lines: Collection[int]) -> dict[int, dict[str, Any]]:
         with open_trace(self.path) as reader:
@@ -122,11 +122,18 @@ class FileCheck:
 
     def _annotated(self, result: CheckResult) -> CheckResult:
         """Returns the result with the number of violations, and with the origin of each line that it names."""
-        lines = {line for each in result.findings if each.violation for line in each.violation.lines}
+        found = (each.violation or each.conflict for each in result.findings)
+        lines = {line for each in found if each for line in each.lines}
         origins = {line: origin for line, fields in self._fields(lines).items() if (origin := origin_of(fields))}
         times = self.suspects.times + self._count_membership_violations(result)
 
         def annotated(each: Finding) -> Finding:
+            if each.conflict:
+                conflict = attrs.evolve(each.conflict, sentence=located(each.conflict.sentence, origins))
+                violation, reason = each.violation and conflict, located(each.reason, origins)
+                return attrs.evolve(
+                    each, conflict=conflict, violation=violation, reason=reason, times=int(bool(violation))
+                )
             if each.violation is None:
                 return each
             violation = attrs.evolve(each.violation, sentence=located(each.violation.sentence, origins))
@@ -169,7 +176,7 @@ class _Pass:
             return self._run_checker(_whole_record(normalized).events)
         if GUARANTEES.keys() - normalized.excluded.keys() - COVERED:
             return self._run_checker(normalized.events())
-        if size > UNFILTERED_MAX and not self.suspects.times and (groups := orderly_groups(normalized)):
+        if size > UNFILTERED_MAX and not self.suspects.needs_checker and (groups := orderly_groups(normalized)):
             return [*self._without_checker(groups)]
         if size <= WHOLE_MAX:
             return self._run_checker(normalized.events())
@@ -181,7 +188,8 @@ class _Pass:
         too_many = _has_too_many_of_one_name(self.normalized.compact) and not self.has_custom
         self.events = [*_twice_at_most(events)] if too_many else events
         excluded = dict.fromkeys(settled, "the prefilter has checked it") | self.normalized.excluded
-        return [each for each in check_without(self.events, excluded).findings if not each.group.endswith(VIEW_UNKNOWN)]
+        findings = check_without(self.events, excluded, self.normalized.ending).findings
+        return [each for each in findings if not each.group.endswith(VIEW_UNKNOWN)]
 
     def _without_checker(self, groups: dict[str, OrderlyGroup]) -> Iterator[Finding]:
         """Yields the findings for a trace without suspects whose views are orderly."""
@@ -197,7 +205,7 @@ class _Pass:
     def _generalized(self, finding: Finding) -> Finding:
         """Returns the finding for the whole trace, given the one for the suspects."""
         name = finding.guarantee
-        is_final = finding.violation or (name in MEMBERSHIP and name != "InitialViewEvent")
+        is_final = finding.violation or finding.conflict or (name in MEMBERSHIP and name != "InitialViewEvent")
         return finding if is_final else self._of_prefilter(name, finding.group)
 
     def _of_prefilter(self, name: str, group: str) -> Finding:

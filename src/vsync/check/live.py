@@ -35,10 +35,11 @@ class LiveChecker:
         self._reader = TraceReader(io.BytesIO(encoded(first)), name)
         if header.profile not in (None, "primary") or header.without or header.incomplete:
             raise InputError(
-                f"{name}: only complete logs of the profile primary can be checked live: "
+                f"{name}: only logs of the profile primary without gaps can be checked live: "
                 "write a file and call check_file"
             )
         self._checker = TraceChecker(claimed=header.guarantees, promised=header.promises)
+        self._complete = bool(header.complete)
         self._line = 1
 
     def observe(self, fields: dict[str, Any]) -> list[Violation]:
@@ -60,8 +61,8 @@ class LiveChecker:
         return [] if event is None else self._checker.observe(event)
 
     def result(self) -> CheckResult:
-        """Returns the result for the lines observed so far."""
-        return self._checker.result()
+        """Returns the result for the lines observed so far, which are complete if the header says so."""
+        return self._checker.result(complete=self._complete)
 
 
 keep_old_names(__name__)

@@ -27,7 +27,7 @@ import attrs
 from vsync.check.checker import TraceChecker, check_events
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.traces.format import Delivered, Header, Installed, Left, Multicasted, ServiceEvent, ToldSafe
-from vsync.traces.groups import key_of, named_groups
+from vsync.traces.groups import AboutMessage, key_of, named_groups
 from vsync.traces.merge import merge
 from vsync.traces.record import Record
 from vsync.traces.writer import TraceWriter, event_fields
@@ -219,7 +219,12 @@ def minimised(
     The part breaks the same guarantee in the same group, breaks no guarantee that the trace keeps, and makes sense in a
     file of its own. `explained` are the lines of the explanation. The search starts with the events that concern their
     processes and messages, and with one event of each kind that the guarantee needs.
+
+    A conflict at the end of the logs keeps all installs, leaves and crashes, because they decide who survives.
     """
+    if violation.unless:
+        keys = {key_of(event) for event in record.only(violation.lines) if isinstance(event, AboutMessage)}
+        return [event.line for event in record.events if not isinstance(event, AboutMessage) or key_of(event) in keys]
     breaks = ViolationTest(record, violation.guarantee, violation.group, alone=True)
     start = set(record.around(explained))
     for kind in GUARANTEES[violation.guarantee].needs:

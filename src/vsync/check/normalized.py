@@ -24,6 +24,7 @@ from msgspec.structs import asdict, replace
 
 from vsync.check import gaps
 from vsync.check.profiles import PRIMARY, CheckPlan
+from vsync.check.results import Ending
 from vsync.check.wording import listed
 from vsync.errors import InputError
 from vsync.traces.compact import NOBODY, CompactTrace, Route
@@ -75,11 +76,15 @@ class NormalizedTrace:
         hidden = gaps.Hidden(compact, numbered=numbered)
         self.incomplete = {*header.incomplete} if isinstance(header.incomplete, tuple) else set()
         """The processes whose logs are incomplete."""
-        if "minimised" not in header.configuration:
+        logs = compact.logs.values()
+        complete = plan.complete and not (truncated or header.incomplete or any(log.gaps for log in logs))
+        self._contradicted = plan.complete and not complete
+        if "minimised" not in header.configuration and not complete:
             for spans in self.groups.values():
                 gaps.note_late_starts(compact, spans)
                 self.incomplete.update(gaps.ending_early(compact, spans))
-        logs = compact.logs.values()
+        crashed = frozenset(log.name for log in logs if log.gaps and log.has_crashed)
+        self.ending = Ending(complete=complete, crashed=crashed, unpromised=plan.unpromised)
         self.incomplete.update(log.name for log in logs if log.gaps or (truncated and not log.has_crashed))
         self.has_gaps = any(log.gaps for log in logs)
         for spans in self.groups.values() if self.has_gaps else ():
@@ -104,6 +109,8 @@ class NormalizedTrace:
     def notes(self) -> Iterator[str]:
         """Yields sentences about what is missing from the logs, if it affects the result."""
         compact = self.compact
+        if self._contradicted:
+            yield "The logs are said to be complete, but some have a gap or are cut off, so they do not count as such."
         unsent = NOBODY in compact.sender and compact.kinds[Multicasted.kind]
         excused = sum(map(self.is_excused, range(len(compact.sender)))) if unsent else 0
         if not (excused or self.has_gaps):

@@ -48,12 +48,14 @@ class CheckOptions:
         profile: A profile to use instead of the header's.
         promises: Guarantees to check in addition to those of the profile.
         without: Guarantees to leave out.
+        complete: Whether the logs record every crash and leave, even if the header does not say so.
     """
 
     guarantees: tuple[str, ...] | None = None
     profile: str | None = None
     promises: tuple[str, ...] = ()
     without: tuple[str, ...] = ()
+    complete: bool = False
 
 
 @attrs.frozen(kw_only=True)
@@ -66,6 +68,9 @@ class CheckPlan:
     """Whether ABCASTs are ordered even for processes that crash or are partitioned."""
     queues: bool
     """Whether a multicast may wait at its sender until a later view."""
+    complete: bool = False
+    """Whether the header or the caller says that the logs are complete."""
+    unpromised: frozenset[str] = frozenset()
 
 
 def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
@@ -85,8 +90,14 @@ def plan_for(header: Header, options: CheckOptions) -> CheckPlan:
     excluded |= selected(options.guarantees, header.guarantees, more)
     for name in {*options.promises} - {*without}:
         excluded.pop(name, None)
+    claimed = promised if header.guarantees is None else {*header.guarantees, *more}
     return CheckPlan(
-        profile=profile, excluded=excluded, one_order=one_order, queues="SendingViewDelivery" not in promised
+        profile=profile,
+        excluded=excluded,
+        one_order=one_order,
+        queues="SendingViewDelivery" not in promised,
+        complete=bool(options.complete or header.complete),
+        unpromised=frozenset(GUARANTEES.keys() - claimed).union(without),
     )
 
 

@@ -28,6 +28,8 @@ class Violation:
         others: The lines of the other events that are needed for the contradiction.
         sentence: A description for people.
         group: The group; empty for the default group and for all groups together.
+        unless: Empty, except for a conflict at the end of the logs: what would have to be missing from them to make
+            it legal, such as "a or b has failed or left". `line` is then the last of its events.
     """
 
     guarantee: str
@@ -35,6 +37,7 @@ class Violation:
     others: tuple[int, ...]
     sentence: str
     group: str = DEFAULT_GROUP
+    unless: str = ""
 
     @property
     def lines(self) -> tuple[int, ...]:
@@ -96,6 +99,7 @@ FOLLOWS: Final[dict[str, tuple[str, ...]]] = {
         "SendingViewDelivery",
         "SameViewDelivery",
         "CleanFailure",
+        "CleanFailureAcrossGroups",
         "FIFO",
         "Causal",
         "CausalAcrossPrimitives",
@@ -106,8 +110,8 @@ FOLLOWS: Final[dict[str, tuple[str, ...]]] = {
     ),
     "LocalMonotonicity": ("AgreementOnSuccessors",),
     "InitialViewEvent": ("SendingViewDelivery", "SameViewDelivery", "GBCASTOrder"),
-    "SameViewDelivery": ("SendingViewDelivery", "CleanFailure", "GBCASTOrder"),
-    "CleanFailure": ("SendingViewDelivery",),
+    "SameViewDelivery": ("SendingViewDelivery", "CleanFailure", "CleanFailureAcrossGroups", "GBCASTOrder"),
+    "CleanFailure": ("SendingViewDelivery", "CleanFailureAcrossGroups"),
     "SendingViewDelivery": ("Atomicity", "SafeIndication"),
     "AgreementOnSuccessors": ("TransitionalSet", "PrimaryComponentMembership"),
     "RankAgreement": ("RankByAge",),

@@ -363,6 +363,16 @@ def _goes_without(end: ServiceEvent, message: str) -> str:
     return f"{how} {at(end)} without having delivered {message}"
 
 
+def _clean_failure_across_groups(evidence: Evidence) -> Argument:
+    crash, delivery = evidence.one(Crashed), evidence.one(Delivered)
+    p, q, multicast = delivery.process, crash.process, evidence.multicast_of(delivery)
+    install = first(each for each in evidence.of(Installed, p) if q not in each.view.members)
+    return [
+        f"{q} crashes {at(crash)}, and {p} sees that failure when it installs view {install.view.id} {at(install)}",
+        f"{q} has multicast {multicast.message} {at(multicast)}, so {p} may not deliver it from then on",
+    ], f"{p} delivers {delivery.message} {at(delivery)}"
+
+
 def _failure_order(evidence: Evidence) -> Argument:
     last, *steps = cycle_in(evidence.events)
     return [*map(str, steps), f"So all must see the failure of {last.second} before that of {last.first}"], str(last)
@@ -539,4 +549,5 @@ _ARGUMENTS: Final[dict[str, Callable[[Evidence], Argument]]] = {
     "ReliableTotalOrder": _differing_predecessors,
     "GBCASTOrder": _differing_predecessors,
     "FailureOrder": _failure_order,
+    "CleanFailureAcrossGroups": _clean_failure_across_groups,
 }

@@ -10,7 +10,10 @@ request it, or if it was never exercised (a single process cannot break Virtual 
 without the stronger ones. Then the weaker one is reported as violated, and the stronger ones as following from it. The
 table `FOLLOWS` in `vsync.check.properties` says which follow from which.
 
-Spec: VSProperties.
+*A conflict at the end is never "holds".* If nothing is violated, but the logs are legal only if a process that looks
+alive has failed (`vsync.check.survivors`), that is a violation in complete logs. Otherwise the guarantee is undecided.
+
+Spec: VSProperties, Survivors.
 """
 
 import enum
@@ -36,6 +39,40 @@ NOT_EXERCISED: Final = "it was not exercised"
 """How the reason begins if nothing in the trace could have violated the guarantee."""
 MISSING_EVENTS: Final = "no event of this kind is recorded: "
 """How the reason begins if the trace lacks a kind of event that the guarantee needs."""
+_FOLLOWS_AT_END: Final = {
+    "ABCASTOrder": ("WeakTotalOrder",),
+    "Atomicity": ("VirtualSynchrony",),
+    "ReliableCausal": ("ReliableFIFO",),
+    "Causal": ("ReliableFIFO", "ReliableCausal"),
+    "CausalAcrossPrimitives": ("ReliableFIFO", "ReliableCausal", "Causal"),
+}
+"""A conflict at the end follows from one with a guarantee on the right, if they have an event in common."""
+_PRESUPPOSED_AT_END: Final = {"ReliableFIFO": "FIFO", "ReliableCausal": "Causal"}
+"""A system that does not promise the order on the right may still deliver a message that it has skipped."""
+
+
+@attrs.frozen(kw_only=True)
+class Ending:
+    """What is known about the end of some logs, apart from their events.
+
+    Attributes:
+        complete: Whether they record every crash and leave.
+        crashed: The processes whose crashes are left out of the events, because they come after a gap.
+        unpromised: The guarantees that the system does not promise, whether or not the caller asks for them.
+    """
+
+    complete: bool = False
+    crashed: frozenset[str] = frozenset()
+    unpromised: frozenset[str] = frozenset()
+
+    @property
+    def lossy(self) -> bool:
+        """Whether a member may never get a message that others in its view deliver."""
+        return "VirtualSynchrony" in self.unpromised
+
+    def concerns(self, guarantee: str) -> bool:
+        """Whether a conflict with this guarantee counts, given what the system promises."""
+        return _PRESUPPOSED_AT_END.get(guarantee) not in self.unpromised
 
 
 class Status(enum.StrEnum):
@@ -71,6 +108,8 @@ class Finding:
         violation: The violation, if there is one.
         reason: Why it was not checked, or from which other violation it follows.
         times: How often it was violated. Only `check_file` counts this.
+        conflict: The conflict at the end of the logs, if there is one. In complete logs it is also the `violation`;
+            otherwise the guarantee is undecided, and counts as not checked.
     """
 
     guarantee: str
@@ -80,6 +119,7 @@ class Finding:
     violation: Violation | None = None
     reason: str = ""
     times: int = 0
+    conflict: Violation | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -123,8 +163,28 @@ class CheckResult:
 
     @property
     def accepted(self) -> bool:
-        """Whether no guarantee is violated."""
+        """Whether no guarantee is violated. One may still be undecided: see `holds`."""
         return not self.violations
+
+    @property
+    def holds(self) -> bool:
+        """Whether no guarantee is violated, and none is undecided because of a conflict."""
+        return not self.violations and not self.conflicts
+
+    @property
+    def conflicts(self) -> tuple[Violation, ...]:
+        """The conflicts at the end of the logs, in the order of the file, without those that follow from others.
+
+        Each is legal only if a process that looks alive has failed or left, or if its log has a gap. In complete
+        logs, they are also among the `violations`.
+        """
+        found = [finding.conflict for finding in self.findings if finding.conflict]
+        return tuple(sorted((each for each in found if not _weaker_conflict(each, found)), key=lambda v: v.line))
+
+    @property
+    def in_conflict(self) -> frozenset[tuple[str, str]]:
+        """The group and name of each guarantee with a conflict at the end, including consequent ones."""
+        return frozenset((f.group, f.guarantee) for f in self.findings if f.conflict)
 
     @property
     def violations(self) -> tuple[Violation, ...]:
@@ -134,8 +194,11 @@ class CheckResult:
 
     @property
     def first_events(self) -> FirstEvents:
-        """The line that first breaks each guarantee, by group and name, including consequent violations."""
-        return {(f.group, f.guarantee): f.violation.line for f in self.findings if f.violation is not None}
+        """The line that first breaks each guarantee, by group and name, including consequent violations.
+
+        Conflicts at the end of the logs have no such line.
+        """
+        return {(f.group, f.guarantee): v.line for f in self.findings if (v := f.violation) and not v.unless}
 
     def with_status(self, status: Status) -> tuple[str, ...]:
         """Returns the names of the guarantees that have the given `status` in at least one group."""
@@ -154,9 +217,9 @@ class CheckResult:
         )
         cells = ("".join(f'<td style="text-align: left">{html.escape(cell)}</td>' for cell in row) for row in rows)
         broken = ", ".join(self.with_status(Status.VIOLATED))
-        headline = html.escape(
-            f"violated: {broken}" if broken else f"{len(self.with_status(Status.HELD))} guarantees held"
-        )
+        undecided = ", ".join(dict.fromkeys(each.guarantee for each in self.conflicts))
+        verdict = f"undecided: {undecided}" if undecided else f"{len(self.with_status(Status.HELD))} guarantees held"
+        headline = html.escape(f"violated: {broken}" if broken else verdict)
         return f"<p><b>{headline}</b></p><table>{''.join(f'<tr>{row}</tr>' for row in cells)}</table>"
 
     def as_json(self) -> dict[str, Any]:
@@ -164,7 +227,7 @@ class CheckResult:
         fields: dict[str, Any] = attrs.asdict(self)
         for finding in fields["findings"]:
             finding["status"] = finding["status"].value
-        return {"accepted": self.accepted, **fields, "unknown": dict(self.unknown)}
+        return {"accepted": self.accepted, "holds": self.holds, **fields, "unknown": dict(self.unknown)}
 
 
 def selected(
@@ -234,6 +297,30 @@ def unbroken(
     return Finding(guarantee=name, group=group, status=Status.HELD, cases=cases)
 
 
+def with_conflicts(findings: Iterable[Finding], conflicts: Sequence[Violation], *, complete: bool) -> list[Finding]:
+    """Returns the findings with the conflicts at the end of the logs."""
+    by_key = {(each.group, each.guarantee): each for each in conflicts}
+
+    def decided(finding: Finding) -> Finding:
+        conflict = by_key.get((finding.group, finding.guarantee))
+        if conflict is None:
+            return finding
+        if not complete:
+            reason = f"undecided: it is violated unless {conflict.unless}: {conflict.sentence}"
+            return attrs.evolve(finding, status=Status.NOT_CHECKED, reason=reason, conflict=conflict)
+        weaker = _weaker_conflict(conflict, conflicts)
+        status, reason = (Status.FOLLOWS, f"follows from {weaker}") if weaker else (Status.VIOLATED, "")
+        return attrs.evolve(finding, status=status, reason=reason, violation=conflict, conflict=conflict)
+
+    return [*map(decided, findings)]
+
+
+def _weaker_conflict(conflict: Violation, others: Iterable[Violation]) -> str:
+    """Returns the guarantee from whose conflict this one follows, or ""."""
+    weaker = (each for each in others if each.guarantee in _FOLLOWS_AT_END.get(conflict.guarantee, ()))
+    return next((each.guarantee for each in weaker if not {*each.lines}.isdisjoint(conflict.lines)), "")
+
+
 def in_order(findings: Sequence[Finding]) -> tuple[Finding, ...]:
     """Returns the findings in the order in which they are shown: by guarantee, or by group if there are several."""
     places = {name: place for place, name in enumerate(GUARANTEES)}
@@ -265,7 +352,8 @@ def implied(violations: Mapping[tuple[str, str], Violation]) -> dict[tuple[str, 
 def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResult | TlcCheckResult") -> str | None:
     """Returns how two result of one trace differ, or None if they agree.
 
-    They agree if they find the same guarantees violated, each first by the same event.
+    They agree if they find the same guarantees violated, each first by the same event; or, if none is, the same
+    conflicts.
     """
     differences = []
     found = check_result.first_events.keys() | other.first_events.keys()
@@ -275,6 +363,9 @@ def disagreement(check_result: "CheckResult | TlcCheckResult", other: "CheckResu
             group, name = key
             where = f" in group {group}" if group != DEFAULT_GROUP else ""
             differences.append(f"{name}{where}: {_broken_at(one)} against {_broken_at(two)}")
+    for group, name in () if found else sorted(check_result.in_conflict ^ other.in_conflict):
+        verdicts = ["in conflict at the end", "held"][:: 1 if (group, name) in check_result.in_conflict else -1]
+        differences.append(f"{name}{f' in group {group}' if group else ''}: {' against '.join(verdicts)}")
     return "; ".join(differences) or None
 
 
@@ -284,14 +375,20 @@ def _broken_at(line: int | None) -> str:
 
 @attrs.frozen(kw_only=True)
 class TlcCheckResult:
-    """TLC's verdict on one trace: the formulas that are false, and the line at which each becomes false."""
+    """TLC's verdict on one trace: the formulas that are false, and the line at which each becomes false.
+
+    `in_conflict` are the guarantees whose formulas for the end of the logs are false, by group and name. They are
+    violated if the logs are `complete`.
+    """
 
     first_events: FirstEvents
+    in_conflict: frozenset[tuple[str, str]] = frozenset()
+    complete: bool = False
 
     @property
     def accepted(self) -> bool:
-        """Whether no formula is false."""
-        return not self.first_events
+        """Whether no guarantee is violated."""
+        return not self.first_events and not (self.complete and self.in_conflict)
 
 
 keep_old_names(__name__)

@@ -175,13 +175,15 @@ class StrongTotalOrder(Checker):
 
     needs = ("multicast", "deliver")
     concerns = ("deliver",)
-    unexercised = "no two processes deliver the same two successive uniform ABCASTs"
+    unexercised = "no two processes deliver the same two uniform ABCASTs"
     across_groups = True
 
     def __init__(self) -> None:
         super().__init__()
         self._last: dict[str, Delivery] = {}
         self._order = _Order()
+        self._sharing: defaultdict[str, set[str]] = defaultdict(set)
+        """By process: the others with which it has a uniform ABCAST in common."""
 
     def check(self, now: Observation, histories: Histories) -> Violation | None:
         delivery = now.delivery
@@ -190,10 +192,13 @@ class StrongTotalOrder(Checker):
         last = self._last.get(now.process.name)
         self._last[now.process.name] = delivery
         self._order.add(delivery.message.key)
+        others, sharing = delivery.message.deliveries.keys() - {now.process.name}, self._sharing[now.process.name]
+        self.cases += not sharing.isdisjoint(others)
+        for other in others - sharing:
+            sharing.add(other)
+            self._sharing[other].add(now.process.name)
         if last is None or last.message is delivery.message:
             return None
-        both = last.message.deliveries.keys() & delivery.message.deliveries.keys()
-        self.cases += len(both) > 1
         cycle = self._order.follows(last, delivery)
         if cycle is None:
             return None

@@ -43,6 +43,7 @@ ABOUT_MEMBERS: Final = {
     "TransitionalSet",
     "CleanFailure",
     "FailureOrder",
+    "CleanFailureAcrossGroups",
 }
 """The guarantees for which the members of a view matter."""
 
@@ -124,6 +125,8 @@ class Evidence:
     def view_of(self, event: ServiceEvent) -> View | None:
         """Returns the view in which an event happens; None if the guarantee is not about views."""
         if "install" not in GUARANTEES[self.violation.guarantee].needs or isinstance(event, Installed):
+            return None
+        if self.violation.unless or self.violation.guarantee == "CleanFailureAcrossGroups":
             return None
         turn = self.record.last_view_change(event, self.violation.group)
         return turn.view if isinstance(turn, Installed) else View(id=0, members=())

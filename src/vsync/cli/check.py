@@ -9,7 +9,8 @@ checks protocol events against its actions. The two must agree. TLC is much slow
 TLC gets, for comparison.
 
 A guarantee for which a trace lacks the necessary events is not checked, and never counts as held. If no guarantee can
-be checked, the exit code is 2. An incomplete last line is ignored.
+be checked, the exit code is 2. So it is if the logs are legal only if a process that looks alive has failed, unless
+they are said to be complete: then that is a violation. An incomplete last line is ignored.
 
 With `--merge`, all files form one trace, as when each node writes its own log. Lines are then counted through all
 files, and `-o` writes the merged trace, so that the other commands can read it.
@@ -66,7 +67,7 @@ EXAMPLES = (
 EXIT_CODES = {
     0: "every guarantee that was checked holds",
     1: "a guarantee is violated, or TLC rejects the trace",
-    2: "a file is invalid, it exercises no guarantee, or a --require is not met (takes precedence over 1)",
+    2: "a file is invalid or undecided, it exercises no guarantee, or a --require is not met (takes precedence over 1)",
 }
 PROGRESS_FILES_MIN = 100
 """From this number of files on, progress is shown."""

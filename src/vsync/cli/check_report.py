@@ -19,6 +19,7 @@ from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Finding, Status
 from vsync.check.summary import ViewSummary
 from vsync.check.wording import listed
+from vsync.cli.conflicts import render_conflicts
 from vsync.cli.file_result import VIOLATIONS_MAX, FileResult
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import STYLES, Exit
@@ -46,6 +47,8 @@ def report_one(each: FileResult, columns: int) -> Iterator[RenderableType]:
         reserved = (*head, Text(), Text(), *_next_commands(each, columns, all_explained=False))
         explanations, all_explained = _explain(each, columns, ROWS_MAX - _height(reserved, columns))
         yield from (Text(), *explanations)
+    elif each.check_result.conflicts:
+        yield from (Text(), *render_conflicts(each.check_result))
     elif not each.check_result.counts.events:
         kinds = ", ".join(sorted(KINDS))
         yield Text(f"There are no events of the kinds that the guarantees are about: {kinds}.", style="dim")
@@ -67,7 +70,7 @@ def _notes(each: FileResult) -> Iterator[Text]:
         yield Text(" ".join(result.notes), style="yellow")
     if result.profile == PRIMARY and (times["PrimaryComponentMembership"] or times["AgreementOnSuccessors"]):
         yield Text("If the system is partitionable, say so with --profile.", style="dim")
-    if each.first_lines and result.violations:
+    if each.first_lines and not result.holds:
         starts = ", ".join(f"{name} at {line}" for name, line in _logs_involved(each, result))
         yield Text(f"Lines are counted through all files: {starts}.")
     if each.truncated_logs:
@@ -93,7 +96,7 @@ def _notes(each: FileResult) -> Iterator[Text]:
 def _logs_involved(each: FileResult, result: CheckResult) -> list[tuple[str, int]]:
     """Return the logs that have lines of the first violations, with the line at which each begins."""
     logs = list(each.first_lines.items())
-    lines = [line for violation in result.violations[:VIOLATIONS_MAX] for line in violation.lines]
+    lines = [line for violation in (result.violations or result.conflicts)[:VIOLATIONS_MAX] for line in violation.lines]
     indexes = {bisect_right(logs, line, key=lambda log: log[1]) - 1 for line in lines}
     return [logs[index] for index in sorted(indexes)]
 
@@ -246,7 +249,7 @@ def _notes_on_many(results: Sequence[FileResult]) -> Iterator[Text]:
 def _explain_first(failing: Sequence[FileResult], columns: int) -> list[Text]:
     """Return the command that explains the first file with a violation."""
     for each in failing:
-        if each.check_result is not None and not each.check_result.accepted and each.is_file:
+        if each.check_result is not None and not each.check_result.holds and each.is_file:
             return [Text(), suggested({command("vsync", "explain", each.file, *each.flags): "says why"}, columns)]
     return []
 

@@ -27,6 +27,7 @@ from vsync.check.file_check import FileCheck
 from vsync.check.minimise import Progress, minimised, write_minimised
 from vsync.check.properties import GUARANTEES, Violation
 from vsync.check.results import CheckResult, Status
+from vsync.cli.conflicts import render_conflicts
 from vsync.cli.layout import ROWS_MAX, Hanging, command, counted, rows, suggested
 from vsync.cli.options import add_check_options, check_options, refuse_beside, repeat_options
 from vsync.cli.outcome import Exit, Outcome
@@ -41,7 +42,7 @@ EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o sm
 EXIT_CODES = {
     0: "no guarantee is violated, so there is nothing to explain",
     1: "a violation was explained",
-    2: "the trace is invalid, or exercises no guarantee",
+    2: "the trace is invalid or undecided, or exercises no guarantee",
 }
 FOOTER_ROWS = 3
 CHECKS_PER_NOTE = 50
@@ -79,6 +80,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         loaded = FileCheck(path, options)
         record, check_result = loaded.record(), loaded.check_result
     header = attrs.evolve(loaded.header, profile=options.profile or loaded.header.profile)
+    header = attrs.evolve(header, complete=loaded.normalized.ending.complete or None)
     with terminal.progress("checking", None) as meter:
         found = explanations(record, check_result, _progress(meter, "explaining"))
     _show_explanations(found, terminal, complete=arguments.all)
@@ -88,7 +90,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         smaller = _minimise(arguments.output, header, record, violation, found[0], terminal)
     if check_result.notes:
         terminal.show(Text(" ".join(check_result.notes), style="yellow"))
-    if not found:
+    if not found and check_result.conflicts:
+        terminal.show(*render_conflicts(check_result))
+    elif not found:
         terminal.show(
             Text(
                 _nothing_to_explain(check_result), style="green" if check_result.with_status(Status.HELD) else "yellow"
@@ -192,4 +196,4 @@ def _nothing_to_explain(check_result: CheckResult) -> str:
 def _exit(check_result: CheckResult) -> Exit:
     if not check_result.accepted:
         return Exit.VIOLATED
-    return Exit.HOLDS if check_result.with_status(Status.HELD) else Exit.NOT_CHECKED
+    return Exit.HOLDS if check_result.holds and check_result.with_status(Status.HELD) else Exit.NOT_CHECKED

@@ -96,7 +96,7 @@ class FileResult:
             return Exit.NOT_CHECKED
         if not self.check_result.accepted or (self.spec is not None and (self.spec.rejection or self.disagreement)):
             return Exit.VIOLATED
-        if self.missing_event or self.unmet:
+        if self.missing_event or self.unmet or self.check_result.conflicts:
             return Exit.NOT_CHECKED
         steps = self.spec.protocol.steps if self.spec and self.spec.protocol else 0
         return Exit.HOLDS if self.check_result.with_status(Status.HELD) or steps else Exit.NOT_CHECKED
@@ -114,6 +114,8 @@ class FileResult:
             return f"violated: {', '.join(names[:VIOLATIONS_MAX])}{more}{tlc}"
         if self.exit is Exit.VIOLATED and self.spec is not None:
             return f"violated: {self.spec.rejection or self.disagreement}"
+        if result.conflicts:
+            return f"undecided: {', '.join(dict.fromkeys(each.guarantee for each in result.conflicts))}{tlc}"
         if self.unmet:
             return f"not checked: {'; '.join(f'{name} is required, but {why}' for name, why in self.unmet.items())}"
         if self.missing_event:

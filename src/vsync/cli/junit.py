@@ -40,12 +40,14 @@ def junit_text(title: str, named_suites: Iterable[tuple[str, Iterable[TestCase]]
 def _test_cases(each: FileResult) -> Iterator[tuple[str, str, list[str]]]:
     """Yield the name of each test case, the tag of its result ("" if it passed), and its messages."""
     check_result = each.check_result
-    if each.error or each.disagreement or (each.exit and check_result and check_result.accepted and not each.unmet):
+    if each.error or each.disagreement or (each.exit and check_result and check_result.holds and not each.unmet):
         yield "the trace", "failure" if each.exit is Exit.VIOLATED else "error", [each.error or each.headline]
     for name in GUARANTEES if check_result else ():
         own = [finding for finding in check_result.findings if finding.guarantee == name] if check_result else []
         if violations := [f.violation.sentence for f in own if f.violation and f.status is not Status.HELD]:
             yield name, "failure", violations
+        elif undecided := [finding.reason for finding in own if finding.conflict]:
+            yield name, "error", undecided
         elif any(finding.status is Status.HELD for finding in own):
             yield name, "", []
         elif own:

@@ -31,6 +31,7 @@ def add_profile_options(parser: argparse.ArgumentParser) -> None:
         "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
     )
     parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
+    parser.add_argument("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
 
 
 def add_check_options(parser: argparse.ArgumentParser) -> None:
@@ -46,7 +47,9 @@ def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, als
     also, without = tuple(also), tuple(arguments.without or ())
     only = None if only is None else (*only, *also)
     selected([*(only or ()), *also, *without], None)
-    return CheckOptions(guarantees=only, profile=arguments.profile, promises=also, without=without)
+    return CheckOptions(
+        guarantees=only, profile=arguments.profile, promises=also, without=without, complete=arguments.complete
+    )
 
 
 def repeat_options(options: CheckOptions, violated: Iterable[str], profile: str) -> tuple[str, ...]:
@@ -56,7 +59,7 @@ def repeat_options(options: CheckOptions, violated: Iterable[str], profile: str)
     pairs = [("--profile", profile)] if options.profile else []
     pairs += [("--guarantee", name) for name in beyond_profile[:1]]
     pairs += [("--without", name) for name in options.without]
-    return tuple(word for pair in pairs for word in pair)
+    return tuple(word for pair in pairs for word in pair) + ("--complete",) * options.complete
 
 
 def refuse_alone(arguments: argparse.Namespace, needed: str, options: Iterable[str], *, why: str) -> None:

@@ -44,7 +44,7 @@ DESCRIPTION = (
 EXIT_CODES = {
     0: "the diagram was written, and no guarantee is violated",
     1: "the diagram was written, and shows a violation or a failure of the application",
-    2: "the trace is invalid, or the diagram cannot be written",
+    2: "the trace is invalid or undecided, or the diagram cannot be written",
 }
 EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl -o run.svg --around 120")
 ALL_GROUPS = "all groups"
@@ -83,7 +83,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
     sheets = [_sheet(record, group, part, found, flushes) for group in groups]
     failure = failure_of(loaded.header)
-    holds = check_result.accepted and not failure and not is_itf
+    holds = check_result.holds and not failure and not is_itf
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
     if is_itf and check_result.accepted:
         verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
@@ -109,7 +109,9 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
-    return Outcome(exit=Exit.HOLDS if check_result.accepted and not failure else Exit.VIOLATED, fields=fields)
+    if failure or not check_result.accepted:
+        return Outcome(exit=Exit.VIOLATED, fields=fields)
+    return Outcome(exit=Exit.HOLDS if check_result.holds else Exit.NOT_CHECKED, fields=fields)
 
 
 @contextlib.contextmanager
@@ -200,6 +202,8 @@ def _verdict(check_result: CheckResult) -> str:
     if not check_result.accepted:
         violated = ", ".join(dict.fromkeys(violation.guarantee for violation in check_result.violations))
         return f"Violated: {violated}."
+    if check_result.conflicts:
+        return f"Undecided: {'; '.join(f'{c.guarantee}, unless {c.unless}' for c in check_result.conflicts)}."
     held = len(check_result.with_status(Status.HELD))
     return f"No guarantee is violated, {held} held."
 

@@ -80,6 +80,7 @@ class SpecCheckResult:
                 {"guarantee": name, "group": group, "line": line}
                 for (group, name), line in sorted(self.service.first_events.items())
             ],
+            "conflicts": [{"guarantee": name, "group": group} for group, name in sorted(self.service.in_conflict)],
             "steps": self.protocol.steps if self.protocol else 0,
             "unjudged": self.protocol.unchecked if self.protocol else 0,
             "rejected": {

@@ -18,7 +18,7 @@ import attrs
 
 from vsync.check.checker import check_without
 from vsync.check.file_check import FileCheck
-from vsync.check.results import FirstEvents, TlcCheckResult
+from vsync.check.results import CheckResult, Ending, TlcCheckResult
 from vsync.traces.format import ServiceEvent
 from vsync.traces.merge import merge
 
@@ -36,27 +36,42 @@ class Parts:
     sequences: list[list[ServiceEvent]]
     excluded: Mapping[str, str]
     is_whole: bool = True
+    ending: Ending = attrs.field(factory=Ending)
 
     @property
     def events(self) -> int:
         """How many different events they have."""
         return len({event.line for sequence in self.sequences for event in sequence})
 
-    def together(self, verdicts: Iterable[FirstEvents]) -> TlcCheckResult:
+    def together(self, verdicts: Iterable[CheckResult | TlcCheckResult]) -> TlcCheckResult:
         """Combines the results for the sequences into one."""
-        broken = sorted((item for each in verdicts for item in each.items()), reverse=True)
-        return TlcCheckResult(first_events={key: line for key, line in broken if key[1] not in self.excluded})
+        verdicts = [*verdicts]
+        broken = sorted((item for each in verdicts for item in each.first_events.items()), reverse=True)
+        first_events = {key: line for key, line in broken if key[1] not in self.excluded}
+        conflicts = (key for each in verdicts for key in each.in_conflict if key[1] not in self.excluded)
+        return TlcCheckResult(
+            first_events=first_events,
+            in_conflict=frozenset(() if first_events else conflicts),
+            complete=self.ending.complete,
+        )
 
     def python_result(self) -> TlcCheckResult:
         """Returns the Python checker's result on the same sequences, to compare TLC's with."""
-        return self.together(check_without(each, self.excluded).first_events for each in self.sequences)
+        return self.together(check_without(each, self.excluded, self.ending) for each in self.sequences)
 
 
 def whole_of(checked: FileCheck, lines: int | None = None) -> Parts:
     """Returns one sequence with all events; or with as many as the first `lines` have, taken in causal order."""
     events = checked.normalized.events()
     count = None if lines is None else sum(event.line <= lines + 1 for event in events)
-    return Parts([[*islice(merge(events), count)]], checked.normalized.excluded)
+    ending = _ending(checked, is_cut=count is not None and count < len(events))
+    return Parts([[*islice(merge(events), count)]], checked.normalized.excluded, ending=ending)
+
+
+def _ending(checked: FileCheck, *, is_cut: bool) -> Ending:
+    """Returns the ending of the logs. A beginning of complete logs is not complete."""
+    ending = checked.normalized.ending
+    return attrs.evolve(ending, complete=False) if is_cut else ending
 
 
 def parts_of(checked: FileCheck) -> Parts:
@@ -65,7 +80,8 @@ def parts_of(checked: FileCheck) -> Parts:
     membership, messages = normalized.membership_events(), len(normalized.route)
     if messages <= WHOLE_MESSAGES_MAX and len(membership) <= MEMBERSHIP_EVENTS_MAX:
         return whole_of(checked)
-    named = {line for each in checked.check_result.violations for line in each.lines}
+    found = (*checked.check_result.violations, *checked.check_result.conflicts)
+    named = {line for each in found for line in each.lines}
     violating = {m for line, m in normalized.compact.mentions() if line in named}
     starts = range(0, max(1, messages), PART_MESSAGES)
     size = len(membership) + normalized.compact.kinds.total() // len(starts)
@@ -85,4 +101,5 @@ def parts_of(checked: FileCheck) -> Parts:
         own = [event for m in some for event in about[m]]
         merged = merge(sorted([*membership, *own], key=lambda event: event.line))
         sequences.append([*islice(merged, MEMBERSHIP_EVENTS_MAX + len(own))])
-    return Parts(sequences, normalized.excluded, is_whole=False)
+    ending = _ending(checked, is_cut=len(membership) > MEMBERSHIP_EVENTS_MAX)
+    return Parts(sequences, normalized.excluded, is_whole=False, ending=ending)

@@ -2,16 +2,17 @@
 
 `vsync.traces.merge` merges the traces as for the Python checker, so both check the same sequences. A generated TLA+
 module has one sequence of events for each trace, with numbers for processes, groups and messages. From that,
-TraceService.tla builds the history of each group, and prints which formulas are false, and from which event on. TLC
-must print exactly one verdict for each group and one for all groups together; otherwise an `EngineError` is raised.
+TraceService.tla builds the history of each group, and prints which formulas are false, and from which event on; and
+the conflicts at the end of the logs. TLC must print exactly one verdict for each group, one for all groups together and
+one for the end; otherwise an `EngineError` is raised.
 
-Spec: TraceService, VSGroups, VSProperties. Paper: 2.4.
+Spec: TraceService, Survivors, VSGroups, VSProperties. Paper: 2.4.
 """
 
 import shutil
 import tempfile
 import threading
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
@@ -23,7 +24,7 @@ import attrs
 from vsync.check.file_check import FileCheck
 from vsync.check.profiles import CheckOptions
 from vsync.check.properties import GUARANTEES
-from vsync.check.results import TlcCheckResult, lacking, selected
+from vsync.check.results import Ending, TlcCheckResult, lacking, selected
 from vsync.engines.parts import Parts, whole_of
 from vsync.engines.tlc import Verdict, run_tlc
 from vsync.errors import EngineError
@@ -53,7 +54,9 @@ NO_SENDER: Final = 0
 HEAP_MB: Final = 2048
 
 _FALSE = pattern(r'<<"false", (\d+), (\d+), "(\w+)", (\d+)>>')
-_CHECKED = pattern(r'<<"judged", (\d+), (\d+), (\d+)>>')
+_CHECKED = pattern(r'<<"checked", (\d+), (\d+), (\d+)>>')
+_CONFLICT = pattern(r'<<"conflict", (\d+), (\d+), "(\w+)">>')
+_CONFLICTS = pattern(r'<<"conflicts", (\d+), (\d+)>>')
 _EVENTS_OF_HISTORIES = (Installed, Multicasted, Delivered, Left, Crashed, Stated, ToldSafe)
 
 
@@ -63,10 +66,20 @@ class _Sequence:
 
     events: list[Placed]
     groups: tuple[str, ...]
+    ending: Ending
 
-    def kinds(self, group: str, across_groups: bool) -> set[str]:
-        """Returns the kinds of events in a group, or in all groups together."""
-        return {placed.event.kind for placed in self.events if across_groups or group in placed.groups}
+    def can_check(self, group: str, name: str) -> bool:
+        """Whether the group, or all groups together, have the kinds of events that a guarantee needs."""
+        across_groups = GUARANTEES[name].across_groups
+        return not lacking(name, {each.event.kind for each in self.events if across_groups or group in each.groups})
+
+
+@attrs.define
+class _Verdict:
+    """By group and name: the number of the event at which each formula becomes false, and the conflicts at the end."""
+
+    first_false: dict[tuple[str, str], int] = attrs.field(factory=dict)
+    in_conflict: set[tuple[str, str]] = attrs.field(factory=set)
 
 
 @attrs.define(kw_only=True)
@@ -124,10 +137,9 @@ def check_files_with_tlc(
             return whole_of(FileCheck(file, options))
 
     traces = [parts[path] if parts else whole(path) for path in paths]
-    results = iter(
-        check_with_tlc([each for trace in traces for each in trace.sequences], stop=stop, promised=GUARANTEES)
-    )
-    return [trace.together([next(results).first_events for _ in trace.sequences]) for trace in traces]
+    sequences = [_sequence(each, trace.ending) for trace in traces for each in trace.sequences]
+    results = _results(sequences, None, stop)
+    return [trace.together([next(results) for _ in trace.sequences]) for trace in traces]
 
 
 def check_with_tlc(
@@ -136,28 +148,40 @@ def check_with_tlc(
     timeout_seconds: float | None = None,
     stop: threading.Event | None = None,
     promised: Iterable[str] | None = None,
+    complete: bool = False,
 ) -> list[TlcCheckResult]:
     """Checks merged traces with TLC, and returns one verdict for each, in their order.
 
     As with the Python checker, a guarantee is left out if the trace lacks the events that it needs, or if it is checked
-    only where it is `promised`. Setting `stop` from another thread ends the checking. Raises EngineError if TLC gives
-    no complete verdicts.
+    only where it is `promised`. `complete` says that the traces have every crash and leave. Setting `stop` from another
+    thread ends the checking. Raises EngineError if TLC gives no complete verdicts.
     """
-    results, left_out = [], selected(None, None, promised)
-    for batch in _batches([_sequence(trace) for trace in traces]):
-        for sequence, first_false in zip(batch, _check_batch(batch, timeout_seconds, stop), strict=True):
-            lines = {key: line for key, line in _lines(sequence, first_false).items() if key[1] not in left_out}
-            results.append(TlcCheckResult(first_events=lines))
-    return results
+    whole = Parts([], selected(None, None, promised), ending=Ending(complete=complete))
+    results = _results([_sequence(trace, whole.ending) for trace in traces], timeout_seconds, stop)
+    return [whole.together([result]) for result in results]
 
 
 # ---------------------------------------------------------------------------------------------------- helpers
 
 
-def _sequence(trace: Sequence[ServiceEvent]) -> _Sequence:
+def _results(
+    sequences: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None
+) -> Iterator[TlcCheckResult]:
+    """Yields the verdict on each sequence, for all formulas whose kinds of events it has."""
+    for batch in _batches(sequences):
+        for sequence, verdict in zip(batch, _check_batch(batch, timeout_seconds, stop), strict=True):
+            lines = {key: sequence.events[index - 1].event.line for key, index in verdict.first_false.items()}
+            conflicts = (key for key in verdict.in_conflict if sequence.ending.concerns(key[1]))
+            yield TlcCheckResult(
+                first_events={key: line for key, line in lines.items() if sequence.can_check(*key)},
+                in_conflict=frozenset(key for key in conflicts if sequence.can_check(*key)),
+            )
+
+
+def _sequence(trace: Sequence[ServiceEvent], ending: Ending) -> _Sequence:
     groups = Groups(named_groups(trace))
     placed = [groups.place(event) for event in trace if isinstance(event, _EVENTS_OF_HISTORIES)]
-    return _Sequence(events=placed, groups=tuple(groups.known))
+    return _Sequence(events=placed, groups=tuple(groups.known), ending=ending)
 
 
 def _batches(sequences: Sequence[_Sequence]) -> Iterator[list[_Sequence]]:
@@ -174,19 +198,10 @@ def _batches(sequences: Sequence[_Sequence]) -> Iterator[list[_Sequence]]:
         yield batch
 
 
-def _lines(sequence: _Sequence, first_false: Mapping[tuple[str, str], int]) -> dict[tuple[str, str], int]:
-    """Returns the line at which each formula becomes false, if the trace has the events that the formula needs."""
-    lines = {}
-    for (group, name), index in first_false.items():
-        if not lacking(name, sequence.kinds(group, GUARANTEES[name].across_groups)):
-            lines[group, name] = sequence.events[index - 1].event.line
-    return lines
-
-
 def _check_batch(
     batch: Sequence[_Sequence], timeout_seconds: float | None, stop: threading.Event | None
-) -> list[dict[tuple[str, str], int]]:
-    """Returns for each sequence the number of the event at which each formula becomes false in each group."""
+) -> list[_Verdict]:
+    """Returns the verdict on each sequence, from one run of TLC."""
     with tempfile.TemporaryDirectory(prefix="vsync-") as scratch:
         (Path(scratch) / "RecordedTraces.tla").write_text(_module(batch), encoding="utf-8")
         config = Path(scratch) / f"{MODULE}.cfg"
@@ -208,13 +223,17 @@ def _check_batch(
     return _verdicts("\n".join(result.printed), batch)
 
 
-def _verdicts(printed: str, batch: Sequence[_Sequence]) -> list[dict[tuple[str, str], int]]:
+def _verdicts(printed: str, batch: Sequence[_Sequence]) -> list[_Verdict]:
     first_false: dict[tuple[int, int], dict[str, int]] = defaultdict(dict)
     for trace, scope, name, index in _FALSE.findall(printed):
         first_false[int(trace), int(scope)][name] = int(index)
     checked = [(int(trace), int(scope), int(count)) for trace, scope, count in _CHECKED.findall(printed)]
     complete = all(len(first_false[trace, scope]) == count for trace, scope, count in checked)
-    unknown = {name for names in first_false.values() for name in names} - GUARANTEES.keys()
+    conflicts = [(int(trace), int(scope), name) for trace, scope, name in _CONFLICT.findall(printed)]
+    counts = Counter(trace for trace, _, _ in conflicts)
+    ends = sorted((int(trace), int(count)) for trace, count in _CONFLICTS.findall(printed))
+    complete &= ends == [(trace, counts[trace]) for trace in range(1, len(batch) + 1)]
+    unknown = {name for _, _, name in conflicts}.union(*first_false.values()) - GUARANTEES.keys()
     beyond = _processes_max(batch)
     names = {
         (trace, scope): group
@@ -226,10 +245,12 @@ def _verdicts(printed: str, batch: Sequence[_Sequence]) -> list[dict[tuple[str, 
             f"TLC printed {len(checked)} verdicts for {len(names)} groups, or an incomplete one: "
             "run it again, and report it if it happens again"
         )
-    found: list[dict[tuple[str, str], int]] = [{} for _ in batch]
+    found = [_Verdict() for _ in batch]
     for (trace, scope), names_false in first_false.items():
         for name, index in names_false.items():
-            found[trace - 1][names[trace, scope], name] = index
+            found[trace - 1].first_false[names[trace, scope], name] = index
+    for trace, scope, name in conflicts:
+        found[trace - 1].in_conflict.add((names[trace, scope], name))
     return found
 
 
@@ -264,8 +285,12 @@ def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     events = ",\n".join(_written(placed, numbers) for placed in sequence.events)
     views, addresses = (", ".join(known) for known in (numbers.views, numbers.addresses))
     unsent = sorted({numbers.message(each.event) for each in sequence.events if isinstance(each.event, Unsent)})
+    ending = sequence.ending
+    crashed = ", ".join(str(numbers.processes[name]) for name in sorted(ending.crashed & numbers.processes.keys()))
     return (
         f"[groups |-> {{{groups}}}, views |-> <<{views}>>, addresses |-> <<{addresses}>>,\n"
+        f"   crashed |-> {{{crashed}}}, complete |-> {str(ending.complete).upper()}, "
+        f"lossy |-> {str(ending.lossy).upper()},\n"
         f"   unsent |-> {{{', '.join(map(str, unsent))}}}, events |-> <<{events}>>]"
     )
 

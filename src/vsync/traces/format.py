@@ -93,6 +93,7 @@ class Header:
         without: Guarantees of that profile that it does not promise.
         incomplete: The processes whose logs may be missing, begin late or end early; True stands for all.
         release: The version of vsync that wrote the trace; None before 0.2.0 and if another program wrote it.
+        complete: Whether the logs have no gaps and record every crash and leave.
     """
 
     source: str = ""
@@ -108,6 +109,7 @@ class Header:
     without: tuple[str, ...] | None = None
     incomplete: tuple[str, ...] | bool | None = None
     release: str | None = __version__
+    complete: bool | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -411,6 +413,7 @@ class TraceReader(JsonLines):
             if isinstance(all_logs := fields.get("incomplete"), bool)
             else self._names(fields, "incomplete", None),
             release=self._text(fields, "release") if isinstance(fields.get("release"), str) else None,
+            complete=self._take(fields, "complete", bool, "true or false", default=False) or None,
         )
 
     def _event(self, fields: dict[str, Any]) -> Event | None:

@@ -135,6 +135,7 @@ def _common(headers: Sequence[Header]) -> Header:
         profile=next(iter(profiles), None),
         without=tuple(dict.fromkeys(name for header in headers for name in header.without or ())) or None,
         incomplete=any(header.incomplete is True for header in headers) or tuple(dict.fromkeys(cut)) or None,
+        complete=all(header.complete for header in headers) or None,
         protocols=min(header.protocols for header in headers),
         release=first.release if all(header.release == first.release for header in headers) else None,
     )

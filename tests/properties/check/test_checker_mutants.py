@@ -19,7 +19,17 @@ from hypothesis import strategies as st
 from support.formulas import OPTIONAL, first_false
 from support.random_histories import bent, disordered, failing, legal_of_groups
 from support.sample_traces import read
-from vsync.check import failure_order, groups, membership, multicasts, no_loss, order, properties, total_order
+from vsync.check import (
+    clean_failure,
+    failure_order,
+    groups,
+    membership,
+    multicasts,
+    no_loss,
+    order,
+    properties,
+    total_order,
+)
 from vsync.check.checker import TraceChecker
 from vsync.check.histories import Delivery, Multicast
 from vsync.locate import traces_directory
@@ -267,6 +277,11 @@ def who_has_left_has_failed(patch: pytest.MonkeyPatch) -> None:
 def two_views_are_always_two_failures(patch: pytest.MonkeyPatch) -> None:
     right = failure_order.Failures.installed
     patch.setattr(failure_order.Failures, "installed", lambda self, event, done: right(self, event, event.line))
+
+
+@bug("CleanFailureAcrossGroups")
+def who_was_leaving_has_failed(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(clean_failure.Sightings, "_is_failure", lambda *_: True)
 
 
 @bug("SafeIndication")

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
-from support.formulas import FORMULAS, OPTIONAL, History, first_false
+from support.formulas import FORMULAS, FORMULAS_OF_GROUPS, OPTIONAL, History, first_false
 from support.random_histories import (
     ANY,
     ANY_ORDER,
@@ -131,7 +131,7 @@ def test_names_are_those_of_the_specification() -> None:
     guarantees = text[text.index("Self Inclusion.") :]
     defined = set(re.findall(r"^([A-Z]\w*) ==", guarantees, re.MULTILINE))
     helpers = {"Sent", "Caused", "OrderedMoves", "Departures", "Entries", "OneSequenceOfViews", "SomebodyGoesOn"}
-    of_groups = {"FailureOrder"}
+    of_groups = FORMULAS_OF_GROUPS.keys()
     assert all(f"\n{name} ==\n" in spec_file("VSGroups.tla").read_text() for name in of_groups)
     assert (defined - helpers) | of_groups == GUARANTEES.keys(), (
         "each formula in spec/VSProperties.tla needs a checker in src/vsync/check (or a place in `helpers` above), "
@@ -156,7 +156,7 @@ def test_each_guarantee_is_registered_with_tlc() -> None:
 
 def test_each_guarantee_has_a_plain_formula() -> None:
     """Otherwise random histories could not test its checker."""
-    assert FORMULAS.keys() | {"FailureOrder"} == GUARANTEES.keys(), "add it to FORMULAS in tests/support/formulas.py"
+    assert {*FORMULAS, *FORMULAS_OF_GROUPS} == GUARANTEES.keys(), "add it to FORMULAS in tests/support/formulas.py"
 
 
 def test_what_follows_is_a_guarantee_and_never_goes_in_a_cycle() -> None:

@@ -52,7 +52,7 @@ def compare(path: Path) -> None:
     """Each violation is found, also when no other guarantee is asked for; and nothing holds that was not tested."""
     whole, part = check_file(path), prefiltered(path)
     assert part.first_events.keys() <= whole.first_events.keys()
-    assert part.accepted == whole.accepted
+    assert (part.accepted, part.holds) == (whole.accepted, whole.holds)
     for name in {name for _, name in whole.first_events}:
         alone, all_of_it = prefiltered(path, [name]), check_file(path, [name])
         for each in alone.findings:
@@ -60,6 +60,7 @@ def compare(path: Path) -> None:
                 assert each.violation or "the trace is long" in each.reason, each
     if not whole.first_events:
         assert {*part.with_status(Status.HELD)} <= {*whole.with_status(Status.HELD)}
+        assert "StrongTotalOrder" not in {*whole.with_status(Status.HELD)} - {*part.with_status(Status.HELD)}
 
 
 @pytest.mark.slow
@@ -210,13 +211,19 @@ def history(*told: str) -> list[ServiceEvent]:
     return numbered(events)
 
 
-def test_strong_total_order_is_exercised_although_the_first_log_ends_early(tmp_path: Path) -> None:
-    """Two processes deliver both messages, and the first process only one of them."""
-    events = history("p : a", "p : b", "p < a", "q < a", "q < b", "r < a", "r < b")
+@pytest.mark.parametrize(
+    ("p", "q", "r", "exercised"),
+    [("a", "ab", "ab", True), ("ab", "c", "ab", True), ("a", "abc", "ac", True), ("ac", "b", "abc", True),
+     ("ab", "bc", "ac", False)],
+)  # fmt: skip
+def test_strong_total_order_is_exercised_if_two_processes_share_two_messages(p, q, r, exercised, tmp_path) -> None:
+    """They need not be successive, nor the processes next to each other in the file."""
+    deliveries = [f"{name} < {m}" for name, own in zip("pqr", (p, q, r), strict=True) for m in own]
+    events = history(*(f"p : {m} p q r" for m in "abc"), *deliveries)
     events = [attrs.evolve(e, primitive="uniform") if isinstance(e, Multicasted) else e for e in events]
     path = written(events, str(tmp_path))
     for result in (check_file(path), prefiltered(path)):
-        assert "StrongTotalOrder" in result.with_status(Status.HELD)
+        assert ("StrongTotalOrder" in result.with_status(Status.HELD)) == exercised
 
 
 def in_two_groups() -> list[ServiceEvent]:
@@ -261,6 +268,7 @@ def test_subtle_violations_are_not_filtered_out(events: list[ServiceEvent], tmp_
     [
         (prefilter, "scan_messages", "NoDuplication"),
         (prefilter.messages, "_scan_failures", "FailureOrder"),
+        (prefilter.messages, "_scan_late_messages", "CleanFailureAcrossGroups"),
         (Causes, "_follow", "Causal"),
         (Causes, "_out_of_sender_order", "FIFO"),
         (TotalOrder, "scan", "StrongTotalOrder"),

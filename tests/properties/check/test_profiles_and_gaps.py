@@ -52,7 +52,7 @@ def test_a_verdict_for_ci(vsync) -> None:
     assert vsync("check", "t.jsonl", "--profile", "fifo") == 0
     assert vsync("check", "t.jsonl", "--profile", "fifo", "--require", "VirtualSynchrony") == 1
     assert "2 of VirtualSynchrony" in vsync.out
-    assert vsync("check", trace(CROSSED), "--require", "VirtualSynchrony", "--junit", "r.xml") == 2
+    assert vsync("check", trace(f"{CROSSED} x"), "--require", "VirtualSynchrony", "--junit", "r.xml") == 2
     assert ElementTree.parse("r.xml").getroot().get("errors") == "1"
     assert vsync("check", trace(CROSSED, profile="best")) == vsync("check", trace("p 1:p :p")) == 2
 

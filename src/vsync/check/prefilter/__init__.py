@@ -17,10 +17,12 @@ from vsync.check.prefilter.messages import scan_messages
 from vsync.check.prefilter.suspects import Suspects
 from vsync.check.prefilter.total_order import TotalOrder
 from vsync.check.prefilter.view_delivery import ViewDelivery
+from vsync.check.survivors import find_conflicts
+from vsync.check.survivors.end import End, Name
 
 COVERED: Final = frozenset({
     "SelfInclusion", "LocalMonotonicity", "InitialViewEvent", "PrimaryComponentMembership", "AgreementOnSuccessors",
-    "RankAgreement", "RankByAge", "StateAtJoin", "TransitionalSet", "FailureOrder",
+    "RankAgreement", "RankByAge", "StateAtJoin", "TransitionalSet", "FailureOrder", "CleanFailureAcrossGroups",
     "DeliveryIntegrity", "NoDuplication", "SenderIntegrity", "SendingViewDelivery", "SameViewDelivery", "CleanFailure",
     "VirtualSynchrony", "Atomicity", "UniformAgreement", "SafeIndication",
     "FIFO", "ReliableFIFO", "Causal", "CausalAcrossPrimitives", "ReliableCausal",
@@ -39,4 +41,17 @@ def find_suspects(normalized: NormalizedTrace) -> Suspects:
     views = ViewDelivery(normalized, found, causes, order)
     for group, spans in normalized.groups.items():
         views.scan(group, spans)
+    del views, causes
+    _scan_end(normalized, found, order)
     return found
+
+
+def _scan_end(normalized: NormalizedTrace, found: Suspects, order: TotalOrder) -> None:
+    """Adds the messages of the conflicts at the end of the logs."""
+    compact = normalized.compact
+    end = End(compact.logs.values(), normalized.groups, order.primitives, normalized.ending, in_order=compact.in_order)
+    end.finder, end.is_ordered = order.finder, order.is_one_order
+    for conflict in find_conflicts(end):
+        if found.asks(conflict.guarantee):
+            messages = [word.message for word in conflict.sentence if isinstance(word, Name)]
+            found.add_conflict(messages, conflict.group)

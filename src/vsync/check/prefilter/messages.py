@@ -1,17 +1,20 @@
 """The prefilter for single messages, and for the order of failures.
 
-Spec: VSProperties (DeliveryIntegrity, NoDuplication, SenderIntegrity), VSGroups (FailureOrder). Paper: 2.4.
+Spec: VSProperties (DeliveryIntegrity, NoDuplication, SenderIntegrity), VSGroups (FailureOrder,
+CleanFailureAcrossGroups). Paper: 2.4.
 """
 
 from array import array
 from bisect import bisect_left
+from math import inf
 from operator import attrgetter
 
+from vsync.check.clean_failure import Sightings
 from vsync.check.failure_order import Failures, noted
 from vsync.check.normalized import NormalizedTrace
 from vsync.check.prefilter.suspects import Suspects
 from vsync.traces.compact import NOBODY
-from vsync.traces.format import DEFAULT_GROUP, Installed
+from vsync.traces.format import DEFAULT_GROUP, Crashed, Installed
 
 
 def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
@@ -52,6 +55,26 @@ def scan_messages(normalized: NormalizedTrace, found: Suspects) -> None:
     found.cases[DEFAULT_GROUP, "SenderIntegrity"] = named
     found.cases[DEFAULT_GROUP, "NoDuplication"] = deliveries + len(compact.sender) - compact.sender.count(NOBODY)
     _scan_failures(normalized, found)
+    _scan_late_messages(normalized, found)
+
+
+def _scan_late_messages(normalized: NormalizedTrace, found: Suspects) -> None:
+    """Finds the messages that a process delivers after it has seen their sender fail."""
+    sightings, name, compact = Sightings(), "CleanFailureAcrossGroups", normalized.compact
+    crashed = {log.name for log in compact.logs.values() if log.has_crashed and not log.gaps}
+    for log in compact.logs.values() if crashed and found.asks(name) else ():
+        for event in log.changes if log.name in crashed or log.delivered.lines else ():
+            if not (log.gaps and isinstance(event, Crashed)):
+                sightings.note(event, event.line)
+    for observer, seen in sightings.seen.items():
+        delivered, sender = compact.logs[observer].delivered, compact.sender
+        since = {compact.logs[failed].number: sighting.place for failed, sighting in seen.items()}
+        found.cases[DEFAULT_GROUP, name] += sum(
+            delivered.before(line) < len(delivered.lines) for line in since.values()
+        )
+        for place in range(delivered.before(min(since.values(), default=inf)), len(delivered.lines)):
+            if sender[m := delivered.messages[place]] in since and since[sender[m]] < delivered.lines[place]:
+                found.add(name, [m])
 
 
 def _scan_failures(normalized: NormalizedTrace, found: Suspects) -> None:

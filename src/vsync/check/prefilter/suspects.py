@@ -30,6 +30,8 @@ class Suspects:
         """By group: messages with an event of each kind, without which the checker would skip a guarantee."""
         self.lost: dict[str, int] = {}
         """By group: a message that its sender never delivers. Without one, Atomicity fails only through delay."""
+        self.in_conflict: set[str] = set()
+        """The groups with a conflict at the end of the logs."""
         self.has_duplicates = False
         """Whether a process delivers a message twice."""
         self.inconclusive = ""
@@ -44,10 +46,20 @@ class Suspects:
             if self.times[group, guarantee] <= KEPT_MAX:
                 self.messages.update(messages)
 
+    def add_conflict(self, messages: Iterable[int], group: str) -> None:
+        """Records a conflict at the end of the logs, which these messages show."""
+        self.in_conflict.add(group)
+        self.messages.update(messages)
+
+    @property
+    def needs_checker(self) -> bool:
+        """Whether anything is suspected."""
+        return bool(self.times or self.in_conflict)
+
     def shown(self) -> set[int]:
         """Returns the messages that the checker gets."""
-        samples = (self.samples[group] for group, _ in self.times)
-        return self.messages.union(self.lost.values(), *samples) if self.times else set()
+        samples = (self.samples[group] for group in {*(group for group, _ in self.times), *self.in_conflict})
+        return self.messages.union(self.lost.values(), *samples) if self.needs_checker else set()
 
     def asks(self, *guarantees: str) -> bool:
         """Whether any of these guarantees is to be checked."""

@@ -13,10 +13,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from math import inf
 
+from vsync.check.cycles import only
 from vsync.check.normalized import NormalizedTrace
 from vsync.check.prefilter.causal_order import Causes
 from vsync.check.prefilter.suspects import Suspects
-from vsync.check.prefilter.total_order import TotalOrder, only
+from vsync.check.prefilter.total_order import TotalOrder
 from vsync.traces.format import GBCAST, UNIFORM, Installed, View
 from vsync.traces.spans import Span, by_view
 

@@ -1,0 +1,114 @@
+"""Failures are clean across groups: once a process has seen another fail, it hears nothing more from it.
+
+A process sees a failure as in `vsync.check.failure_order`: it installs a view without a member that has crashed in that
+group, and had not asked to leave it. The crash may come later in the trace than that view.
+
+Spec: VSGroups!CleanFailureAcrossGroups. Paper: Birman and Joseph 1987, sections 2.2 and 2.4.
+"""
+
+from collections import Counter, defaultdict
+from typing import NamedTuple
+
+from vsync.check.histories import Delivery, Histories, Multicast, Observation, crash_in
+from vsync.check.properties import Checker, Violation, at, guarantee
+from vsync.traces.format import Crashed, Installed, Left, ServiceEvent
+
+
+class Sighting(NamedTuple):
+    """A process sees that `failed` has failed, by going from the view of `before` to that of `install`."""
+
+    failed: str
+    before: Installed
+    install: Installed
+    place: int
+    """The position of `install` among the events of its process."""
+
+
+class Sightings:
+    """Finds the first sighting of each failure by each process. The prefilter uses it, too."""
+
+    def __init__(self) -> None:
+        self.seen: defaultdict[str, dict[str, Sighting]] = defaultdict(dict)
+        """By observer and failed process."""
+        self._views: defaultdict[str, dict[str, Installed]] = defaultdict(dict)
+        self._excluded: defaultdict[str, list[Sighting]] = defaultdict(list)
+        """By process: its exclusions, which are failures if it turns out to have crashed."""
+        self._crashed: dict[str, dict[str, int]] = {}
+        """By crashed process: its last view in each group that it was not leaving."""
+
+    def note(self, event: ServiceEvent, place: int) -> list[Sighting]:
+        """Notes an event, and returns the sightings that become known by it."""
+        own, possible = self._views[event.process], list[Sighting]()
+        match event:
+            case Installed():
+                before, own[event.group] = own.get(event.group), event
+                if before is not None and before.view.members != event.view.members:
+                    for name in sorted({*before.view.members}.difference(event.view.members)):
+                        sighting = Sighting(name, before, event, place)
+                        (possible if name in self._crashed else self._excluded[name]).append(sighting)
+            case Left():
+                own.pop(event.group, None)
+            case Crashed():
+                leaving = event.leaving or ()
+                self._crashed[event.process] = {group: e.view.id for group, e in own.items() if group not in leaving}
+                possible = self._excluded.pop(event.process, [])
+        failures = [each for each in possible if self._is_failure(each)]
+        return [each for each in failures if self.seen[each.install.process].setdefault(each.failed, each) is each]
+
+    def _is_failure(self, exclusion: Sighting) -> bool:
+        last = self._crashed[exclusion.failed].get(exclusion.install.group)
+        return last is not None and last <= exclusion.before.view.id
+
+
+@guarantee("VSGroups!CleanFailureAcrossGroups")
+class CleanFailureAcrossGroups(Checker):
+    """A process that has seen another fail, in whichever group, delivers no more of its messages."""
+
+    needs = ("install", "multicast", "deliver", "crash")
+    concerns = ("install", "leave", "crash", "deliver")
+    unexercised = "no process delivers anything after it has seen a failure"
+    across_groups = True
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._sightings = Sightings()
+        self._unexercised = Counter[str]()
+        """By process: how many failures it has seen since its last delivery."""
+
+    def check(self, now: Observation, histories: Histories) -> Violation | None:
+        if now.delivery is not None:
+            self.cases += self._unexercised.pop(now.process.name, 0)
+            seen = self._sightings.seen[now.process.name]
+            for multicast in now.delivery.message.multicasts:
+                if multicast.sender in seen:
+                    return self._too_late(now, seen[multicast.sender], multicast, now.delivery, histories)
+            return None
+        for sighting in self._sightings.note(now.event, now.process.place):
+            deliveries = histories.processes[sighting.install.process].deliveries
+            if not deliveries or deliveries[-1].place < sighting.place:
+                self._unexercised[sighting.install.process] += 1
+                continue
+            self.cases += 1
+            for multicast in histories.processes[sighting.failed].multicasts:
+                message, observer = multicast.message, sighting.install.process
+                for delivery in (message.deliveries.get(observer), *message.repeated):
+                    if delivery and delivery.event.process == observer and delivery.place > sighting.place:
+                        return self._too_late(now, sighting, multicast, delivery, histories)
+        return None
+
+    def _too_late(
+        self, now: Observation, sighting: Sighting, multicast: Multicast, delivery: Delivery, histories: Histories
+    ) -> Violation:
+        crash, install = crash_in(histories, sighting.failed) or now.event, sighting.install
+        group = f" of group {install.group}" if install.group else ""
+        return self.violation(
+            f"{sighting.failed} multicasts {multicast.message.id} ({at(multicast.event)}) and crashes ({at(crash)}); "
+            f"{install.process} sees that failure in {install.view}{group} ({at(install)}), but then delivers "
+            f"{multicast.message.id} ({at(delivery.event)})",
+            now.event,
+            multicast.event,
+            crash,
+            sighting.before,
+            install,
+            delivery.event,
+        )

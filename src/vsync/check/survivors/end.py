@@ -1,0 +1,191 @@
+"""The state in which logs end: who survives, and what each survivor has yet to deliver.
+
+Spec: Survivors!End.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import dropwhile
+from typing import NamedTuple
+
+import attrs
+
+from vsync.check.cycles import CycleFinder
+from vsync.check.results import Ending
+from vsync.traces.compact import Column, Log
+from vsync.traces.format import NO_VIEW, PRIMITIVES, Installed
+from vsync.traces.spans import Span, by_view
+
+
+class Name(NamedTuple):
+    """In a sentence: the name of a message."""
+
+    message: int
+
+
+class Line(NamedTuple):
+    """In a sentence: the line of the event at a position of a log."""
+
+    position: float
+
+
+Words = list[str | Name | Line]
+
+
+class Conflict(NamedTuple):
+    """A guarantee is violated by what the `sentence` says, `unless` the logs lack something."""
+
+    guarantee: str
+    group: str
+    sentence: Words
+    unless: str
+
+
+@attrs.define(eq=False)
+class LastView:
+    """A view in which the logs of some processes end."""
+
+    group: str
+    spans: list[Span]
+    """Those of all processes in this view."""
+    open: list[Span]
+    """Those of the processes that are still in it and have not crashed."""
+    alive: list[Span] = attrs.field(factory=list)
+    """Those of them that are survivors."""
+
+    def ahead(self, survivors: Iterable[Span]) -> list[Span]:
+        """Returns the spans that have ended in a view with one of these survivors. Spec: Survivors!Ahead."""
+        names = {span.log.name for span in survivors}
+        return [s for s in self.spans if isinstance(s.end, Installed) and not names.isdisjoint(s.end.view.members)]
+
+
+class End:
+    """The end of some logs.
+
+    Args:
+        logs: The logs. Their "lines" are positions, which need only increase within each log.
+        groups: The spans of each group.
+        primitives: For each message, its index in `PRIMITIVES`.
+        ending: What else is known about the end.
+        in_order: Whether the position of each multicast is before those of its deliveries.
+    """
+
+    def __init__(
+        self,
+        logs: Iterable[Log],
+        groups: Mapping[str, list[Span]],
+        primitives: bytes,
+        ending: Ending,
+        *,
+        in_order: bool,
+    ) -> None:
+        self.logs, self.groups, self.primitives = [*logs], groups, primitives
+        self.ending, self.in_order = ending, in_order
+        self.finder = CycleFinder(len(primitives))
+        self.is_ordered = False
+        """Whether all deliveries of ABCASTs are known to be in one order, which saves searching for a cycle."""
+        self.views = {group: by_view(spans) for group, spans in groups.items()}
+        self.last_views = [last for group in groups for last in self._last_views(group)]
+        excluded = {span.log for group in groups for span in self._excluded(group)}
+        for last in self.last_views:
+            last.alive = [span for span in last.open if span.log not in excluded]
+        self.due: dict[Span, set[int]] = {}
+        """What survivors have yet to deliver in their views, if anything. Spec: Survivors!Due."""
+        for last in () if ending.lossy else self.last_views:
+            self._note_due(last)
+
+    def flags(self, *primitives: str) -> bytes:
+        """Returns for each message whether it was multicast with one of these primitives."""
+        return self.primitives.translate(bytes(each in primitives for each in PRIMITIVES).ljust(256, b"\0"))
+
+    def _last_views(self, group: str) -> Iterator[LastView]:
+        for number, spans in self.views[group].items():
+            if number and any(map(self._is_open, spans)):
+                alike: defaultdict[frozenset[str], list[Span]] = defaultdict(list)
+                for span in spans:
+                    alike[frozenset(span.view.members)].append(span)
+                for own in alike.values():
+                    if still_in := [*filter(self._is_open, own)]:
+                        yield LastView(group, own, still_in)
+
+    def _is_open(self, span: Span) -> bool:
+        return span.end is None and span.log.name not in self.ending.crashed
+
+    def _excluded(self, group: str) -> Iterator[Span]:
+        """Yields the open spans whose processes a later view has excluded. Spec: Survivors!IsExcluded."""
+        views, spans = self.views[group], self.groups[group]
+        latest = max(views, default=0)
+        behind = [s for s in spans if 0 < s.view.id < latest and self._is_open(s)]
+        if not behind:
+            return
+        moved = {span.next for span in spans if span.view is not NO_VIEW}
+        entered = {number: {s.log.name for s in own if s not in moved} for number, own in views.items()}
+        members = {number: {frozenset(view.members) for view in {s.view for s in own}} for number, own in views.items()}
+        for span in behind:
+            name, companions = span.log.name, set[str]()
+            for number in dropwhile(span.view.id.__gt__, members):
+                if any(name not in each and (each & companions) - entered[number] for each in members[number]):
+                    yield span
+                    break
+                companions.update(*(each for each in members[number] if name in each))
+
+    def _note_due(self, last: LastView) -> None:
+        peers = [*last.alive, *last.ahead(last.alive)]
+        wanted = Marks([*(s.delivered for s in peers), *(s.sent for s in last.alive)])
+        for span in last.alive:
+            if due := wanted.lacking_at(span):
+                if len(ahead := last.ahead([span])) < len(peers) - len(last.alive):
+                    own = [*(s.delivered for s in (*last.alive, *ahead)), *(s.sent for s in last.alive)]
+                    due = {m for messages in own for m in due.intersection(messages)}
+                if due:
+                    self.due[span] = due
+
+
+class Marks:
+    """A set of message numbers, with a byte for each message between its first and its last."""
+
+    def __init__(self, parts: Iterable[Sequence[int]]) -> None:
+        different: list[Sequence[int]] = []
+        for part in parts:
+            if part and (not different or part != different[-1]):
+                different.append(part)
+        self._first = first = min(map(min, different), default=0)
+        self._marks = marks = bytearray(max(map(max, different), default=-1) + 1 - first)
+        for part in different:
+            for m in part:
+                marks[m - first] = 1
+
+    def __contains__(self, m: object) -> bool:
+        return isinstance(m, int) and 0 <= m - self._first < len(self._marks) and bool(self._marks[m - self._first])
+
+    def lacking_at(self, span: Span) -> set[int]:
+        """Returns the messages of the set that the process of a span has delivered neither in it nor elsewhere."""
+        marks, first, lacking = self._marks[:], self._first, set[int]()
+        size = len(marks)
+        for m in span.delivered if size else ():
+            if 0 <= m - first < size:
+                marks[m - first] = 0
+        place = -1
+        while (place := marks.find(1, place + 1)) >= 0:
+            lacking.add(place + first)
+        if lacking:
+            lacking.difference_update(span.log.delivered.messages)
+        return lacking
+
+
+def mention(column: Column, m: int) -> Words:
+    """Returns the name of a message, and the line of its event in a column."""
+    return [Name(m), " (", Line(column.lines[column.messages.index(m)]), ")"]
+
+
+def one_has_failed(logs: Iterable[Log]) -> str:
+    """Returns the excuse that one of these processes is gone."""
+    return f"{enumerated(logs, 'or')} has failed or left"
+
+
+def enumerated(logs: Iterable[Log], conjunction: str) -> str:
+    """Returns the names of these processes as a list in a sentence."""
+    *others, last = sorted({log.name for log in logs})
+    return f"{', '.join(others)} {conjunction} {last}" if others else last
