@@ -26,6 +26,8 @@ from vsync import Settings
 from vsync.campaign.progress import PROGRESS
 from vsync.check.properties import GUARANTEES
 from vsync.cli.parser import Command, all_commands
+from vsync.dev.mutants.by_rule.results import Store
+from vsync.dev.mutants.by_rule.survey import Survey
 from vsync.dev.mutants.matrix import markdown_table
 from vsync.dev.tools.table1 import table1
 from vsync.engines.models import load_models
@@ -272,6 +274,13 @@ def models() -> str:
 def kill_matrix() -> str:
     """Which check finds how many mutants."""
     return markdown_table().strip()
+
+
+def mutants_by_rule(side: Literal["spec", "code"]) -> str:
+    """What became of the mutants that are made by rule."""
+    survey = Survey(spec_directory(), Store())
+    heading, *rows = survey.table(side, survey.mutants(side))
+    return table(heading, rows)
 
 
 def table_1() -> str:

@@ -10,11 +10,16 @@ Results are written to the file `--output` as they come; with `--write`, to `vsy
 complete. `--resume` continues after an interruption. `--write` stores which checks kill each mutant in the kill matrix
 (`vsync.dev.mutants.matrix`), which the tests verify. `--hints` only renews the runs that the tests try first.
 
+With `--by-rule`, the mutants are not these hand-written ones, but one for each guard and update of the protocols
+(`vsync.dev.mutants.by_rule`). Only those without a current result are tried, so the command always resumes.
+
 JSON: `code`, a list of objects: `mutant`, `machine`, `broken`, `killed_by` (names), `judge` (the check), `run`, `runs`,
 `seconds`, `sentence`, `guarantees` (in how many runs each is violated), `judged` (runs), `sightings` (one for each
 check that killed it), `explained` (why no check is expected to kill it, or null); `spec`, as `models` of
 `vsync models`; `only_killers`, by guarantee, an object with `code` and `traces` (names), and `reason`. With `--list`
 only the names. With `--hints`, `outdated`: the mutants that are no longer killed as the matrix says.
+With `--by-rule`, `code` and `spec` are lists of objects: `mutant`, `protocol`, `place`, `status`, `outcome`, `check`,
+`by`, `explained`; with `--sample`, `sampled` counts the repeated kills, and `outdated` lists those that failed.
 
 Spec: the models of kind planted bug.
 """
@@ -33,6 +38,7 @@ import msgspec
 from rich.table import Table
 from rich.text import Text
 
+from vsync.cli.dev import mutants_by_rule
 from vsync.cli.models import add_spec_directory, check_models, exit_of, select_models
 from vsync.cli.options import positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
@@ -51,7 +57,8 @@ from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
     "Plant bugs in the code and run it with seeded faults; plant bugs in the specification and check its models. Show "
-    "which check finds each bug. All bugs are tried, or those that you name."
+    "which check finds each bug. All bugs are tried, or those that you name. With --by-rule, the bugs are not "
+    "written by hand: each guard and update of the protocols is broken in turn."
 )
 EXIT_CODES = {
     0: "every mutant is killed, or survives for a known reason",
@@ -96,11 +103,15 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
     command.add_argument("--write", action="store_true", help="store the results in the matrix that the tests use")
     command.add_argument("--hints", action="store_true", help="only renew the seeds that the tests try first")
     command.add_argument("--cores", type=positive, help="how many cores to use (default: all)")
+    mutants_by_rule.add_arguments(command)
     add_spec_directory(command)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
+    if arguments.by_rule:
+        return mutants_by_rule.run(arguments, terminal)
+    mutants_by_rule.refuse_options(arguments)
     refuse_beside(arguments, "--hints", ["--list", "--spec", "--write", "--output"], why="it only renews the seeds")
     mutants, models = _selected(arguments)
     if arguments.list:

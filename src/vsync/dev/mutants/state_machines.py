@@ -59,15 +59,15 @@ def missing() -> str:
     return ""
 
 
-def module(name: str) -> Any:
-    """Returns a module of the tests' package `models`. Raises EngineError if the package is missing."""
+def module(name: str, package: str = PACKAGE) -> Any:
+    """Returns a module of the tests' package `models` or `support`. Raises EngineError if the package is missing."""
     if not _loaded():
         reason = missing()
         if reason:
             raise EngineError(f"the state machines of the tests are not available: {reason}")
-        for package in (SUPPORT, PACKAGE):
-            _load_package(package)
-    return importlib.import_module(f"{PACKAGE}.{name}")
+        for each in (SUPPORT, PACKAGE):
+            _load_package(each)
+    return importlib.import_module(f"{package}.{name}")
 
 
 def _loaded() -> bool:

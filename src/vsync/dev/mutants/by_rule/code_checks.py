@@ -1,0 +1,189 @@
+"""The checks that can kill a mutant of the code, and which of their failures count.
+
+- The bundled scenarios, without their golden traces.
+- Seeded runs of the simulator, as in a campaign.
+- The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
+  Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
+
+A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Any other
+exception, and a scenario that cannot be followed, is an error.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import inspect
+import io
+from collections.abc import Callable, Generator, Iterator, Sequence
+from functools import cache, partial
+from pathlib import Path
+from typing import Final
+
+import pytest
+from attrs import frozen
+from hypothesis import Phase, settings
+
+from vsync.dev.mutants import state_machines
+from vsync.dev.mutants.by_rule.results import Finding, Outcome
+from vsync.errors import EngineError
+from vsync.locate import tests_directory
+from vsync.sim.campaign import checked_run, configuration_for
+from vsync.sim.scenario import bundled_scenarios, read_scenario
+from vsync.sim.scenario_runner import run_scenario
+
+TESTS: Final = ("models/protocols", "models/site", "models/sim")
+LEFT_OUT: Final = (
+    "test_indexed_", "mutant", "planted", "is_noticed", "it_shows_if", "replays", "every_action_is_reached",
+    "recorded_with",
+)  # fmt: skip
+"""Parts of the names of tests whose failure says nothing about behaviour."""
+
+SEEDS: Final = 40
+"""The number of seeded runs, for each unit of effort."""
+BATCHES: Final = 8
+"""The number of batches of runs of each state machine, for each unit of effort. A batch has two or four runs."""
+
+Failure = tuple[Outcome, str]
+
+
+@frozen(kw_only=True)
+class Check:
+    """A check. Those of one ``family`` are alike, so a search takes turns between families."""
+
+    name: str
+    family: str
+    failure: Callable[[], Failure | None]
+
+    def run(self) -> Finding:
+        """Run the check on the code as it is now."""
+        outcome, by = self.failure() or (Outcome.SURVIVED, "")
+        return Finding(outcome=outcome, check=self.name if by else "", by=by)
+
+
+def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
+    """Call a function with all checks; they work only during the call. Raises EngineError if the tests do not load."""
+    tests = tests_directory()
+    if not (tests / "conftest.py").is_file():
+        raise EngineError("mutants of the code need the tests: run this command in a checkout of vsync")
+    plugin = _Plugin(effort, work)
+    options = ("-o", "addopts=", "-p", "no:cacheprovider", "-p", "no:xdist", "-s", "-qq", "--tb=no", "--assert=plain")
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        pytest.main([*options, *(str(tests / each) for each in TESTS)], plugins=[plugin])
+    if plugin.raised:
+        raise plugin.raised
+    if not plugin.worked:
+        raise EngineError(f"the tests do not load; pytest shows why:\n{output.getvalue()}")
+
+
+def exists(name: str) -> bool:
+    """Whether there still is a check of this name."""
+    if name.startswith("scenario "):
+        return name.removeprefix("scenario ") in _scenarios()
+    file, _, test = name.partition("::")
+    return not test or f"def {test.partition('[')[0].partition(' ')[0]}(" in _text_of(file)
+
+
+@cache
+def _scenarios() -> dict[str, Path]:
+    return dict(bundled_scenarios())
+
+
+@cache
+def _text_of(file: str) -> str:
+    paths = (tests_directory() / folder / file for folder in TESTS)
+    return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
+
+
+def _scenario(path: Path) -> Failure | None:
+    result = run_scenario(read_scenario(path))
+    if violations := result.check_result.violations:
+        return Outcome.KILLED, violations[0].guarantee
+    reason = result.stopped.reason if result.stopped else ""
+    if result.unmet or reason.startswith(("this never happens", "the run has not ended")):
+        return Outcome.KILLED, "expectation"
+    return _described(reason) if reason else None
+
+
+def _seeded_run(seed: int) -> Failure | None:
+    run = checked_run(configuration_for(seed), seed, recording=False)
+    if violations := run.check_result.violations:
+        return Outcome.KILLED, violations[0].guarantee
+    if run.error:
+        return _described(run.error)
+    return None if run.settled or run.blocked else (Outcome.KILLED, "Settling")
+
+
+def _described(error: str) -> Failure:
+    """The failure for an exception, as ``describe_error`` gives it."""
+    if error.startswith("AssertionError") or "two primary components" in error:
+        return Outcome.KILLED, "assertion"
+    kind = error.partition(" ")[0]
+    return Outcome.ERROR, kind if kind.endswith("Error") else "refused"
+
+
+def _raised(error: BaseException) -> Failure | None:
+    if isinstance(error, pytest.skip.Exception):
+        return None
+    if isinstance(error, AssertionError | pytest.fail.Exception):
+        return Outcome.KILLED, getattr(error, "guarantee", "assertion")
+    return Outcome.ERROR, type(error).__name__
+
+
+class _Plugin:
+    """Lets pytest collect the tests, and then runs the work in place of them."""
+
+    def __init__(self, effort: int, work: Callable[[Sequence[Check]], None]) -> None:
+        self.effort, self.work = effort, work
+        self.worked = False
+        self.raised: BaseException | None = None
+        self.failure: Failure | None = None
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection(self) -> None:
+        settings.register_profile("mutants", settings(), phases=(Phase.explicit, Phase.generate), database=None)
+        settings.load_profile("mutants")  # without shrinking
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtestloop(self, session: pytest.Session) -> bool:
+        try:
+            if not session.testsfailed:
+                self.work(list(self._checks(session.items)))
+                self.worked = True
+        except BaseException as error:
+            self.raised = error
+        return True
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Generator[None, object, object]:
+        if call.excinfo:
+            self.failure = self.failure or _raised(call.excinfo.value)
+            call.excinfo = None  # pytest would spend more time on describing it than the test took
+        return (yield)
+
+    def _checks(self, items: Sequence[pytest.Item]) -> Iterator[Check]:
+        for name, path in _scenarios().items():
+            yield Check(name=f"scenario {name}", family="scenarios", failure=partial(_scenario, path))
+        for seed in range(1, SEEDS * self.effort + 1):
+            yield Check(name=f"seed {seed}", family="seeds", failure=partial(_seeded_run, seed))
+        for item in items:
+            name = f"{item.path.name}::{item.name}"
+            other_kind = any(map(item.get_closest_marker, ("java", "sockets", "browser")))
+            if other_kind or any(part in name for part in LEFT_OUT) or not isinstance(item, pytest.Function):
+                continue
+            if "run_state_machine_as_test(" not in inspect.getsource(item.function):
+                yield Check(name=name, family="tests", failure=partial(self._test, item, "mutants"))
+                continue
+            for batch in range(BATCHES * self.effort):
+                yield Check(name=f"{name} batch {batch}", family=name, failure=partial(self._batch, item, batch))
+
+    def _test(self, item: pytest.Item, profile: str) -> Failure | None:
+        settings.load_profile(profile)
+        self.failure = None
+        item.ihook.pytest_runtest_protocol(item=item, nextitem=None)
+        return self.failure
+
+    def _batch(self, item: pytest.Item, batch: int) -> Failure | None:
+        numbered = state_machines.module("mutant_search", package=state_machines.SUPPORT)
+        numbered.NumberedRuns.number = 100 * batch
+        settings.register_profile("batch", settings.get_profile("mutants"), backend=numbered.BACKEND, max_examples=2)
+        return self._test(item, "batch")

@@ -1,0 +1,193 @@
+"""Runs checks on mutants of the code, until one of them kills it.
+
+First each check runs once on probed code, which notes the mutants that would have changed a value. That map is cached.
+A mutant then gets only the checks that it affects: first those that killed others in the same function, then the
+cheapest of each family in turn, until its CPU time is used up.
+
+Each mutant runs in a fork of this process, which has all modules and tests loaded, and replaces the code of one
+function there. A kill counts only if the same check passes without the mutant.
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import resource
+import signal
+import time
+import traceback
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from types import CodeType, FunctionType
+from typing import Any, Final
+
+import msgspec
+
+from vsync.dev.mutants.by_rule.code_checks import Check
+from vsync.dev.mutants.by_rule.code_rules import Probes, probed
+from vsync.dev.mutants.by_rule.mutant import RuleMutant, digest_of
+from vsync.dev.mutants.by_rule.results import Finding, Outcome
+from vsync.errors import EngineError
+from vsync.traces.writer import write_whole
+
+SECONDS: Final = 0.5
+"""The CPU time for one mutant, for each unit of effort."""
+CHECK_SECONDS_MAX: Final = 1.0
+"""A check that takes more CPU time than this on probed code takes no part."""
+MEMORY_MAX: Final = 2**31
+
+
+class Reach(msgspec.Struct, frozen=True):
+    """The CPU time of a check, and the numbers of the mutants that affect it. None do if it fails or is too slow."""
+
+    seconds: float
+    affected: frozenset[int]
+
+
+class CodeSearch:
+    """The search for some of ``mutants``, which are all mutants of the code."""
+
+    def __init__(self, mutants: Sequence[RuleMutant], checks: Sequence[Check]) -> None:
+        self.numbers = {mutant: number for number, mutant in enumerate(mutants)}
+        self.checks = checks
+        self.reach: dict[str, Reach] = {}
+        self._killers: dict[tuple[Path, str], Counter[str]] = defaultdict(Counter)
+        self._passes: dict[str, bool] = {}
+        self._functions: dict[Path, list[FunctionType]] = {mutant.path: [] for mutant in mutants}
+        files = {str(path): path for path in self._functions}
+        for each in gc.get_objects():
+            if type(each) is FunctionType and each.__code__.co_filename in files:
+                self._functions[files[each.__code__.co_filename]].append(each)
+        gc.freeze()  # or the collector of each fork would copy all pages
+
+    def measure(self, cache: Path, on_check: Callable[[str], None]) -> None:
+        """Find out which mutants affect which checks, unless a file in the folder ``cache`` says so."""
+        texts = {path: probed(path, self._in(path)) for path in self._functions}
+        file = cache / f"reach-{digest_of(b''.join(texts.values()).decode())}.json"
+        if file.is_file():
+            self.reach = msgspec.json.decode(file.read_bytes(), type=dict[str, Reach])
+        compiled = {path: compile(text, path, "exec") for path, text in texts.items()}
+        try:
+            for check in self.checks:
+                if check.name not in self.reach:
+                    found = _forked(partial(self._probe, check, compiled))
+                    self.reach[check.name] = msgspec.convert(found[0], Reach) if found else Reach(0, frozenset())
+                on_check(check.name)
+        finally:
+            cache.mkdir(parents=True, exist_ok=True)
+            write_whole(file, msgspec.json.encode(self.reach).decode())
+
+    def search(self, mutant: RuleMutant, effort: int) -> Finding:
+        """Try the checks that a mutant affects."""
+        checks = self._in_order(mutant)
+        finding = self.run(mutant, checks, SECONDS * effort) if checks else Finding(outcome=Outcome.NO_EFFECT)
+        if finding.outcome is Outcome.KILLED:
+            self._killers[mutant.path, mutant.definition][finding.check] += 1
+        return finding
+
+    def run(self, mutant: RuleMutant, checks: Sequence[Check], seconds: float) -> Finding:
+        """Try these checks in order, but begin none after this CPU time. Raises EngineError if one fails by itself."""
+        finding, running = Finding(outcome=Outcome.SURVIVED), ""
+        for report in _forked(partial(self._try, mutant, checks, seconds)):
+            running = report if isinstance(report, str) else ""
+            finding = finding if running else finding.or_stronger(msgspec.convert(report, Finding))
+        if running:
+            finding = finding.or_stronger(Finding(outcome=Outcome.TIMEOUT, check=running))
+        if finding.outcome is Outcome.KILLED and not self._passes_unmutated(finding.check):
+            raise EngineError(f"{finding.check} fails without any mutant: fix that first")
+        return finding
+
+    def _in(self, path: Path) -> dict[int, RuleMutant]:
+        return {number: mutant for mutant, number in self.numbers.items() if mutant.path == path}
+
+    def _in_order(self, mutant: RuleMutant) -> list[Check]:
+        number, killers = self.numbers[mutant], self._killers[mutant.path, mutant.definition]
+        affected = [check for check in self.checks if number in self.reach[check.name].affected]
+        spent: dict[str, float] = defaultdict(float)
+        turn = {}
+        for check in sorted(affected, key=lambda check: self.reach[check.name].seconds):
+            share = 3 if check.family in ("tests", "scenarios", "seeds") else 1
+            turn[check.name] = spent[check.family] = spent[check.family] + self.reach[check.name].seconds / share
+        first = dict(killers.most_common(3))
+        return sorted(affected, key=lambda check: (-first.get(check.name, 0), turn[check.name]))
+
+    def _passes_unmutated(self, name: str) -> bool:
+        if name not in self._passes:
+            check = next(check for check in self.checks if check.name == name)
+            found = _forked(lambda: [check.run().outcome])
+            self._passes[name] = found == [Outcome.SURVIVED]
+        return self._passes[name]
+
+    # -- In a fork ----------------------------------------------------------------------------------------
+
+    def _probe(self, check: Check, compiled: dict[Path, CodeType]) -> Iterator[Reach]:
+        probes = Probes()
+        for path, module in compiled.items():
+            self._replace(path, module)
+            for function in self._functions[path]:
+                function.__globals__["probes_"] = probes
+        began = time.process_time()
+        signal.setitimer(signal.ITIMER_PROF, CHECK_SECONDS_MAX)
+        if check.run().outcome is Outcome.SURVIVED:
+            yield Reach(time.process_time() - began, frozenset(probes.affected))
+
+    def _try(self, mutant: RuleMutant, checks: Sequence[Check], seconds: float) -> Iterator[str | Finding]:
+        """Yield the name of each check when it begins, and its finding when it ends."""
+        self._replace(mutant.path, compile(mutant.source(), mutant.path, "exec"))
+        end, errors = time.process_time() + seconds, 0
+        for check in checks:
+            yield check.name
+            usual = self.reach[check.name].seconds if check.name in self.reach else CHECK_SECONDS_MAX
+            signal.setitimer(signal.ITIMER_PROF, seconds + 5 * usual)  # its signal ends the process
+            yield (finding := check.run())
+            errors += finding.outcome is Outcome.ERROR
+            if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 10 * seconds:
+                return
+
+    def _replace(self, path: Path, module: CodeType) -> None:
+        """Give the loaded functions of a file the code that they have in another version of it."""
+        new = {(code.co_qualname, code.co_firstlineno): code for code in _code_in(module)}
+        for function in self._functions[path]:
+            if "<" not in function.__code__.co_qualname:
+                function.__code__ = new[function.__code__.co_qualname, function.__code__.co_firstlineno]
+
+
+def _code_in(code: CodeType) -> Iterator[CodeType]:
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield constant
+            yield from _code_in(constant)
+
+
+def _forked(work: Callable[[], Iterable[object]]) -> list[Any]:
+    """What a function yields in a fork of this process, as JSON values, until it ends or its CPU timer ends it."""
+    reading, writing = os.pipe()
+    if (child := os.fork()) == 0:
+        status = 1
+        try:
+            os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+            resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
+            with open(writing, "wb", buffering=0) as pipe:
+                for each in work():
+                    pipe.write(msgspec.json.encode(each) + b"\n")
+            status = 0
+        except MemoryError:  # like a timeout
+            status = 0
+        except Exception:
+            traceback.print_exc()
+        finally:
+            os._exit(status)
+    os.close(writing)
+    try:
+        with open(reading, "rb") as pipe:
+            lines = pipe.readlines()
+    except BaseException:
+        os.kill(child, signal.SIGKILL)
+        raise
+    finally:
+        status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if status not in (0, -signal.SIGPROF):
+        raise EngineError(f"a process that ran checks ended with status {status}: run the command again to continue")
+    return [msgspec.json.decode(line) for line in lines if line.endswith(b"\n")]

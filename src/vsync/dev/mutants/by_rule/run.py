@@ -1,0 +1,103 @@
+"""Searches for mutants made by rule, and stores each result as it comes, so that an interrupted run loses little."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Final
+
+from vsync.dev.mutants.by_rule.code_checks import Check, with_checks
+from vsync.dev.mutants.by_rule.mutant import RuleMutant
+from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result
+from vsync.dev.mutants.by_rule.survey import Survey
+from vsync.errors import InputError
+from vsync.locate import tests_directory
+
+Report = Callable[[str], None]
+"""Is told what the run has just finished."""
+
+NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
+
+
+def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
+    """Try the mutants in one model after the other; with ``only``, in those models whose names contain it."""
+    from vsync.dev.mutants.by_rule.spec_search import search_model  # needs JPype
+
+    names = _matching(list(survey.models), only, "model")
+    findings, first = dict.fromkeys(mutants, NO_EFFECT), dict.fromkeys(mutants, 0)
+    for mutant in mutants:
+        if not only and (result := survey.result(mutant)) and result.after in names and result.effort >= effort:
+            findings[mutant], first[mutant] = result.finding, names.index(result.after) + 1
+
+    def add(mutant: RuleMutant, finding: Finding) -> None:
+        findings[mutant] = findings[mutant].or_stronger(finding)
+
+    for index, name in enumerate(names):
+        alive = [m for m in mutants if findings[m].outcome is not Outcome.KILLED and first[m] <= index]
+        if search_model(survey.models[name], alive, survey.directory, effort, add):
+            for mutant in alive:
+                _store(survey, mutant, findings[mutant], effort, after=name, partial=bool(only))
+            survey.store.save()
+            report(f"{name} killed {sum(findings[mutant].outcome is Outcome.KILLED for mutant in alive)}")
+    for mutant in mutants:
+        _store(survey, mutant, findings[mutant], effort, partial=bool(only))
+    survey.store.save()
+
+
+def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: str, report: Report) -> None:
+    """Try one mutant after the other; with ``only``, with those checks whose names contain it."""
+    from vsync.dev.mutants.by_rule.code_search import CodeSearch  # needs Unix
+
+    def work(checks: Sequence[Check]) -> None:
+        names = _matching([check.name for check in checks], only, "check")
+        search = CodeSearch(survey.mutants("code"), [check for check in checks if check.name in names])
+        search.measure(tests_directory().parent / "build" / "mutants", lambda name: report(f"measured {name}"))
+        for mutant in mutants:
+            finding = search.search(mutant, effort)
+            _store(survey, mutant, finding, effort, partial=bool(only))
+            survey.store.save()
+            report(f"{mutant.protocol} {mutant.key}: {finding.outcome}")
+
+    with_checks(effort, work)
+
+
+def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMutant]:
+    """Try each of these killed mutants with the check that killed it, and return those that survive it now."""
+    results = {mutant: result for mutant in mutants if (result := survey.result(mutant))}
+    killed: set[RuleMutant] = set()
+
+    def add(mutant: RuleMutant, finding: Finding) -> None:
+        if finding.outcome is Outcome.KILLED:
+            killed.add(mutant)
+
+    def work(checks: Sequence[Check]) -> None:
+        from vsync.dev.mutants.by_rule.code_search import CodeSearch
+
+        search = CodeSearch(survey.mutants("code"), checks)
+        for mutant in of_code:
+            own = [check for check in checks if check.name == results[mutant].finding.check]
+            add(mutant, search.run(mutant, own, seconds=1))
+
+    if of_code := [mutant for mutant in results if mutant.side == "code"]:
+        with_checks(max(results[mutant].effort for mutant in of_code), work)
+    for name in sorted({result.finding.check for mutant, result in results.items() if mutant.side == "spec"}):
+        from vsync.dev.mutants.by_rule.spec_search import search_model
+
+        for more in (1, 4, 16):  # after any change of a model, the random choices differ
+            if alive := [m for m, result in results.items() if result.finding.check == name and m not in killed]:
+                search_model(survey.models[name], alive, survey.directory, more * results[alive[0]].effort, add)
+    return [mutant for mutant in mutants if mutant not in killed]
+
+
+def _matching(names: list[str], part: str, what: str) -> list[str]:
+    if found := [name for name in names if part in name]:
+        return found
+    raise InputError(f"no {what} has {part!r} in its name: correct --only")
+
+
+def _store(
+    survey: Survey, mutant: RuleMutant, finding: Finding, effort: int, after: str = "", *, partial: bool
+) -> None:
+    """Store a finding. A ``partial`` search, with only some checks, shows nothing but kills."""
+    if finding.outcome is Outcome.KILLED or not partial:
+        after = "" if finding.outcome is Outcome.KILLED else after
+        survey.store.put(mutant, Result(finding=finding, digest=mutant.digest, effort=effort, after=after))

@@ -1,0 +1,297 @@
+"""Makes the mutants of the specification, from the syntax trees of its protocol modules.
+
+The rules apply to the actions, and to all operators that actions use:
+
+- ``drop``: an update ``x' = e`` becomes ``x' = x``. So does one clause of an EXCEPT with several, and a call of an
+  operator that only updates, such as ``SendTo``.
+- ``always``: a conjunct of a guard, the filter of a set, or the condition of an IF or a CHOOSE becomes TRUE.
+- ``never``: a disjunct of a guard, or the condition of an IF, becomes FALSE.
+
+Initial states, properties and fairness are not mutated. Nor are the services, which say what is promised, and the
+modules that all protocols share.
+
+``switchable`` gives a module all its mutants at once, so that TLC parses it only once (mutant schemata; Untch, Offutt
+and Harrold 1993). Each has a switch: a definition that the evaluator overrides with TRUE or FALSE.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+import tree_sitter_tlaplus
+from attrs import frozen
+from tree_sitter import Language, Node, Parser
+
+from vsync.dev.mutants.by_rule.mutant import Rule, RuleMutant, digest_of, key_of, with_unique_keys, wrapped
+from vsync.errors import InputError
+
+NOT_PROTOCOLS: Final = (
+    "Channels", "ListProperties", "MulticastService", "Network", "VirtualSynchrony", "VSGroups", "VSProperties",
+    "VSTypes",
+)  # fmt: skip
+"""The services, and the modules that protocols share."""
+
+SWITCHES: Final = "MutantSwitches"
+"""The module that defines a switch for each mutant."""
+REACHED: Final = 42
+"""TLC's register for the numbers of the switches that were read."""
+
+_TEMPORAL: Final = frozenset(("always", "eventually", "leads_to", "fairness", "step_expr_or_stutter", "enabled"))
+_COMMENTS: Final = ("comment", "block_comment")
+_DEFINITIONS: Final = ("operator_definition", "function_definition")
+_JUNCTIONS: Final[Mapping[str, Rule]] = {"conj_list": "always", "land": "always", "disj_list": "never", "lor": "never"}
+
+
+def spec_mutants(directory: Path) -> list[RuleMutant]:
+    """All mutants of the protocol modules in a directory. Raises InputError if a module does not parse."""
+    modules = {path.stem: _parse(path, path.read_bytes()) for path in sorted(directory.glob("*.tla"))}
+    protocols = _protocols(modules, directory)
+    scopes = {name: _Scope(_visible(name, modules)) for name in protocols}
+    used = {node.id for scope in scopes.values() for node in scope.used_by_actions()}
+    return list(
+        with_unique_keys(
+            _mutant(modules[name].path, protocol, definition, *change)
+            for name, protocol in protocols.items()
+            for definition in modules[name].definitions.values()
+            if definition.id in used
+            for change in scopes[name].with_local(definition).changes(_field(definition, "definition"))
+        )
+    )
+
+
+def extended_by(module: Path, folders: Iterable[Path]) -> set[Path]:
+    """The file of a module, and those of all modules in the folders that it extends, also indirectly."""
+    files = {path.stem: path for folder in folders for path in folder.glob("*.tla")}
+    for path in (found := [module]):
+        names = _parse(path, path.read_bytes()).extends
+        found += [files[name] for name in names if name in files and files[name] not in found]
+    return set(found)
+
+
+def switch_name(number: int) -> str:
+    """The name of the switch of the mutant with this number."""
+    return f"MutantSwitch{number}"
+
+
+def switches(numbers: Iterable[int]) -> str:
+    """The text of the module SWITCHES. Unless it is overridden, a switch is FALSE, and notes that it was read."""
+    lines = [f"{switch_name(n)} == ~ TLCSet({REACHED}, Append(TLCGet({REACHED}), {n}))" for n in numbers]
+    return "\n".join([f"---- MODULE {SWITCHES} ----", "LOCAL INSTANCE TLC", "LOCAL INSTANCE Sequences", *lines, "===="])
+
+
+def switchable(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
+    """The text of a module in which each of these mutants is active while its switch is TRUE.
+
+    A switch is read only where its mutant would change a value.
+    """
+    text = path.read_bytes()
+    wraps = [(_parse(path, text).first_extended, f"{SWITCHES}, ", "")]
+    for number, mutant in mutants.items():
+        chosen = switch_name(number)
+        before, after = {
+            "always": ("(IF", f" THEN TRUE ELSE {chosen})"),
+            "never": ("(IF", f" THEN ~ {chosen} ELSE FALSE)"),
+            "drop": (f"(IF {chosen} THEN {mutant.replacement.strip()} ELSE", ")"),
+        }[mutant.rule]
+        start, end = mutant.span
+        wraps.append((mutant.span, before + _to_column(text, start), after + _to_column(text, end)))
+    return wrapped(text, wraps)
+
+
+def _to_column(text: bytes, place: int) -> str:
+    """A new line up to the column of this place. The meaning of a list of conjuncts depends on their columns."""
+    return "\n" + " " * len(text[text.rfind(b"\n", 0, place) + 1 : place].decode())
+
+
+def _mutant(path: Path, protocol: str, definition: Node, rule: Rule, quoted: Node, node: Node, new: str) -> RuleMutant:
+    return RuleMutant(
+        side="spec",
+        protocol=protocol,
+        key=key_of(_text(_field(definition, "name")), rule, _text(quoted)),
+        rule=rule,
+        digest=digest_of(_text(definition)),
+        path=path,
+        line=node.start_point[0] + 1,
+        span=(node.start_byte, _last_token(node).end_byte),
+        replacement=new,
+    )
+
+
+# -- Modules ----------------------------------------------------------------------------------------------
+
+
+@frozen(kw_only=True)
+class _Module:
+    path: Path
+    extends: tuple[str, ...]
+    first_extended: tuple[int, int]
+    definitions: dict[str, Node]
+
+
+@cache
+def _parse(path: Path, text: bytes) -> _Module:
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):  # the grammar has an older interface
+        root = Parser(Language(tree_sitter_tlaplus.language())).parse(text).root_node
+    module = next((each for each in root.children if each.type == "module"), None)
+    if module is None or root.has_error:
+        line = next((each.start_point[0] + 1 for each in _below(root) if each.is_error or each.is_missing), 1)
+        raise InputError(f"{path} is not valid TLA+ near line {line}: `vsync models` shows the error")
+    extended = [name for each in module.children if each.type == "extends" for name in _parts(each)]
+    return _Module(
+        path=path,
+        extends=tuple(map(_text, extended)),
+        first_extended=extended[0].byte_range if extended else (0, 0),
+        definitions=_definitions(module.children),
+    )
+
+
+def _definitions(nodes: Iterable[Node]) -> dict[str, Node]:
+    return {_text(_field(each, "name")): each for each in nodes if each.type in _DEFINITIONS}
+
+
+def _protocols(modules: Mapping[str, _Module], directory: Path) -> dict[str, str]:
+    """The protocol of each module: itself if it has a folder of models, else the nearest such module above it."""
+    found = {name: name for name in modules if (directory / "models" / name).is_dir() and name not in NOT_PROTOCOLS}
+    for name in (waiting := list(found)):
+        for below in modules[name].extends:
+            if below in modules and below not in found and below not in NOT_PROTOCOLS:
+                found[below] = found[name]
+                waiting.append(below)
+    return dict(sorted(found.items()))
+
+
+def _visible(name: str, modules: Mapping[str, _Module]) -> dict[str, Node]:
+    below = [_visible(each, modules) for each in modules[name].extends if each in modules]
+    return {operator: node for each in (*below, modules[name].definitions) for operator, node in each.items()}
+
+
+# -- The rules --------------------------------------------------------------------------------------------
+
+_Change = tuple[Rule, Node, Node, str]
+"""The rule, the expression that the key quotes, the expression that is replaced, and what replaces it."""
+
+
+class _Scope:
+    """The operators that some expression can use, by name."""
+
+    def __init__(self, definitions: dict[str, Node]) -> None:
+        self.definitions = definitions
+
+    def with_local(self, definition: Node) -> _Scope:
+        """This scope with the operators that LET defines inside a definition."""
+        return _Scope(self.definitions | _definitions(_below(definition)))
+
+    def used_by_actions(self) -> Iterator[Node]:
+        """The definitions of the actions, and of all operators that they use."""
+        for name, definition in self.definitions.items():
+            inside = self._expanded(definition)
+            is_property = name.endswith(("Inv", "Prop", "Step")) or any(each.type in _TEMPORAL for each in inside)
+            if self._is_action(definition) and not is_property:
+                yield from (each for each in inside if each.type in _DEFINITIONS)
+
+    def changes(self, node: Node) -> Iterator[_Change]:
+        """The changes to an expression and to all that it contains, in the order of the text."""
+        if rule := _junction(node):
+            for part in _operands(node):
+                if not self._is_action(part):
+                    if _junction(part) != rule:
+                        yield rule, part, part, "TRUE" if rule == "always" else "FALSE"
+                elif rule == "always":
+                    yield from self._call_that_updates(part)
+        elif _symbol(node) == "eq" and _symbol(primed := _field(node, "lhs")) == "prime":
+            yield "drop", node, _field(node, "rhs"), _text(_field(primed, "lhs"))
+        elif node.type == "except" and len(clauses := [n for n in node.children if n.type == "except_update"]) > 1:
+            yield from (("drop", clause, _field(clause, "new_val"), "@") for clause in clauses)
+        elif name := {"set_filter": "filter", "choose": "expression", "if_then_else": "if"}.get(node.type):
+            condition = _field(node, name)
+            if not _junction(condition):
+                yield "always", condition, condition, "TRUE"
+            if name == "if" and _junction(condition) != "never":
+                yield "never", condition, condition, "FALSE"
+        for child in _parts(node):
+            yield from self.changes(child)
+
+    def _call_that_updates(self, call: Node) -> Iterator[_Change]:
+        if call.type in ("bound_op", "identifier_ref"):
+            inside = self._expanded(call)
+            primed = sorted({_text(_field(each, "lhs")) for each in inside if _symbol(each) == "prime"})
+            if primed and not any(each.type == "unchanged" for each in inside):
+                yield "drop", call, call, f"UNCHANGED <<{', '.join(primed)}>>"
+
+    def _is_action(self, node: Node) -> bool:
+        return any(each.type in ("prime", "unchanged") for each in self._expanded(node))
+
+    def _expanded(self, node: Node) -> list[Node]:
+        """All nodes of an expression, and of the definitions that it uses."""
+        found: list[Node] = []
+        seen = set()
+        for root in (roots := [node]):
+            found += _below(root)
+            for name in _names(root):
+                if name in self.definitions and name not in seen:
+                    seen.add(name)
+                    roots.append(self.definitions[name])
+        return found
+
+
+# -- Syntax trees -----------------------------------------------------------------------------------------
+
+
+@cache
+def _below(node: Node) -> tuple[Node, ...]:
+    """A node and all below it, without comments."""
+    return (node, *(each for child in node.children if child.type not in _COMMENTS for each in _below(child)))
+
+
+@cache
+def _names(node: Node) -> tuple[str, ...]:
+    """The identifiers that an expression refers to. The field of a record is none."""
+    fields = {
+        _parts(each)[-1].id for each in _below(node) if each.type in ("record_value", "except_update_record_field")
+    }
+    return tuple(_text(each) for each in _below(node) if each.type == "identifier_ref" and each.id not in fields)
+
+
+def _parts(node: Node) -> list[Node]:
+    return [child for child in node.named_children if child.type not in _COMMENTS]
+
+
+def _field(node: Node, name: str) -> Node:
+    return next(each for each in node.children_by_field_name(name) if each.is_named and each.type not in _COMMENTS)
+
+
+def _symbol(node: Node) -> str:
+    symbol = node.child_by_field_name("symbol")
+    return symbol.type if symbol else ""
+
+
+def _junction(node: Node) -> Rule | None:
+    """The rule for the operands of a conjunction or disjunction; None for any other expression."""
+    return _JUNCTIONS.get(node.type) or _JUNCTIONS.get(_symbol(node))
+
+
+def _operands(junction: Node) -> list[Node]:
+    if _symbol(junction):
+        return [_field(junction, "lhs"), _field(junction, "rhs")]
+    return [_parts(item)[-1] for item in _parts(junction)]
+
+
+def _last_token(node: Node) -> Node:
+    children = [child for child in node.children if child.type not in _COMMENTS]
+    return _last_token(children[-1]) if children else node
+
+
+def _text(node: Node) -> str:
+    """The text of an expression on one line, without comments."""
+    text, pieces, done = node.text or b"", [], 0
+    for comment in (child for each in _below(node) for child in each.children if child.type in _COMMENTS):
+        pieces.append((comment.start_byte - node.start_byte, comment.end_byte - node.start_byte))
+    kept = []
+    for start, end in sorted(pieces):
+        kept.append(text[done:start])
+        done = end
+    return " ".join(b" ".join([*kept, text[done:]]).decode().split())

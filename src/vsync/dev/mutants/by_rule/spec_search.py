@@ -1,0 +1,227 @@
+"""Searches the models for a behaviour of a mutant that violates a property.
+
+To check each model in full for each mutant would take weeks. So the search begins where a mutant first matters:
+
+1. A part of the model's state graph is explored once, without mutants; all of it if it is small. For each state, TLC
+   notes which mutants would change the value of some expression there.
+2. For a mutant, the successors of some of these states are computed again. Where they are the same, nothing is to find.
+3. From a state where they differ, the mutant takes random steps until none is left. TLC evaluates the invariants and
+   action properties on the way, and the temporal properties on the whole run.
+
+A kill is thus a real behaviour of the mutant from an initial state. Survival proves nothing: the search is a sample,
+whose size grows with ``effort``. Its choices are seeded.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from vsync.dev.mutants.by_rule.evaluator import EvaluationError, Evaluator, State, in_tlc_thread
+from vsync.dev.mutants.by_rule.mutant import RuleMutant
+from vsync.dev.mutants.by_rule.results import Finding, Outcome
+from vsync.dev.mutants.by_rule.spec_rules import SWITCHES, extended_by, switchable, switches
+from vsync.engines.engine_process import scratch_directory
+from vsync.engines.models import DEADLOCK, Model
+from vsync.errors import EngineError
+from vsync.locate import module_folders
+
+STATES: Final = 600
+"""How many states of a model are explored without mutants, for each unit of effort."""
+COMPARED: Final = 40
+"""In how many states a mutant's successors are compared with the original ones, for each unit of effort."""
+WALKS: Final = 4
+"""How many runs a mutant makes in a model, for each unit of effort."""
+OTHERS: Final = 4
+"""In a model of another protocol, a mutant gets this fraction of the comparisons and runs."""
+STEPS_MAX: Final = 60
+"""The length of a run, from the state where the mutant first differs."""
+
+
+def search_model(
+    model: Model,
+    mutants: Sequence[RuleMutant],
+    directory: Path,
+    effort: int,
+    on_finding: Callable[[RuleMutant, Finding], None],
+) -> bool:
+    """Try those of the mutants in a model whose modules it extends, and return whether there are any.
+
+    Raises EngineError if TLC cannot load or explore the model.
+    """
+    folders = module_folders(directory)
+    files = extended_by(model.module, folders)
+    numbered = dict(enumerate(mutant for mutant in mutants if mutant.path in files))
+    if not numbered:
+        return False
+
+    def search() -> None:
+        graph = Graph(Evaluator(model, (scratch, model.module.parent, *folders), numbered), STATES * effort)
+        for number, mutant in numbered.items():
+            on_finding(
+                mutant, _Search(graph, number, Random(mutant.key)).run(effort, own=mutant.protocol == model.checks)
+            )
+
+    with scratch_directory("vsync-mutants-") as scratch:
+        (scratch / f"{SWITCHES}.tla").write_text(switches(numbered), encoding="utf-8")
+        for path in {mutant.path for mutant in numbered.values()}:
+            own = {number: mutant for number, mutant in numbered.items() if mutant.path == path}
+            (scratch / path.name).write_bytes(switchable(path, own))
+        try:
+            in_tlc_thread(search)
+        except EvaluationError as error:
+            raise EngineError(f"TLC cannot evaluate {model.name} even without a mutant: {error}") from error
+    return True
+
+
+class Graph:
+    """A part of a model's state graph, without mutants. States are known by their fingerprints.
+
+    It grows by dives: from a random state that is not expanded yet, along new states, as far as there are any. Unlike a
+    breadth-first search, this reaches the ends of behaviours early.
+    """
+
+    def __init__(self, evaluator: Evaluator, states_max: int) -> None:
+        self.evaluator = evaluator
+        self.states: dict[int, State] = evaluator.initial()
+        self.parents: dict[int, int] = {}
+        self.successors: dict[int, dict[int, tuple[int, ...]]] = {}
+        """For each expanded state, its successors by each enabled action."""
+        self.affected: dict[int, dict[int, list[int]]] = defaultdict(dict)
+        """For each mutant, the states and actions in which it would change the value of an expression."""
+        chance, waiting = Random(0), list(self.states)
+        with evaluator.watching() as reached:
+            while waiting and len(self.successors) < states_max:
+                new = [waiting.pop(chance.randrange(len(waiting)))]
+                while new:
+                    state = new.pop(chance.randrange(len(new)))
+                    waiting += new
+                    new = self._expand(state, reached)
+
+    def after(self, state: int) -> set[int]:
+        """The successors of a state; none if it is not expanded."""
+        return set().union(*self.successors.get(state, {}).values())
+
+    def path_to(self, state: int) -> list[int]:
+        """The states from an initial one to this one."""
+        path = [state]
+        while path[-1] in self.parents:
+            path.append(self.parents[path[-1]])
+        return path[::-1]
+
+    def _expand(self, state: int, reached: Callable[[], set[int]]) -> list[int]:
+        new: dict[int, State] = {}
+        self.successors[state] = {}
+        for action in self.evaluator.actions:
+            if successors := self.evaluator.successors(self.states[state], action, None):
+                self.successors[state][action] = tuple(successors)
+                new |= {key: each for key, each in successors.items() if key not in self.states}
+            for mutant in reached():
+                self.affected[mutant].setdefault(state, []).append(action)
+        self.states |= new
+        self.parents |= dict.fromkeys(new, state)
+        return list(new)
+
+
+class _Search:
+    """The search for one mutant in one model."""
+
+    def __init__(self, graph: Graph, mutant: int, chance: Random) -> None:
+        self.graph, self.evaluator, self.mutant, self.chance = graph, graph.evaluator, mutant, chance
+        self.affected = graph.affected[mutant]
+        self.computed: dict[tuple[int, int], dict[int, State]] = {}
+        self.checked: set[int] = set()
+        self.errors = 0
+
+    def run(self, effort: int, *, own: bool) -> Finding:
+        name, starts = self.evaluator.model.name, list[list[int]]()
+        share = 1 if own else OTHERS
+        differences = self._differences(COMPARED * effort // share)
+        for walk in range(WALKS * effort // share):
+            starts += filter(None, [next(differences, None)])
+            if not starts:
+                break
+            try:
+                if violated := self._walk(starts[walk % len(starts)]):
+                    return Finding(outcome=Outcome.KILLED, check=name, by=violated)
+            except EvaluationError:
+                self.errors += 1
+        if self.errors or starts:
+            return Finding(outcome=Outcome.ERROR if self.errors else Outcome.SURVIVED, check=name)
+        return Finding(outcome=Outcome.NO_EFFECT)
+
+    def _differences(self, compared_max: int) -> Iterator[list[int]]:
+        """Paths that the mutant can take, to states in which its successors differ from the original ones."""
+        for state in self.chance.sample(list(self.affected), min(compared_max, len(self.affected))):
+            if self.errors > compared_max // 4:  # errors are slow
+                return
+            if self._in_graph(state).keys() - {state} != self.graph.after(state) - {state}:
+                yield self._as_far_as_possible(self.graph.path_to(state))
+
+    def _as_far_as_possible(self, path: list[int]) -> list[int]:
+        """The path, up to the first step that the mutant cannot take."""
+        for index, state in enumerate(path[:-1]):
+            original = self.graph.successors[state]
+            actions = [action for action in original if path[index + 1] in original[action]]
+            if not any(path[index + 1] in self._by(action, state, self.graph.states[state]) for action in actions):
+                return path[: index + 1]
+        return path
+
+    def _walk(self, path: list[int]) -> str | None:
+        """Continue a path at random, and return the property that the run violates, if any."""
+        here, visited = path[-1], set(path)
+        run = [self.graph.states[state] for state in path]
+        for _ in range(STEPS_MAX):
+            successors = self._in_graph(here) if here in self.graph.successors else self._some(here, run[-1], visited)
+            if not successors and self.evaluator.model.deadlock and not self.errors:
+                return DEADLOCK
+            original = self.graph.after(here)
+            fresh = [each for each in successors if each not in visited]
+            choices = [each for each in fresh if each not in original] or fresh or sorted(successors.keys() - {here})
+            if not choices:
+                break
+            here = self.chance.choice(choices)
+            run.append(successors[here])
+            if violated := self._violated(here, *run[-2:], is_original=here in original):
+                return violated
+            if here in visited:
+                break
+            visited.add(here)
+        return self.evaluator.violated_by_run(run, self.mutant)
+
+    def _violated(self, key: int, before: State, state: State, *, is_original: bool) -> str | None:
+        """The property that a step violates. The model holds, so its own states and steps need no check."""
+        if key not in self.graph.states and key not in self.checked:
+            if violated := self.evaluator.violated_in(state):
+                return violated
+            self.checked.add(key)
+        return None if is_original else self.evaluator.violated_by_step(before, state)
+
+    def _in_graph(self, key: int) -> dict[int, State]:
+        """All successors that an expanded state has for the mutant."""
+        actions = sorted({*self.graph.successors[key], *self.affected.get(key, ())})
+        return dict(each for action in actions for each in self._by(action, key, self.graph.states[key]).items())
+
+    def _some(self, key: int, state: State, visited: set[int]) -> dict[int, State]:
+        """The successors by actions in random order, up to the first that leads to a new state."""
+        found: dict[int, State] = {}
+        for action in self.chance.sample(self.evaluator.actions, len(self.evaluator.actions)):
+            found |= self._by(action, key, state)
+            if not found.keys() <= visited:
+                break
+        return found
+
+    def _by(self, action: int, key: int, state: State) -> dict[int, State]:
+        """The mutant's successors by one action. After an error the search continues: it may still find a violation."""
+        if key in self.graph.successors and action not in self.affected.get(key, ()):
+            return {each: self.graph.states[each] for each in self.graph.successors[key].get(action, ())}
+        if (key, action) not in self.computed:
+            try:
+                self.computed[key, action] = self.evaluator.successors(state, action, self.mutant)
+            except EvaluationError:
+                self.computed[key, action] = {}
+                self.errors += 1
+        return self.computed[key, action]

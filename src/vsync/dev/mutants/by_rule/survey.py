@@ -1,0 +1,106 @@
+"""All mutants made by rule with their stored results: which are due, and the table of the manual."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
+from functools import cached_property
+from pathlib import Path
+from typing import Final
+
+from vsync.dev.mutants.by_rule import code_checks
+from vsync.dev.mutants.by_rule.code_rules import code_mutants
+from vsync.dev.mutants.by_rule.mutant import RuleMutant, Side
+from vsync.dev.mutants.by_rule.results import Outcome, Result, Store
+from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
+from vsync.engines.configurations import read_config
+from vsync.engines.models import DEADLOCK, Model, load_models
+
+EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "only errors"
+KILLERS: Final[dict[Side, tuple[str, ...]]] = {
+    "spec": ("invariant", "refinement", "liveness"),
+    "code": ("scenario", "seeded run", "state machine", "other test"),
+}
+"""The kinds of check that kill mutants. Together with the four names above, these are the statuses of a mutant."""
+
+
+class Survey:
+    """The mutants of the specification in ``directory`` and of the code, and what ``store`` says of them."""
+
+    def __init__(self, directory: Path, store: Store) -> None:
+        self.directory, self.store = directory, store
+        self._mutants: dict[Side, list[RuleMutant]] = {}
+
+    @cached_property
+    def models(self) -> dict[str, Model]:
+        """The models that can kill mutants, smallest first. A tie to a proof only compares two texts of a protocol."""
+        holding = [
+            model
+            for model in load_models(self.directory)
+            if model.verdict == "holds" and model.config.is_relative_to(self.directory / "models")
+        ]
+        return {each.name: each for each in sorted(holding, key=lambda m: (m.states is None, m.states, m.name))}
+
+    def mutants(self, side: Side, protocols: Collection[str] = ()) -> list[RuleMutant]:
+        """The mutants of these protocols, or of all."""
+        if side not in self._mutants:
+            self._mutants[side] = spec_mutants(self.directory) if side == "spec" else code_mutants()
+        return [mutant for mutant in self._mutants[side] if not protocols or mutant.protocol in protocols]
+
+    def result(self, mutant: RuleMutant) -> Result | None:
+        """The stored result, unless it is stale: its definition has changed, or the check that killed it is gone."""
+        result = self.store.result(mutant)
+        if result is None or result.finding.outcome is not Outcome.KILLED:
+            return result
+        check = result.finding.check
+        return result if (check in self.models if mutant.side == "spec" else code_checks.exists(check)) else None
+
+    def status(self, mutant: RuleMutant) -> str:
+        """The column of the table in which a mutant counts."""
+        result = self.result(mutant)
+        if result is None or result.after:
+            return NOT_RUN
+        finding = result.finding
+        if finding.outcome is Outcome.ERROR:
+            return ERRORS
+        if finding.outcome is not Outcome.KILLED:
+            return EXPLAINED if self.store.explanation(mutant) else UNEXPLAINED
+        if mutant.side == "spec":
+            model = self.models[finding.check]
+            if finding.by in read_config(model.config).invariants:
+                return "invariant"
+            return "liveness" if model.kind == "liveness" or finding.by == DEADLOCK else "refinement"
+        if "::" in finding.check:
+            return "state machine" if " batch " in finding.check else "other test"
+        return "scenario" if finding.check.startswith("scenario ") else "seeded run"
+
+    def is_due(self, mutant: RuleMutant, effort: int) -> bool:
+        """Whether a mutant has no complete result, or is unexplained after a search with less effort."""
+        result = self.result(mutant)
+        return result is None or bool(result.after) or (self.status(mutant) == UNEXPLAINED and result.effort < effort)
+
+    def forget_removed(self, side: Side) -> None:
+        """Remove the results of mutants that the source no longer has."""
+        for protocol, key in list(self._without_mutant(side, "results")):
+            self.store.forget(side, protocol, key)
+
+    def outdated_explanations(self, side: Side) -> list[tuple[str, str]]:
+        """The protocols and keys of the explanations whose mutants are killed, or gone."""
+        killed = [m for m in self.mutants(side) if self.store.explanation(m) and self.status(m) in KILLERS[side]]
+        return [*((each.protocol, each.key) for each in killed), *self._without_mutant(side, "explained")]
+
+    def _without_mutant(self, side: Side, kind: str) -> Iterator[tuple[str, str]]:
+        made = {(mutant.protocol, mutant.key) for mutant in self.mutants(side)}
+        stored = self.store.results if kind == "results" else self.store.explanations
+        for protocol in sorted({protocol for protocol, _ in made}):
+            yield from ((protocol, key) for key in stored(side, protocol) if (protocol, key) not in made)
+
+    def table(self, side: Side, mutants: Iterable[RuleMutant]) -> list[list[str]]:
+        """A heading, a row for each protocol and one for all: how many mutants there are, and with which status."""
+        counts: dict[str, Counter[str]] = {}
+        for mutant in mutants:
+            counts.setdefault(mutant.protocol, Counter()).update(("made", self.status(mutant)))
+        counts["total"] = sum(counts.values(), Counter())
+        columns = ("made", *KILLERS[side], ERRORS, EXPLAINED, UNEXPLAINED, NOT_RUN)
+        rows = [[name, *(str(count[column] or "") for column in columns)] for name, count in counts.items()]
+        return [["protocol", *columns], *rows]

@@ -1,0 +1,281 @@
+"""Mutants made by rule: which are made, what counts as a kill, and that the stored results are still true."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+from support.command_line import CommandLine, as_process
+from vsync.dev.mutants.by_rule.code_rules import Probes, code_mutants, probed
+from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result, Store
+from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
+from vsync.dev.mutants.by_rule.survey import KILLERS, NOT_RUN, Survey
+from vsync.engines.tlc import Verdict, run_tlc
+from vsync.errors import InputError
+from vsync.locate import spec_directory
+
+needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="mutants of the code run in forks")
+
+TANK = r"""---- MODULE Tank ----
+EXTENDS Naturals
+VARIABLES level, fills, open
+vars == <<level, fills, open>>
+Gauge == [n \in 0..3 |-> n]
+Init == level = 0 /\ fills = 0 /\ open = FALSE
+Open == /\ ~ open  \* (* a comment *)
+        /\ open' = TRUE
+        /\ UNCHANGED <<level, fills>>
+Count == fills' = IF fills < 9 THEN fills + 1 ELSE 0
+Fill == /\ open /\ level < 2
+        /\ level >= 0
+        /\ level' = level + 1
+        /\ Count
+        /\ UNCHANGED open
+Read == /\ level > 0
+        /\ Gauge[level - 1] >= 0
+        /\ UNCHANGED vars
+Spec == Init /\ [][Open \/ Fill \/ Read]_vars /\ WF_vars(Open) /\ WF_vars(Fill)
+LevelInv == level >= 0 /\ level <= 2
+OnlyWhenOpenProp == [][level' # level => open]_vars
+FullProp == <>(level = 2)
+====
+"""
+MODELS = {
+    "MCTank": ("safety", "INVARIANT LevelInv PROPERTY OnlyWhenOpenProp"),
+    "MCTankLive": ("liveness", "PROPERTY FullProp"),
+}
+FINDINGS = {
+    r"Open: always ~ open": ("survived", ""),
+    r"Open: drop open' = TRUE": ("killed", "FullProp"),
+    r"Count: drop fills' = IF fills < 9 THEN fills + 1 ELSE 0": ("survived", ""),
+    r"Count: always fills < 9": ("no effect", ""),
+    r"Count: never fills < 9": ("survived", ""),
+    r"Fill: always open": ("killed", "OnlyWhenOpenProp"),
+    r"Fill: always level < 2": ("killed", "LevelInv"),
+    r"Fill: always level >= 0": ("no effect", ""),
+    r"Fill: drop level' = level + 1": ("killed", "FullProp"),
+    r"Fill: drop Count": ("survived", ""),
+    r"Read: always level > 0": ("error", ""),
+    r"Read: always Gauge[level - 1] >= 0": ("no effect", ""),
+}
+
+
+@pytest.fixture
+def tank(tmp_path):
+    """A specification with one protocol and two models."""
+    folder = tmp_path / "spec" / "models" / "Tank"
+    folder.mkdir(parents=True)
+    (tmp_path / "spec" / "Tank.tla").write_text(TANK)
+    (folder / "MCTank.tla").write_text("---- MODULE MCTank ----\nEXTENDS Tank\n====\n")
+    tables = []
+    for name, (kind, checked) in MODELS.items():
+        (folder / f"{name}.cfg").write_text(f"SPECIFICATION Spec {checked}\n")
+        keys = {
+            "module": "MCTank",
+            "checks": "Tank",
+            "kind": kind,
+            "tier": "quick",
+            "verdict": "holds",
+            "note": "small",
+        }
+        tables += [f"[{name}]", *(f'{key} = "{value}"' for key, value in keys.items())]
+    (folder / "models.toml").write_text("\n".join(tables))
+    return tmp_path / "spec"
+
+
+def by_rule(*words):
+    """Run the command as a process, since it starts a JVM and pytest. Returns the exit code and the JSON."""
+    done = subprocess.run(as_process("dev", "mutants", "--by-rule", "--json", *words), capture_output=True, text=True)
+    assert done.returncode in (0, 1), done.stdout + done.stderr
+    return done.returncode, json.loads(done.stdout)
+
+
+def findings(mutants):
+    return {each["mutant"]: (each["outcome"], each["by"]) for each in mutants}
+
+
+def put(store, mutant, outcome, check="", by="", after=""):
+    store.put(mutant, Result(finding=Finding(outcome=outcome, check=check, by=by), digest=mutant.digest, after=after))
+    store.save()
+
+
+# -- The specification ------------------------------------------------------------------------------------
+
+
+def test_each_conjunct_and_update_of_an_action_has_a_mutant(tank):
+    """Initial states, properties and fairness have none."""
+    assert sorted(mutant.key for mutant in spec_mutants(tank)) == sorted(FINDINGS)
+
+
+def test_a_key_survives_a_move_to_another_module(tank):
+    """So does the digest, also if comments and layout change."""
+    before = {(each.protocol, each.key, each.digest) for each in spec_mutants(tank)}
+    head, rest = TANK.split("Fill == ")
+    (tank / "Valve.tla").write_text(head.replace("Tank", "Valve").replace("a comment", "another") + "====\n")
+    (tank / "Tank.tla").write_text(f"---- MODULE Tank ----\nEXTENDS Valve\n\nFill == {rest}")
+    assert {(each.protocol, each.key, each.digest) for each in spec_mutants(tank)} == before
+
+
+def test_a_module_that_does_not_parse_is_refused(tank):
+    (tank / "Tank.tla").write_text(TANK.replace("level + 1", "(level +"))
+    with pytest.raises(InputError, match=r"Tank\.tla is not valid TLA\+"):
+        spec_mutants(tank)
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_only_a_violated_property_kills_and_tlc_agrees(tank, tmp_path):
+    """A changed state count and an evaluation error are no kills. TLC, run on the mutated text, says the same."""
+    code, report = by_rule("--spec", "--spec-directory", tank, "--results", tmp_path)
+    assert (code, findings(report["spec"])) == (1, FINDINGS)
+    mutants = {mutant.key: mutant for mutant in spec_mutants(tank)}
+    for key, model, verdict in (
+        ("Fill: always level < 2", "MCTank", Verdict.INVARIANT),
+        ("Open: drop open' = TRUE", "MCTankLive", Verdict.TEMPORAL),
+        ("Fill: drop Count", "MCTankLive", Verdict.HOLDS),
+    ):
+        (tmp_path / "Tank.tla").write_bytes(mutants[key].source())
+        config = tank / "models" / "Tank" / f"{model}.cfg"
+        assert run_tlc(tmp_path / "Tank.tla", config, brief=True).verdict is verdict
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_a_run_resumes_and_repeats_what_is_stale(tank, tmp_path):
+    """The planted results are false, so they show which mutants and models a run skips."""
+    store, mutants = Store(tmp_path), {mutant.key: mutant for mutant in spec_mutants(tank)}
+    put(store, mutants["Fill: always open"], Outcome.SURVIVED)
+    put(store, mutants["Fill: always level < 2"], Outcome.SURVIVED, after="MCTank")
+    put(store, mutants["Fill: always level >= 0"], Outcome.KILLED, "MCTank", "LevelInv")
+    put(store, mutants["Fill: drop Count"], Outcome.KILLED, "MCGone", "LevelInv")
+    put(store, mutants["Open: always ~ open"], Outcome.KILLED, "MCTank", "LevelInv")
+    (tank / "Tank.tla").write_text(TANK.replace("<<level, fills>>", "<<fills, level>>"))
+    options = ("--spec", "--spec-directory", tank, "--results", tmp_path)
+    found = findings(by_rule(*options)[1]["spec"])
+    assert {key for key in FINDINGS if found[key] != FINDINGS[key]} == {
+        "Fill: always open", "Fill: always level < 2", "Fill: always level >= 0",
+    }  # fmt: skip
+    code, report = by_rule(*options, "--sample", "9")
+    assert (code, [each["mutant"] for each in report["outdated"]]) == (1, ["Fill: always level >= 0"])
+
+
+def test_an_explanation_counts_only_for_a_survivor(tank, tmp_path):
+    store, (first, second, third, *_) = Store(tmp_path), spec_mutants(tank)
+    store.write("explained", "spec", "Tank", dict.fromkeys((first.key, second.key, third.key, "Gone: x"), "Because."))
+    put(store, first, Outcome.SURVIVED)
+    put(store, second, Outcome.KILLED, "MCTank", "LevelInv")
+    survey = Survey(tank, Store(tmp_path))
+    assert [*map(survey.status, (first, second, third))] == ["explained", "invariant", NOT_RUN]
+    assert survey.outdated_explanations("spec") == [("Tank", second.key), ("Tank", "Gone: x")]
+
+
+# -- The code ---------------------------------------------------------------------------------------------
+
+STOCK = """
+class Stock:
+    def __init__(self):
+        self.items = 2
+
+    def take(self, wanted):
+        assert wanted >= 0
+        if wanted > self.items or wanted == 7:
+            return 0
+        self.items -= wanted
+        return min(wanted, 1)
+"""
+
+
+def take(text, wanted, probes=None):
+    names = {"probes_": probes}
+    exec(text, names)
+    stock = names["Stock"]()
+    return stock.take(wanted), stock.items
+
+
+def test_each_guard_comparison_and_update_has_a_mutant_and_a_probe(tmp_path):
+    """Probed code behaves as the original, and reports each mutant that would behave differently."""
+    (tmp_path / "stock.py").write_text(STOCK)
+    mutants = dict(enumerate(code_mutants(tmp_path)))
+    differing = {}
+    for wanted in range(4):
+        probes = Probes()
+        assert take(probed(tmp_path / "stock.py", mutants), wanted, probes) == take(STOCK, wanted)
+        for number, mutant in mutants.items():
+            if take(mutant.source(), wanted) != take(STOCK, wanted):
+                assert number in probes.affected
+                differing.setdefault(mutant.key, []).append(wanted)
+    assert {mutant.key: differing.get(mutant.key) for mutant in mutants.values()} == {
+        "take: never wanted > self.items": [3],
+        "take: boundary wanted >= self.items": [2],
+        "take: never wanted == 7": None,
+        "take: drop self.items -= wanted": [1, 2],
+        "take: swap min(wanted, 1)": [0, 2],
+    }
+
+
+@needs_fork
+@pytest.mark.slow
+def test_an_exception_or_a_changed_trace_is_no_kill(tmp_path):
+    """Only the first of these breaks what the scenario expects; the last one changes its recorded variables."""
+    store = Store(tmp_path)
+    keys = (
+        "forward: drop self.flushes.add((self.who, k))",
+        "forward: drop self._continuing[k] = continuing",
+        "advance: drop self.flushes = {mark for mark in self.flushes if mark[1] > k}",
+    )
+    for mutant in code_mutants():
+        if mutant.protocol == "Flush" and mutant.key in keys:
+            put(store, mutant, Outcome.KILLED, "scenario flush/sender_crashes_after_reaching_one", "expectation")
+    code, report = by_rule("--code", "--sample", "3", "--results", tmp_path)
+    assert (code, report["sampled"], {each["mutant"] for each in report["outdated"]}) == (1, 3, set(keys[1:]))
+
+
+# -- The stored results -----------------------------------------------------------------------------------
+
+
+@pytest.mark.slow
+def test_no_explained_mutant_is_killed():
+    """Its explanation would be false. An explanation is also a whole sentence."""
+    survey = Survey(spec_directory(), Store())
+    explained = [mutant for side in KILLERS for mutant in survey.mutants(side) if survey.store.explanation(mutant)]
+    assert [each.key for each in explained if survey.status(each) in KILLERS[each.side]] == []
+    assert [each.key for each in explained if not survey.store.explanation(each).endswith(".")] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "words",
+    [
+        pytest.param(("--code", "--sample", "20"), marks=needs_fork, id="code"),
+        pytest.param(("--spec", "--sample", "4"), marks=pytest.mark.java, id="spec"),
+    ],
+)
+def test_a_sample_of_the_stored_kills_is_repeated(words):
+    code, report = by_rule(*words)
+    assert (code, report["outdated"]) == (0, [])
+    assert report["sampled"] > 3
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (("--effort", "2"), "add --by-rule"),
+        (("--by-rule", "--write"), "--write"),
+        (("--by-rule", "--sample", "1", "--again"), "--again"),
+        (("--by-rule", "--spec", "Tnak"), "Did you mean Tank?"),
+        (("--by-rule", "--spec", "--only", "Flush"), "no model has 'Flush' in its name"),
+        (("--by-rule", "--spec", "--sample", "1"), "no stored kills"),
+    ],
+)
+def test_bad_arguments_are_refused(words, message, tank, tmp_path, capsys):
+    vsync = CommandLine(capsys)
+    assert vsync("dev", "mutants", *words, "--spec-directory", tank, "--results", tmp_path) == 2
+    assert message in " ".join(vsync.err.split())
+
+
+def test_a_damaged_file_of_results_is_refused(tmp_path):
+    (tmp_path / "results" / "spec").mkdir(parents=True)
+    (tmp_path / "results" / "spec" / "Tank.json").write_text("<<<<<<< HEAD")
+    with pytest.raises(InputError, match="restore it from git"):
+        Store(tmp_path).results("spec", "Tank")
