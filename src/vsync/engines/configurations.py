@@ -12,6 +12,7 @@ from typing import Final
 
 import attrs
 
+from vsync.engines.tla_source import without_comments
 from vsync.errors import InputError
 
 _SECTIONS: Final = {
@@ -59,10 +60,15 @@ def constants_of(config: Path) -> str:
     """Returns the text of the sections of `config` with the values of the constants."""
     text = _text(config)
     opened = [(section, start) for section, word, (start, _) in _words(text) if word is None]
-    ends = [*(start for _, start in opened[1:]), len(text)]
+    starts = [*(start for _, start in opened), len(text)]
     return "\n".join(
-        text[start:end] for (section, start), end in zip(opened, ends, strict=True) if section == "CONSTANT"
+        text[start:end] for (section, start), end in zip(opened, starts[1:], strict=True) if section == "CONSTANT"
     )
+
+
+def replacements_in(config: Path) -> dict[str, str]:
+    """Returns the definitions that `config` replaces, each with the name of its replacement."""
+    return dict(re.findall(r"(\w+)\s*<-\s*(?:\[\w+\]\s*)?(\w+)", without_comments(constants_of(config))))
 
 
 def with_only_property(text: str, name: str) -> str:

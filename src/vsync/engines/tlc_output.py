@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 import attrs
 
 from vsync.engines.configurations import Listed
+from vsync.engines.unassigned import unassigned_variable
 from vsync.errors import EngineError
 
 # ------------------------------------------------------------------------------------------- the result of a run
@@ -169,7 +170,8 @@ _VERDICT_OF_CODE = {
     2116: Verdict.TEMPORAL,
     2171: Verdict.PARSE_ERROR,
     3002: Verdict.PARSE_ERROR,
-    **dict.fromkeys((*range(2222, 2246), 2257, 2280, 2281, *range(5001, 5007)), Verdict.CONFIG_ERROR),
+    **dict.fromkeys((*range(2222, 2246), 2257, 2281, *range(5001, 5007)), Verdict.CONFIG_ERROR),
+    2280: Verdict.EVALUATION_ERROR,  # a variable is read before it is assigned
 }
 # fmt: off
 _TLC_ITSELF_FAILED = {
@@ -394,8 +396,8 @@ def _explanation(verdict: Verdict, decisive: _Message, messages: Sequence[_Messa
         return sany_complaint(parsing) or parsing.strip()
     if verdict in (Verdict.CONFIG_ERROR, Verdict.EVALUATION_ERROR):
         errors = [m for m in messages if m.severity == 1 and m.code not in _BEHAVIOUR_FOLLOWS]
-        texts = dict.fromkeys(message.text.strip() for message in errors)
-        return "\n".join(texts)
+        text = "\n".join(dict.fromkeys(message.text.strip() for message in errors))
+        return unassigned_variable(text, _last(messages, _STATE)) or text
     return decisive.text.strip().partition("\n")[0]
 
 

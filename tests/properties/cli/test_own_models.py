@@ -46,6 +46,9 @@ def test_a_model_of_ones_own_is_checked(vsync: CommandLine, my: Path) -> None:
         ("x = 0 /\\", "x = 0 /\\ (", "line 7, column 1 of module Small"),
         ("x < 2 /\\", "y < 2 /\\", "Unknown operator: `y'"),
         ("x = 0 /\\", "x = <<>> /\\", "specification cannot be evaluated"),
+        ("VARIABLE x", "VARIABLES x, y", "the initial predicate does not assign y"),
+        ("x' = x + 1", "TRUE", "the action Step (line 5 of module Small) does not assign x"),
+        ("x < 2 /\\", "x' < 2 /\\", "x is read before it is assigned, in line 5, column 9 of module Small"),
         ("Spec ==", "Specification ==", "Small.cfg: configuration is wrong"),
     ],
 )

@@ -1,0 +1,127 @@
+"""Tells the actions of a specification from the definitions that only choose between them.
+
+`Propose` is an action: it changes variables, itself or through helpers. `Next` and `React` are *dispatchers*: they
+offer a choice of actions, or add the bookkeeping of a model to one. A step is named after the outermost definition that
+is true of it and is no dispatcher.
+"""
+
+import pkgutil
+import re
+from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib import import_module
+from typing import Final
+
+from vsync import protocols
+from vsync.actions import ACTIONS
+from vsync.engines.tla_source import Definition, Module, resolve
+from vsync.locate import spec_directory
+
+_NAME: Final = re.compile(r"(ENABLED[\s(]*)?(?<![\w.\\\"])(\w+(?:(?:\([^()]*\))?!\w+)*)")
+_ASSIGNED: Final = re.compile(r"(\w+)'\s*(?:=|\\in\b)")
+_VALUE: Final = re.compile(r"\s*(?:\{|\[|<<|CHOOSE\b)")
+_TEMPORAL: Final = re.compile(r"\[\]\s*[\[(<]|(?<!<)<>(?!>)|~>|\b[WS]F_")
+_CHOICE: Final = re.compile(r"\\/|\\lor\b|\bELSE\b|\bCASE\b")
+_NEXT: Final = re.compile(r"\[\]\s*\[(.*?)\]_", re.DOTALL)
+
+
+@cache
+def implemented_actions() -> frozenset[str]:
+    """Returns the names of the actions that the reference implementation has a method for."""
+    for module in pkgutil.walk_packages(protocols.__path__, f"{protocols.__name__}."):
+        import_module(module.name)
+    return frozenset(name.partition("!")[2] for name in ACTIONS)
+
+
+class Actions:
+    """The actions and dispatchers of the module `root`, whose configuration replaces the definitions in `replaced`."""
+
+    def __init__(self, modules: Mapping[str, Module], root: str, replaced: Mapping[str, str]) -> None:
+        self._modules = modules
+        self._root = root
+        pairs = ((resolve(modules, root, old), resolve(modules, root, new)) for old, new in replaced.items())
+        self._replacements = {old: new for old, new in pairs if old and new}
+        self._originals = {new: old for old, new in self._replacements.items()}
+        self._used: dict[Definition, tuple[Definition, ...]] = {}
+        self._changing: dict[Definition, bool] = {}
+        folder = spec_directory().resolve()
+        self._of_protocols = {name for name, module in modules.items() if module.path.resolve().parent == folder}
+        self._protocol_variables = {name for module in self._of_protocols for name in modules[module].variables}
+
+    def next_of(self, specification: str) -> str:
+        """Returns the next-state relation of a specification; if the name is already one, returns the name."""
+        for definition in (waiting := list(self.named_in(self._root, specification))):
+            if found := _NEXT.search(definition.body):
+                visible = resolve(self._modules, self._root, definition.name) == definition
+                column = definition.start + found.start(1)  # a bullet list needs its columns
+                column -= self._modules[definition.module].plain.rfind("\n", 0, column) + 1
+                return " " * column + found[1] if visible else specification
+            waiting += [each for each in self.used_by(definition) if each not in waiting]
+        return specification
+
+    def reached(self, formula: str) -> list[Definition]:
+        """Returns the actions and dispatchers that a formula of the root module uses, directly or not."""
+        found = list(dict.fromkeys(filter(self.changes, self.named_in(self._root, formula))))
+        for definition in found:
+            found += [each for each in self.used_by(definition) if self.changes(each) and each not in found]
+        return found
+
+    def named_in(self, module: str, formula: str) -> Iterator[Definition]:
+        """Yields the definitions that a formula evaluates, except those of which it only asks if they are enabled."""
+        for enabled, name in _NAME.findall(formula):
+            if not enabled and (found := resolve(self._modules, module, re.sub(r"\(.*?\)", "", name))):
+                yield self._replacements.get(found, found)
+
+    def used_by(self, definition: Definition) -> tuple[Definition, ...]:
+        """Returns the definitions that a definition names."""
+        if definition not in self._used:
+            self._used[definition] = tuple(dict.fromkeys(self.named_in(definition.module, definition.body)))
+        return self._used[definition]
+
+    def changes(self, definition: Definition) -> bool:
+        """Whether a definition is a formula that gives variables their next values."""
+        if definition not in self._changing:
+            self._changing[definition] = False  # it may be recursive
+            self._changing[definition] = (
+                not _TEMPORAL.search(definition.body)
+                and not _VALUE.match(definition.body)
+                and (bool(_ASSIGNED.search(definition.body)) or any(map(self.changes, self.used_by(definition))))
+            )
+        return self._changing[definition]
+
+    def original(self, definition: Definition) -> Definition:
+        """Returns the definition that this one replaces, as a planted bug does; or else this one."""
+        return self._originals.get(definition, definition)
+
+    def dispatches(self, definition: Definition, chosen: Definition) -> bool:
+        """Whether a step that a definition takes by way of `chosen` should be named after that instead."""
+        definition = self.original(definition)
+        assigned = set(_ASSIGNED.findall(definition.body))
+        below = [each for each in self.used_by(definition) if self.changes(each)]
+        if self.is_choice(definition) or self.is_choice(chosen) or not (assigned or definition.parameters):
+            return True
+        if definition.module in self._of_protocols or not self.is_of_protocols(chosen):
+            return False
+        # It belongs to a model: an action of its own, a guarded action of the protocol, or one with bookkeeping.
+        if self.original(chosen).name in implemented_actions():
+            return True
+        if definition.parameters and assigned & self._protocol_variables and "UNCHANGED" in definition.body:
+            return False
+        return bool(assigned) or not all(map(self.is_of_protocols, below))
+
+    def is_choice(self, definition: Definition) -> bool:
+        """Whether a definition changes nothing itself, and offers several actions, or passes on such an offer."""
+        definition = self.original(definition)
+        below = [each for each in self.used_by(definition) if self.changes(each) and self.original(each) != definition]
+        if _ASSIGNED.search(definition.body):
+            return False
+        return (len(below) > 1 and bool(_CHOICE.search(definition.body))) or any(map(self.is_choice, below))
+
+    def is_of_protocols(self, definition: Definition) -> bool:
+        """Whether a definition is one of the protocols, or of a model and leads to one."""
+        return any(self.original(each).module in self._of_protocols for each in (definition, *self._below(definition)))
+
+    def _below(self, definition: Definition) -> list[Definition]:
+        for each in (found := [definition]):
+            found += [other for other in self.used_by(each) if self.changes(other) and other not in found]
+        return found[1:]

@@ -1,0 +1,130 @@
+"""Reads the outline of TLA+ modules: their definitions, and the modules that they use.
+
+This is no parser. A definition must begin in the first column, and ends where the next unit of the module begins.
+"""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+_COMMENT_PARTS: Final = re.compile(r'"(?:[^"\\\n]|\\.)*"|\(\*|\*\)|\\\*[^\n]*')
+_COMMENT_BRACKETS: Final = re.compile(r"\(\*|\*\)")
+_UNIT: Final = re.compile(
+    r"^(?:LOCAL[ \t]+)?(?P<name>\w+)[ \t]*(?:\((?P<parameters>(?:[^()]|\([^()]*\))*)\))?[ \t]*==(?!=)"
+    r"|^(?:\w[^\n=]*==|----|====|(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|COROLLARY|INSTANCE|LEMMA|LOCAL|PROPOSITION"
+    r"|RECURSIVE|THEOREM|VARIABLES?)\b)",
+    re.MULTILINE,
+)
+_NAMES: Final = r"\s+(\w+(?:\s*,\s*\w+)*)"
+_HEADER: Final = re.compile(rf"-{{4,}}\s*MODULE\s+\w+\s*-{{4,}}(?:\s*EXTENDS{_NAMES})?")
+
+
+@attrs.frozen(kw_only=True)
+class Definition:
+    """The definition of an operator. `body` has no comments, and begins at the offset `start` of the module's text."""
+
+    module: str
+    name: str
+    parameters: tuple[str, ...]
+    body: str
+    start: int
+
+
+@attrs.frozen(kw_only=True)
+class Module:
+    """A module. In `plain`, comments are spaces; other units may be inserted at the offset `header_end`."""
+
+    path: Path
+    text: str
+    plain: str
+    header_end: int
+    extends: tuple[str, ...]
+    definitions: Mapping[str, Definition]
+
+    @property
+    def includes(self) -> tuple[str, ...]:
+        """The modules whose definitions it has under their own names."""
+        return (*self.extends, *re.findall(r"^(?:LOCAL\s+)?INSTANCE\s+(\w+)", self.plain, re.MULTILINE))
+
+    @property
+    def uses(self) -> tuple[str, ...]:
+        """The modules that it extends, or has an instance of."""
+        return (*self.extends, *re.findall(r"\bINSTANCE\s+(\w+)", self.plain))
+
+    @property
+    def variables(self) -> tuple[str, ...]:
+        """The variables that it declares itself."""
+        return tuple(re.findall(r"\w+", " ".join(re.findall(rf"\bVARIABLES?{_NAMES}", self.plain))))
+
+
+def without_comments(text: str) -> str:
+    """Returns the text with spaces in place of comments, so that everything else keeps its line and column."""
+    parts, done, depth = [], 0, 0
+    while found := (_COMMENT_BRACKETS if depth else _COMMENT_PARTS).search(text, done):
+        before, token = text[done : found.start()], found[0]
+        kept = token.startswith('"') or (token == "*)" and not depth)
+        parts += [_blank(before) if depth else before, token if kept else _blank(token)]
+        depth = max(0, depth + (token == "(*") - (token == "*)"))
+        done = found.end()
+    return "".join([*parts, text[done:]])
+
+
+def _blank(text: str) -> str:
+    return "\n".join(" " * len(line) for line in text.split("\n"))
+
+
+def read_module(path: Path) -> Module:
+    """Returns the outline of the module in a file. Raises OSError if it cannot be read."""
+    text = path.read_text(encoding="utf-8-sig", errors="replace")
+    plain = without_comments(text)
+    header = _HEADER.search(plain)
+    return Module(
+        path=path,
+        text=text,
+        plain=plain,
+        header_end=header.end() if header else 0,
+        extends=tuple(re.findall(r"\w+", header[1] or "")) if header else (),
+        definitions={each.name: each for each in _definitions(path.stem, plain)},
+    )
+
+
+def _definitions(module: str, plain: str) -> Iterator[Definition]:
+    units = list(_UNIT.finditer(plain))
+    for unit, following in zip(units, [*units[1:], None], strict=False):
+        if unit["name"]:
+            parameters = tuple(word.strip() for word in (unit["parameters"] or "").split(",") if word.strip())
+            body = plain[unit.end() : following.start() if following else len(plain)].rstrip()
+            yield Definition(module=module, name=unit["name"], parameters=parameters, body=body, start=unit.end())
+
+
+def modules_used(root: Path, library: Sequence[Path]) -> dict[str, Module]:
+    """Returns the module `root` and all that it uses, directly or not, by name; `root` comes first.
+
+    They are searched beside it, and then in the folders of `library`. Those that are in neither, such as the standard
+    modules, are left out.
+    """
+    modules = {root.stem: read_module(root)}
+    for name in (waiting := list(modules[root.stem].uses)):
+        paths = (folder / f"{name}.tla" for folder in (root.parent, *library))
+        if name not in modules and (path := next((path for path in paths if path.is_file()), None)):
+            modules[name] = read_module(path)
+            waiting += modules[name].uses
+    return modules
+
+
+def resolve(modules: Mapping[str, Module], module: str, name: str) -> Definition | None:
+    """Returns the definition that a name such as `Deliver` or `Service!Deliver` has in a module, if it has one."""
+    first, _, rest = name.partition("!")
+    for each in (visible := [module]):
+        if each not in modules:
+            continue
+        if found := modules[each].definitions.get(first):
+            instance = re.match(r"\s*INSTANCE\s+(\w+)", found.body)
+            if instance and rest:
+                return resolve(modules, instance[1], rest)
+            return None if instance or rest else found
+        visible += [other for other in modules[each].includes if other not in visible]
+    return None

@@ -1,0 +1,28 @@
+"""Explains the errors of TLC that come from a variable without a value, the commonest mistake in a new action."""
+
+import re
+
+
+def unassigned_variable(errors: str, last_state: str) -> str | None:
+    """Returns which variable lacks a value, where, and what to do; None if the errors have another cause.
+
+    `errors` are TLC's error messages, and `last_state` is the last state that it printed, with the line of its action.
+    """
+    if "Successor state is not completely specified" in errors and (names := _without_value(last_state)):
+        action = re.search(r"<(\w+)\S* line (\d+),.* of module (\w+)>", last_state)
+        where = f"the action {action[1]} (line {action[2]} of module {action[3]})" if action else "an action"
+        kept = names[0] if len(names) == 1 else f"<<{', '.join(names)}>>"
+        return f"{where} does not assign {', '.join(names)}. Add {names[0]}' = ..., or UNCHANGED {kept}."
+    if "initial state" in errors and "not a legal state" in errors and (names := _without_value(errors)):
+        return f"the initial predicate does not assign {', '.join(names)}. Add {names[0]} = ... to it."
+    undefined = r"the identifier (\w+) is either undefined or not an operator\.\s+line (\d+), col (\d+) .* module (\w+)"
+    if used := re.search(undefined, errors):
+        return (
+            f"{used[1]} is read before it is assigned, in line {used[2]}, column {used[3]} of module {used[4]}. TLC "
+            "evaluates conjuncts in order, so assign it in an earlier one, or list it there under UNCHANGED."
+        )
+    return None
+
+
+def _without_value(state: str) -> list[str]:
+    return re.findall(r"^(?:/\\ )?(\w+) = null$", state, re.MULTILINE)
