@@ -256,7 +256,7 @@ def models() -> str:
             (
                 f"`{model.name}`",
                 model.kind,
-                "verify" if model.verify else model.tier,
+                "verify" if model.verify else "CI" if model.ci else model.tier,
                 "holds" if model.verdict == "holds" else f"violates `{model.by}`",
                 f"{model.states:,}" if model.states else f"{model.random.runs} random runs" if model.random else "",
                 sentence(model.note),
@@ -264,9 +264,10 @@ def models() -> str:
             for model in group
         )
         sections.append(f"## {module}\n\n" + table(["Model", "Kind", "Tier", "Expected", "States", "Bounds"], rows))
-    selected = sum(model.verify for model in everything)
     total = (
-        f"There are {len(everything)} models. The {selected} of the tier *verify* are the quick ones that CI checks."
+        f"There are {len(everything)} models. `vsync verify` checks the {sum(model.verify for model in everything)} of "
+        f"the tier *verify*. CI checks those, and the {sum(model.ci and not model.verify for model in everything)} of "
+        "the tier *CI*."
     )
     return "\n\n".join([total, *sections])
 

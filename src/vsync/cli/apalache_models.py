@@ -1,12 +1,13 @@
 """`vsync models --engine apalache`: checks models with Apalache, and compares the results with `apalache.toml`.
 
-The name of a model selects that model, and the name of a module all models that check it. Without names, the inductive
-models are checked. A model counts as violated if its result is not the expected one. It is not checked if Apalache
-gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do. If any
-model is not checked, the exit code is 2, even if another one is violated.
+The name of a model selects that model, and the name of a proof or a module all models that check it. `--pin` records
+each expected verdict at once. A model counts as violated if its result is not the expected one. It is not checked if
+Apalache gives no verdict or is not installed; then the table says "not run", and a sentence below it says what to do.
+If any model is not checked, the exit code is 2, even if another one is violated.
 
 JSON: `models`, a list of objects, see `vsync.engines.symbolic_models.symbolic_json`; with `--list` only the expected
-results; with `--counterexamples` also `counterexamples`, the paths of the written traces.
+results, with `recorded`, the version of Apalache that gave that result on the present modules, or null; with
+`--counterexamples` also `counterexamples`, the paths of the written traces; with `--pin` also `pinned`.
 
 Spec: `spec/apalache/apalache.toml`.
 """
@@ -14,20 +15,25 @@ Spec: `spec/apalache/apalache.toml`.
 import argparse
 import difflib
 from collections.abc import Iterable, Sequence
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 from rich.table import Table
 from rich.text import Text
 
+from vsync.cli import exported_models
 from vsync.cli.layout import counted
 from vsync.cli.model_report import models_as_expected
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
+from vsync.engines.models import refuse_removed
 from vsync.engines.symbolic_models import (
     SymbolicModel,
     SymbolicResult,
     expected_json,
     load_symbolic_models,
+    record_verdict,
     run_symbolic_models,
     summary,
     symbolic_json,
@@ -35,6 +41,7 @@ from vsync.engines.symbolic_models import (
     write_counterexample,
 )
 from vsync.errors import InputError
+from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
 
 TIME_LIMIT_SECONDS = 600
@@ -42,28 +49,30 @@ TIME_LIMIT_SECONDS = 600
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    if arguments.pin:
-        raise InputError("--pin requires --engine tlc, because Apalache does not count states")
     directory = arguments.spec_directory or spec_directory()
     own = directory / "apalache.toml"
-    models = _select(load_symbolic_models(own if own.is_file() else directory / "apalache" / own.name), arguments.name)
+    path = own if own.is_file() else directory / "apalache" / own.name
+    models = _select(all_models(path), arguments.name)
+    if arguments.export:
+        return _export(models, arguments, terminal)
     if arguments.list:
         terminal.show(_list(models))
-        if any(model.kind == "bounded" for model in models):
-            terminal.show(Text("Bounded models are beyond Apalache's reach. Their recorded verdicts are those of TLC."))
         return Outcome(exit=Exit.HOLDS, fields={"models": [expected_json(model) for model in models]})
-    inductive = tuple(model for model in models if model.kind == "inductive")
-    if not arguments.name and 0 < len(inductive) < len(models):
-        models = inductive
-        terminal.say("Bounded models are checked only if they are named: they are mostly beyond Apalache's reach.")
+    pinned: list[str] = []
     with terminal.progress("models", len(models)) as meter:
-        results = run_symbolic_models(
-            models,
-            timeout_seconds=arguments.time_limit or TIME_LIMIT_SECONDS,
-            on_result=lambda result: meter.advance(1, f"{result.model.name}: {summary(result)}"),
-        )
+
+        def on_result(result: SymbolicResult) -> None:
+            meter.advance(1, f"{result.model.name}: {summary(result)}")
+            if arguments.pin and record_verdict(result, path):
+                pinned.append(result.model.name)
+
+        limit = arguments.time_limit or TIME_LIMIT_SECONDS
+        results = run_symbolic_models(models, timeout_seconds=limit, on_result=on_result)
     terminal.show(symbolic_table(results), Text(_summary(results)))
     fields: dict[str, Any] = {"models": symbolic_json(results)}
+    if arguments.pin:
+        fields["pinned"] = pinned
+        terminal.say(f"pinned in {path}: {', '.join(pinned) or 'nothing new'}")
     if arguments.counterexamples is not None:
         paths = [write_counterexample(result, arguments.counterexamples) for result in results]
         fields["counterexamples"] = [str(path) for path in paths if path is not None]
@@ -72,14 +81,40 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     return Outcome(exit=Exit.worst(map(_exit, results)), fields=fields, error=error)
 
 
+def all_models(path: Path) -> tuple[SymbolicModel, ...]:
+    """Return the models of the proofs, and the others of `apalache.toml` at `path`."""
+    written = load_symbolic_models(path)
+    with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
+        proofs: tuple[SymbolicModel, ...] = import_module("vsync.prove.wrappers").proof_models(path)
+    return (*proofs, *written)
+
+
+def _export(models: Sequence[SymbolicModel], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    files: dict[str, str] = {}
+    commands = []
+    for model in models:
+        given = model.input()
+        for name, text in given.texts.items():
+            if files.setdefault(f"{name}.tla", text) != text:
+                raise InputError(f"{model.name} needs its own version of {name}.tla. Export it by itself.")
+        asked = (question.arguments(constants=model.constants, step=model.next) for question in model.questions)
+        commands += [("apalache-mc", *words, f"{given.main}.tla") for words in asked]
+    return exported_models.export(files, commands, arguments, terminal)
+
+
 def _select(models: Sequence[SymbolicModel], names: Sequence[str]) -> tuple[SymbolicModel, ...]:
     """Return the models that the names select, or all. Raises InputError for an unknown name."""
-    known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
+    known = dict.fromkeys(name for model in models for name in _names(model))
     for name in names:
         if name not in known:
+            refuse_removed(name)
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5) or list(known)
             raise InputError(f"unknown model or module {name!r} for Apalache. Did you mean {', '.join(near)}?")
-    return tuple(model for model in models if not names or {model.name, model.checks} & set(names))
+    return tuple(model for model in models if not names or set(_names(model)) & set(names))
+
+
+def _names(model: SymbolicModel) -> tuple[str, ...]:
+    return model.name, model.checks, model.proof or model.name
 
 
 def _exit(result: SymbolicResult) -> Exit:
@@ -101,10 +136,13 @@ def _summary(results: Sequence[SymbolicResult]) -> str:
 
 
 def _list(models: Iterable[SymbolicModel]) -> Table:
-    table = Table("Model", "Checks", "Kind", "Expected", "Bounds", "The same by TLC")
+    table = Table("Model", "Checks", "Kind", "Recorded verdict", "Bounds")
     for model in models:
-        expected = "holds" if model.fails is None else f"violated ({model.fails})"
-        if model.kind == "bounded":
-            expected = f"no verdict (TLC: {model.verdict})"
-        table.add_row(*map(Text, (model.name, model.checks, model.kind, expected, model.note, model.tlc)))
+        table.add_row(*map(Text, (model.name, model.checks, model.kind, _recorded(model), model.note)))
     return table
+
+
+def _recorded(model: SymbolicModel) -> str:
+    if version := model.confirmed_by():
+        return f"{model.verdict} (Apalache {version})"
+    return "not checked" + (": changed since the last verdict" if model.recorded else "")

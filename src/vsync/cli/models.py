@@ -6,6 +6,7 @@ and as not checked if TLC gives no verdict. `--distributed` uses TLC's distribut
 workers on this host. That mode cannot check temporal properties, so models that have any are checked the ordinary way.
 `--engine apalache` uses another model checker and other models: see `vsync.cli.apalache_models`.
 A name that is a file selects a model of your own: see `vsync.cli.own_models`.
+`--export` writes the models into a folder instead of checking them: see `vsync.cli.exported_models`.
 
 JSON: `models`, a list of objects, see `vsync.engines.models.results_json`; with `--list` only the expected results
 (`model`, `checks`, `kind`, `tier`, `note`, `expected`, `by`, `states`, `depth`); with `--pin` also `pinned`, the names
@@ -22,7 +23,7 @@ from typing import Any
 
 from rich.text import Text
 
-from vsync.cli import apalache_models, counterexamples, model_report, own_models
+from vsync.cli import apalache_models, counterexamples, exported_models, model_report, own_models
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
@@ -66,7 +67,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--full", action="store_true", help="check all models, not only the quick ones")
     parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
-    parser.add_argument("--pin", action="store_true", help="write the state counts of this run into models.toml")
+    parser.add_argument(
+        "--pin", action="store_true", help="record the state counts in models.toml, or the verdicts in apalache.toml"
+    )
     parser.add_argument("--cores", type=positive, metavar="N", help="the number of cores to use (default: all)")
     parser.add_argument(
         "--distributed", action="store_true", help="use TLC's distributed mode, with a worker for each core"
@@ -80,6 +83,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=Path,
         metavar="DIR",
         help="write counterexamples into this directory, as text and as traces",
+    )
+    parser.add_argument(
+        "--export",
+        type=Path,
+        metavar="DIR",
+        help="only write the models and their modules into this directory, for plain TLC, the Toolbox or Apalache",
     )
     add_spec_directory(parser)
 
@@ -105,6 +114,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.time_limit:
         raise InputError("--time-limit requires --engine apalache")
     path, models = select_models(arguments.spec_directory, arguments.name, full=arguments.full)
+    if arguments.export:
+        return exported_models.for_tlc(models, arguments, terminal)
     more = Text(model_report.skipped(load_models(path), models, arguments.name), style="dim")
     if arguments.list:
         terminal.show(*model_report.listed(models), *([more] if more else []))

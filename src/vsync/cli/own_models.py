@@ -16,7 +16,7 @@ from pathlib import Path
 
 from rich.text import Text
 
-from vsync.cli import counterexamples
+from vsync.cli import counterexamples, exported_models
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.engines.models import Model, ModelResult, results_json
@@ -48,6 +48,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if others:
         raise InputError(f"{others[0]} is not a file, and names cannot be mixed with files. Check them separately.")
     models = [_model(Path(name)) for name in arguments.name]
+    if arguments.export:
+        return exported_models.for_tlc(models, arguments, terminal)
     results = [_check(model, arguments.cores, terminal) for model in models]
     terminal.show(*map(_describe, results))
     fields = {"models": results_json(results), **counterexamples.report(results, arguments.counterexamples, terminal)}

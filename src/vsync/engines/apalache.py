@@ -4,7 +4,7 @@ It can check two kinds of models:
 
 - *bounded*: no run up to a given length violates the invariant;
 - *inductive*: the invariant holds initially, every step preserves it, and it implies the desired property. Then the
-  property holds in runs of any length, for these constants. Each of the three questions is a separate run of Apalache.
+  property holds in runs of any length, for these constants. Each question is a separate run of Apalache.
 
 Apalache is not a dependency. `VSYNC_APALACHE` may name its executable or jar; otherwise `apalache-mc` must be on the
 PATH. If it is missing, EngineMissing says what to do.
@@ -17,6 +17,7 @@ those of Apalache's manual ("Running the Tool") and of its source (`ExitCodes`).
 """
 
 import enum
+import itertools
 import os
 import re
 import shutil
@@ -28,13 +29,12 @@ from typing import NamedTuple
 
 import attrs
 
-from vsync.engines.engine_process import EngineRun, execute, scratch_directory
+from vsync.engines.apalache_input import ApalacheInput, input_for
+from vsync.engines.engine_process import EngineRun, disk_needed, execute, scratch_directory
 from vsync.engines.itf import ItfTrace, read_itf
-from vsync.engines.pruned import pruned
 from vsync.engines.tlc import find_java
-from vsync.errors import EngineError, InputError
+from vsync.errors import EngineError
 from vsync.jobs.interrupts import exit_on_signals
-from vsync.locate import module_folders
 
 COUNTEREXAMPLE = "violation1.itf.json"
 """The file with the first counterexample, in the run directory."""
@@ -53,17 +53,29 @@ class ApalacheVerdict(enum.StrEnum):
 
 
 class Question(NamedTuple):
-    """One run of Apalache: does `invariant` hold for `length` steps from every state of `init`?"""
+    """One run of Apalache: does `invariant` hold for `length` steps from every state of `init`?
+
+    `options` are further arguments of Apalache.
+    """
 
     name: str
     init: str
     invariant: str
     length: int
+    options: tuple[str, ...] = ()
+
+    def arguments(self, *, constants: str, step: str) -> tuple[str, ...]:
+        """Returns Apalache's arguments before the file; `constants` and `step` are as for `ask`."""
+        asked = {"cinit": constants, "init": self.init, "next": step, "inv": self.invariant, "length": self.length}
+        return ("check", *(f"--{name}={value}" for name, value in asked.items()), *self.options)
 
 
 @attrs.frozen(kw_only=True)
 class ApalacheResult:
-    """The answer to one question; for a violation with the counterexample, also as ITF text."""
+    """The answer to one question; for a violation with the counterexample, also as ITF text.
+
+    `output` is what Apalache printed. If it was asked for several counterexamples, `further` has the others.
+    """
 
     question: Question
     verdict: ApalacheVerdict
@@ -71,6 +83,8 @@ class ApalacheResult:
     itf: bytes | None
     version: str | None
     seconds: float
+    output: str = ""
+    further: tuple[bytes, ...] = ()
 
 
 def find_apalache(environment: Mapping[str, str] = os.environ) -> tuple[str, ...]:
@@ -99,7 +113,7 @@ def find_apalache(environment: Mapping[str, str] = os.environ) -> tuple[str, ...
 
 def ask(
     command: tuple[str, ...],
-    module: Path,
+    module: Path | ApalacheInput,
     question: Question,
     *,
     constants: str,
@@ -114,12 +128,12 @@ def ask(
     Raises InputError if the module is missing; EngineTimeout and EngineStopped for `timeout_seconds` and
     `stop`; and EngineError if Apalache came to no verdict, or contradicts itself.
     """
-    if not module.is_file():
-        raise InputError(f"{module}: no such file: name an existing TLA+ module")
+    asked = (constants, step, question.init, question.invariant)
+    given = input_for(module, asked, {}) if isinstance(module, Path) else module
     started = time.monotonic()
     run = EngineRun(
         engine="Apalache",
-        subject=f"{module.stem}, {question.name}",
+        subject=f"{given.main}, {question.name}",
         program="Apalache",
         deadline=None if timeout_seconds is None else started + timeout_seconds,
         stop=stop,
@@ -127,21 +141,18 @@ def ask(
     with exit_on_signals(), scratch_directory("vsync-apalache-") as scratch:
         output = scratch / "run"
         arguments = (
-            "check",
-            f"--cinit={constants}",
-            f"--init={question.init}",
-            f"--next={step}",
-            f"--inv={question.invariant}",
-            f"--length={question.length}",
+            *question.arguments(constants=constants, step=step),
             f"--run-dir={output}",
             f"--out-dir={scratch / 'out'}",
-            str(_copied_with_modules(module, scratch, (constants, step, question.init, question.invariant))),
+            str(_written(given, scratch / "spec")),
         )
         path = os.pathsep.join((str(find_java().parent), os.environ.get("PATH", os.defpath)))
         environment = {"TMPDIR": str(scratch), "PATH": path}  # its launcher uses the first Java on the PATH
         exit_code, stdout, stderr = execute(run, (*command, *arguments), scratch, environment=environment)
-        verdict = _verdict(run.subject, exit_code, stdout, stderr)
+        verdict = _verdict(run.subject, exit_code, stdout, given.cited(_complaint(stdout, stderr)))
         itf = None if verdict is ApalacheVerdict.HOLDS else _counterexample(run.subject, output)
+        numbered = (output / COUNTEREXAMPLE.replace("1", str(number)) for number in itertools.count(2))
+        further = tuple(path.read_bytes() for path in itertools.takewhile(Path.is_file, numbered))
     return ApalacheResult(
         question=question,
         verdict=verdict,
@@ -149,19 +160,18 @@ def ask(
         itf=itf,
         version=_first(r"version: *(\S+)", stdout),
         seconds=time.monotonic() - started,
+        output=stdout,
+        further=further,
     )
 
 
-def _copied_with_modules(module: Path, scratch: Path, asked: tuple[str, ...]) -> Path:
-    """Returns a copy of the module with all others beside it, the only place where Apalache finds them."""
-    beside = scratch / "spec"
-    beside.mkdir()
-    for folder in (*module_folders(), module.parent):
-        for file in folder.glob("*.tla"):
-            shutil.copyfile(file, beside / file.name)
-    for name, text in pruned(module.stem, {file.stem: file for file in beside.iterdir()}, asked).items():
-        (beside / f"{name}.tla").write_text(text, encoding="utf-8")
-    return beside / module.name
+def _written(given: ApalacheInput, directory: Path) -> Path:
+    """Writes the modules into a new directory, and returns the path of the main one."""
+    with disk_needed():
+        directory.mkdir()
+        for name, text in given.texts.items():
+            (directory / f"{name}.tla").write_text(text, encoding="utf-8")
+    return directory / f"{given.main}.tla"
 
 
 # ---------------------------------------------------------------------------------------- what Apalache says
@@ -181,13 +191,13 @@ _OUTCOMES = {
 }
 
 
-def _verdict(subject: str, exit_code: int, stdout: str, stderr: str) -> ApalacheVerdict:
+def _verdict(subject: str, exit_code: int, stdout: str, complaint: str) -> ApalacheVerdict:
     """Returns the verdict if exit code and output agree; otherwise raises EngineError."""
     if exit_code not in (_HOLDS, _VIOLATED):
         meaning = _FAILURES.get(exit_code, "that is no exit code that Apalache documents")
         raise EngineError(
             f"{subject}: Apalache ended without a verdict, with exit code {exit_code} ({meaning}): "
-            f"{_complaint(stdout, stderr)}; correct the module or the installation"
+            f"{complaint}; correct the module or the installation"
         )
     output = "OK" if exit_code == _HOLDS else f"ERROR ({exit_code})"
     outcome = _first(r"The outcome is: *(\w+)", stdout)
@@ -195,7 +205,7 @@ def _verdict(subject: str, exit_code: int, stdout: str, stderr: str) -> Apalache
     if _first(r"^EXITCODE: *(.*?) *$", stdout) != output or verdict is None:
         raise EngineError(
             f"{subject}: Apalache's exit code and output disagree, exit code {exit_code} with "
-            f"outcome {outcome or 'none'}: {_complaint(stdout, stderr)}; run it by hand to see what is wrong"
+            f"outcome {outcome or 'none'}: {complaint}; run it by hand to see what is wrong"
         )
     return verdict
 
@@ -216,13 +226,16 @@ def _first(pattern: str, text: str) -> str | None:
     return found[1] if found else None
 
 
-_LOG_MARK = re.compile(r" +[EWI]@\d\d:\d\d:\d\d\.\d+")
+_LOG_ENTRY = re.compile(r"(.*?) +([EWI])@\d\d:\d\d:\d\d\.\d+$", re.DOTALL | re.MULTILINE)
+_ERRORS_MAX = 3
+"""The first errors of Apalache name the cause; later ones follow from them."""
 
 
 def _complaint(stdout: str, stderr: str) -> str:
-    """Returns Apalache's last error message, without the marks of its log; E@ marks an error."""
-    output = f"{stdout}\n{stderr}".splitlines()
-    lines = [_LOG_MARK.sub("", line).strip() for line in [line for line in output if " E@" in line] or output]
+    """Returns Apalache's first error messages. Each entry of its log ends with a mark; that of an error is E@."""
+    errors = [" ".join(text.split()) for text, mark in _LOG_ENTRY.findall(stdout) if mark == "E"]
+    if errors:
+        return " ".join(error[:600] for error in errors[:_ERRORS_MAX])
+    lines = [line.strip() for line in f"{stdout}\n{stderr}".splitlines() if not line.startswith("EXITCODE")]
     relevant = [line for line in lines if re.search(r"error|exception|cannot|unsupported", line, re.IGNORECASE)]
-    relevant = [line for line in relevant if not line.startswith("EXITCODE")] or [line for line in lines if line]
-    return relevant[-1][:300] if relevant else "it printed nothing"
+    return (relevant or ["it printed nothing", *(line for line in lines if line)])[-1][:300]

@@ -12,6 +12,7 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     depth = 23                       # depth of the state graph, pinned likewise
     reaches = ["SometimesJoinedInv"] # cases that some run must reach: see `vsync.engines.reached`
     verify = true                    # whether `vsync verify` runs it; false if left out
+    ci = true                        # whether the tests run it, as they do those of `verify`; false if left out
     deadlock = false                 # whether a state without successors is an error; false if left out
     note = "3 processes, 1 crash"    # the bounds, in words
     length = "brief"                 # brief (up to 15 s), medium, long (a minute or more); for scheduling
@@ -56,6 +57,7 @@ import attrs
 from rich.markup import escape
 from rich.table import Table
 
+from vsync.compat.check import REMOVED_MODELS
 from vsync.engines.configurations import read_config
 from vsync.engines.distributed import WORKERS_MIN, can_be_distributed, run_distributed
 from vsync.engines.reached import kind_of, reached_in
@@ -98,10 +100,16 @@ class Model:
     reaches: tuple[str, ...] = ()
     deadlock: bool
     verify: bool
+    ci: bool = False
     note: str
     length: str
     heap_mb: int
     random: RandomRuns | None = None
+
+    @property
+    def in_ci(self) -> bool:
+        """Whether the tests run it."""
+        return self.verify or self.ci
 
     @property
     def runs_alone(self) -> bool:
@@ -207,6 +215,7 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     known = dict.fromkeys(name for model in models for name in (model.name, model.checks))
     for name in wanted:
         if name not in known:
+            refuse_removed(name)
             near = difflib.get_close_matches(name, known, n=3, cutoff=0.5)
             hint = f"did you mean {' or '.join(near)}?" if near else f"there are {', '.join(known)}"
             raise InputError(f"unknown model or module {name!r}: {hint}")
@@ -221,6 +230,12 @@ def select(models: Sequence[Model], names: Iterable[str] = (), tier: str | None 
     return tuple(model for model in models if model.name in wanted or (model in in_tier and model.checks in wanted))
 
 
+def refuse_removed(name: str) -> None:
+    """Raises InputError, with what to use instead, if a release had a model of this name that was removed."""
+    if name in REMOVED_MODELS:
+        raise InputError(f"the model {name} was removed: {REMOVED_MODELS[name]}")
+
+
 def models_to_verify(models: Sequence[Model]) -> tuple[Model, ...]:
     """Returns the models that `vsync verify` runs; if no model has the key `verify`, the quick ones."""
     return tuple(model for model in models if model.verify) or select(models, tier="quick")
@@ -230,7 +245,7 @@ _TYPES: dict[str, tuple[type, ...]] = {
     **dict.fromkeys(("module", "checks", "kind", "tier", "verdict", "by", "note", "length"), (str,)),
     **dict.fromkeys(("states", "depth", "heap_mb", "runs", "steps", "seed"), (int,)),
     "seconds": (int, float),
-    **dict.fromkeys(("deadlock", "verify"), (bool,)),
+    **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
     "reaches": (list,),
 }
 _REQUIRED = ("checks", "kind", "tier", "verdict", "note")
@@ -258,6 +273,7 @@ def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
         reaches=tuple(table.get("reaches", ())),
         deadlock=table.get("deadlock", False),
         verify=table.get("verify", False),
+        ci=table.get("ci", False),
         note=table["note"],
         length=_length(name, table),
         heap_mb=table.get("heap_mb", 1024),

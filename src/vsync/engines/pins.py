@@ -1,4 +1,4 @@
-"""Rewrites the state counts in `models.toml` after a run.
+"""Rewrites the state counts in `models.toml`, and the verdicts in `apalache.toml`, after a run.
 
 These pinned counts must be the same in every later run, so they change only on request. The file is edited line by
 line, to keep everything else. Before it is replaced, the new text is read as TOML, and may differ from the old one only
@@ -7,11 +7,12 @@ in the pins.
 Spec: each `models.toml` below `spec/`.
 """
 
+import json
 import os
 import re
 import tempfile
 import tomllib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -28,25 +29,24 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
     be written, or not without other changes.
     """
     lists = dict.fromkeys(result.model.config.with_name(LIST) for result in results)
-    return tuple(
-        name
-        for path in lists
-        for name in _update(path, [result for result in results if result.model.config.with_name(LIST) == path])
-    )
+    pins: dict[Path, dict[str, dict[str, int]]] = {path: {} for path in lists}
+    for result in results:
+        pins[result.model.config.with_name(LIST)][result.model.name] = _pins(result)
+    return tuple(name for path in lists for name in update_tables(path, pins[path]))
 
 
-def _update(path: Path, results: Sequence[ModelResult]) -> list[str]:
-    """Rewrites one `models.toml`."""
+def update_tables(path: Path, tables: Mapping[str, Mapping[str, int | str]]) -> list[str]:
+    """Sets keys in the tables of a TOML file, adds tables that it lacks, and returns which tables changed."""
     old = path.read_text(encoding="utf-8")
     lines = old.splitlines(keepends=True)
     changed = []
     expected = tomllib.loads(old)
-    for result in results:
-        pins = _pins(result)
-        if any(expected[result.model.name].get(key) != value for key, value in pins.items()):
-            changed.append(result.model.name)
-            expected[result.model.name] |= pins
-            lines = _with_pins(lines, result.model.name, pins)
+    for name, pins in tables.items():
+        if any(expected.get(name, {}).get(key) != value for key, value in pins.items()):
+            changed.append(name)
+            lines += [] if name in expected else ["\n", f"[{name}]\n"]
+            expected[name] = {**expected.get(name, {}), **pins}
+            lines = _with_pins(lines, name, {key: json.dumps(value) for key, value in pins.items()})
     new = "".join(lines)
     if _read(new) != expected:
         raise EngineError(f"{path.name} has lines that are not plain `key = value`: pin the counts by hand")
@@ -69,14 +69,14 @@ def _pins(result: ModelResult) -> dict[str, int]:
     return pins
 
 
-def _with_pins(lines: list[str], name: str, pins: dict[str, int]) -> list[str]:
+def _with_pins(lines: list[str], name: str, pins: dict[str, str]) -> list[str]:
     """Returns the lines with the pins of the table `name`, new ones at its end."""
     header = re.compile(rf"\s*\[\s*[\"']?{re.escape(name)}[\"']?\s*\]")
     start = next((number for number, line in enumerate(lines) if header.match(line)), len(lines)) + 1
     end = next((number for number in range(start, len(lines)) if lines[number].lstrip().startswith("[")), len(lines))
     table, missing = lines[start:end], dict(pins)
     for number, line in enumerate(table):
-        found = re.match(r"(\s*(\w+)\s*=\s*)([\d_.]+)(.*)", line, re.DOTALL)
+        found = re.match(r'(\s*(\w+)\s*=\s*)([\d_.]+|"[^"]*")(.*)', line, re.DOTALL)
         if found and found[2] in missing:
             table[number] = f"{found[1]}{missing.pop(found[2])}{found[4]}"
     last = max((number for number, line in enumerate(table) if re.match(r"\s*\w+\s*=", line)), default=-1) + 1

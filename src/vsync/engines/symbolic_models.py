@@ -2,30 +2,35 @@
 
 `apalache.toml` stands beside the specification. Each table is one model:
 
-    [APFlush]                        # spec/apalache/APFlush.tla, unless `module` names another
-    checks = "Flush"                 # the module under test
-    kind = "bounded"                 # bounded or inductive: see vsync.engines.apalache
+    [APAgreement]                    # spec/apalache/APAgreement.tla, unless `module` names another
+    checks = "SiteViews"             # the module under test
+    kind = "inductive"               # inductive or bounded: see vsync.engines.apalache
     constants = "CInit"              # gives the constants their values
     init = "Init"
     next = "Next"
-    invariant = "VirtualSynchrony"
-    length = 11                      # of bounded ones: how many steps at most
+    invariant = "TypedAgreedInv"
+    start = "AgreedInit"             # the invariant in a form that first assigns every variable
+    implies = "AgreementInv"         # the property that follows from the invariant; optional
     verdict = "holds"                # holds, violated
-    tlc = "MCAPFlush"                # the model in models.toml that has TLC check the same
-    note = "3 processes, 1 crash"
+    tlc = "MCAPAgreementStep"        # the model in models.toml that has TLC check the same
+    note = "3 sites, 2 ballots"
+    apalache = "0.62.1"              # the version that gave the verdict, and
+    digest = "0123456789abcdef"      # a digest of what it was asked; `record_verdict` writes both
 
-An inductive model has `start` instead of `length`: the invariant in a form that first assigns every variable. It may
-also have `implies`, the property that follows from the invariant. If a violation is expected, `fails` names the
-question that finds it: "at first", "step" or "implies".
+If a violation is expected, `fails` names the question that finds it: "at first", "step" or "implies". A bounded model
+has `length`, the largest number of steps, instead of `start` and `implies`. Tables with the key `proof` are read by
+`vsync.prove.wrappers`.
+
+A verdict counts as Apalache's only while the digest is that of the present modules and questions.
 
 Spec: `spec/apalache/apalache.toml` and `spec/apalache/AP*.tla`.
 """
 
 import threading
 import tomllib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import attrs
 from rich.markup import escape
@@ -39,17 +44,35 @@ from vsync.engines.apalache import (
     ask,
     find_apalache,
 )
+from vsync.engines.apalache_input import ApalacheInput, input_for
 from vsync.engines.behaviours import write_trace
+from vsync.engines.itf import read_itf
+from vsync.engines.pins import update_tables
 from vsync.errors import EngineError, InputError
 
 KINDS = ("bounded", "inductive")
 VERDICTS = ("holds", "violated")
 AT_FIRST, STEP, IMPLIES = "at first", "step", "implies"
+PLANTED = "planted"
+"""The variable that says which planted mistake a run has."""
+
+
+class Recorded(NamedTuple):
+    """A verdict that this version of Apalache gave on the input with this digest."""
+
+    verdict: str
+    version: str
+    digest: str
 
 
 @attrs.frozen(kw_only=True)
 class SymbolicModel:
-    """One model for Apalache: its questions, and which of them must find a violation."""
+    """One model for Apalache: its questions, and which of them must find a violation.
+
+    The model of a `proof` has `generated` modules around `module`, as `input_for` takes them. A model with
+    `planted` mistakes needs a counterexample for each, whose variable `planted` names it. `recorded` has the verdict,
+    version and digest in its table.
+    """
 
     name: str
     module: Path
@@ -61,11 +84,30 @@ class SymbolicModel:
     fails: str | None
     tlc: str
     note: str
+    proof: str | None = None
+    generated: Mapping[str, str] = attrs.field(factory=dict, hash=False)
+    planted: tuple[str, ...] = ()
+    recorded: Recorded | None = None
 
     @property
     def verdict(self) -> str:
         """The expected verdict."""
         return "holds" if self.fails is None else "violated"
+
+    def input(self) -> ApalacheInput:
+        """Returns the modules that Apalache is given."""
+        asked = (name for question in self.questions for name in (question.init, question.invariant))
+        return input_for(self.module, (self.constants, self.next, *asked), self.generated)
+
+    def digest(self) -> str:
+        """Returns a digest of the modules, the questions, and which of them finds a violation."""
+        return self.input().digest(self.constants, self.next, [tuple(each) for each in self.questions], self.fails)
+
+    def confirmed_by(self) -> str | None:
+        """Returns the version of Apalache that gave the expected verdict on the present input; None if none did."""
+        recorded = self.recorded
+        current = recorded is not None and (recorded.verdict, recorded.digest) == (self.verdict, self.digest())
+        return recorded.version if recorded and current else None
 
 
 @attrs.frozen(kw_only=True)
@@ -73,13 +115,15 @@ class SymbolicResult:
     """The result of a model.
 
     `answers` has the answers to its questions; after a violation, no further question is asked. `reasons` lists the
-    differences from what is expected. `not_run` is the reason if Apalache was not started.
+    differences from what is expected. `not_run` is the reason if Apalache was not started. `digest` is that of
+    the model when it was checked.
     """
 
     model: SymbolicModel
     answers: tuple[ApalacheResult, ...] = ()
     reasons: tuple[str, ...] = ()
     not_run: str | None = None
+    digest: str | None = None
 
     @property
     def as_expected(self) -> bool:
@@ -101,21 +145,48 @@ class SymbolicResult:
 
 _COMMON = ("checks", "kind", "constants", "init", "next", "invariant", "verdict", "tlc", "note")
 _OF_KIND = {"bounded": ("length",), "inductive": ("start",)}
-_OPTIONAL = {"bounded": ("module",), "inductive": ("module", "implies", "fails")}
+_OPTIONAL = {
+    "bounded": ("module", "apalache", "digest"),
+    "inductive": ("module", "apalache", "digest", "implies", "fails"),
+}
 
 
 def load_symbolic_models(path: Path) -> tuple[SymbolicModel, ...]:
-    """Returns the models of `apalache.toml` at `path`, in its order.
+    """Returns the models of `apalache.toml` at `path` in its order, except those of the proofs.
 
     Raises InputError with the name of the model if a table is not as described at the top of this module.
     """
+    return tuple(_model(path.parent, name, table) for name, table in read_tables(path).items() if "proof" not in table)
+
+
+def read_tables(path: Path) -> dict[str, dict[str, Any]]:
+    """Returns the tables of `apalache.toml` at `path`. Raises InputError if it has anything else."""
     try:
         tables = tomllib.loads(path.read_text(encoding="utf-8"))
     except OSError as error:
         raise InputError(f"cannot read the list of models for Apalache, {path}: {error}") from error
     except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
         raise InputError(f"{path} is not valid TOML: {error}") from error
-    return tuple(_model(path.parent, name, table) for name, table in tables.items())
+    for name, table in tables.items():
+        if not isinstance(table, dict):
+            raise InputError(f"the key {name} is outside the tables of apalache.toml: put it into a table")
+    return tables
+
+
+def recorded_in(table: Mapping[str, Any]) -> Recorded | None:
+    """Returns the verdict that a table records, if it also says which Apalache gave it, and on what."""
+    keys = ("verdict", "apalache", "digest")
+    return Recorded(*(str(table[key]) for key in keys)) if all(key in table for key in keys) else None
+
+
+def record_verdict(result: SymbolicResult, path: Path) -> bool:
+    """Writes an expected verdict into `apalache.toml` at `path`, and returns whether that changed the file."""
+    version = result.answers[-1].version if result.as_expected else None
+    if version is None or result.digest is None:
+        return False
+    model = result.model
+    keys = {"verdict": model.verdict, "apalache": version, "digest": result.digest}
+    return bool(update_tables(path, {model.name: {"proof": model.proof} | keys if model.proof else keys}))
 
 
 def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
@@ -139,6 +210,7 @@ def _model(directory: Path, name: str, table: Any) -> SymbolicModel:
         fails=fails if table["verdict"] == "violated" else None,
         tlc=table["tlc"],
         note=table["note"],
+        recorded=recorded_in(table),
     )
 
 
@@ -152,10 +224,8 @@ def _questions(table: dict[str, Any]) -> tuple[Question, ...]:
     return induction if implies is None else (*induction, Question(IMPLIES, start, implies, 0))
 
 
-def _check_keys(name: str, table: object) -> None:
+def _check_keys(name: str, table: dict[str, Any]) -> None:
     """Raises InputError for a key that is unknown or missing, or has an invalid value."""
-    if not isinstance(table, dict):
-        raise InputError(f"the key {name} is outside the tables of apalache.toml: put it into a table")
     for key, allowed in (("kind", KINDS), ("verdict", VERDICTS)):
         if table.get(key) not in allowed:
             raise InputError(f"{name}: {key} is {table.get(key)!r}, but must be {' or '.join(allowed)}")
@@ -212,10 +282,11 @@ def _run(
     """Asks the questions of one model. If Apalache fails, the result has the reason, unless it was stopped."""
     answers: list[ApalacheResult] = []
     try:
+        given, digest = model.input(), model.digest()
         for question in model.questions:
             answer = ask(
                 command,
-                model.module,
+                given,
                 question,
                 constants=model.constants,
                 step=model.next,
@@ -229,14 +300,24 @@ def _run(
         if stop is not None and stop.is_set():
             raise
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
-    return SymbolicResult(model=model, answers=tuple(answers), reasons=_reasons(model, answers[-1]))
+    return SymbolicResult(model=model, answers=tuple(answers), reasons=_reasons(model, answers[-1]), digest=digest)
+
+
+def planted_found(answer: ApalacheResult) -> dict[str, bytes]:
+    """Returns the counterexamples of an answer, as ITF text, by the planted mistake that each shows."""
+    texts = [text for text in (answer.itf, *answer.further) if text is not None]
+    return {str(read_itf(text, name="a counterexample").states[-1].get(PLANTED)): text for text in texts}
 
 
 def _reasons(model: SymbolicModel, last: ApalacheResult) -> tuple[str, ...]:
     """Returns how the last answer differs from the expected one."""
     actual = "holds" if last.verdict is ApalacheVerdict.HOLDS else f"{last.verdict.value} ({last.question.name})"
     expected = "holds" if model.fails is None else f"violated ({model.fails})"
-    return () if actual == expected else (f"Apalache reports {actual}, but apalache.toml says {expected}",)
+    if missed := [name for name in model.planted if name not in planted_found(last)]:
+        return (f"Apalache does not find {', '.join(missed)} within these bounds: raise them in apalache.toml",)
+    if actual == expected:
+        return ()
+    return (f"Apalache reports {actual}, but {'z3' if model.proof else 'apalache.toml'} says {expected}",)
 
 
 # ---------------------------------------------------------------------------------------reporting the results
@@ -246,7 +327,8 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
     """Writes the counterexample of a model as a trace, and returns its path; None if there is no counterexample.
 
     Apalache's own file is written beside it, as `.itf.json`. If the module has no histories, there is no trace, and the
-    path of that file is returned. Raises InputError if the directory cannot be written.
+    path of that file is returned. The counterexample of each planted mistake is also written under its name. Raises
+    InputError if the directory cannot be written.
     """
     refuted = result.refuted
     if refuted is None or refuted.counterexample is None or refuted.itf is None:
@@ -256,6 +338,8 @@ def write_counterexample(result: SymbolicResult, directory: Path) -> Path | None
         directory.mkdir(parents=True, exist_ok=True)
         itf = directory / f"{result.model.name}.itf.json"
         itf.write_bytes(refuted.itf)
+        for name, text in planted_found(refuted).items() if result.model.planted else ():
+            (directory / f"{result.model.name}_{name}.itf.json").write_bytes(text)
     except OSError as error:
         raise InputError(f"{directory}: cannot write counterexamples there: {error}") from error
     if not refuted.counterexample.has_histories:
@@ -297,6 +381,8 @@ def summary(result: SymbolicResult) -> str:
         return "not run"
     if not result.has_verdict:
         return "failed"
+    if result.refuted is not None and result.model.planted:
+        return f"finds {len(planted_found(result.refuted))} of {len(result.model.planted)} planted mistakes"
     if result.refuted is not None:
         return f"violates {result.refuted.question.invariant} ({result.refuted.question.name})"
     if result.model.kind == "inductive":
@@ -320,6 +406,7 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
                     "seconds": round(answer.seconds, 1),
                     "counterexample_length": len(answer.counterexample.states) if answer.counterexample else None,
                     "apalache": answer.version,
+                    "output": answer.output,
                 }
                 for answer in result.answers
             ],
@@ -330,13 +417,17 @@ def symbolic_json(results: Sequence[SymbolicResult]) -> list[dict[str, Any]]:
 
 def expected_json(model: SymbolicModel) -> dict[str, Any]:
     """Returns the expected result of a model as a JSON object."""
+    version = model.confirmed_by()
     return {
         "model": model.name,
         "checks": model.checks,
         "kind": model.kind,
         "note": model.note,
         "expected": model.verdict,
-        "expected_by": "tlc" if model.kind == "bounded" else "apalache",
+        "expected_by": "apalache" if version else "z3" if model.proof else "tlc",
+        "recorded": version,
+        "proof": model.proof,
+        "planted": list(model.planted),
         "fails": model.fails,
         "tlc": model.tlc,
     }

@@ -1,6 +1,7 @@
 """`vsync models`: checks, lists and pins the models of a specification."""
 
 import signal
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -124,9 +125,23 @@ def test_a_command_that_is_stopped_leaves_nothing(
     stop_in_the_middle(words, tmp_path, lambda _, runs: runs(child), number)
 
 
-def test_the_list_for_apalache_says_which_verdicts_are_only_those_of_tlc(vsync: CommandLine) -> None:
-    """Apalache has decided the inductive models, and none of the bounded ones."""
-    assert vsync("models", "--engine", "apalache", "--list", "APFlush") == 0
-    assert "(TLC:" in vsync.out
-    assert vsync("models", "--engine", "apalache", "--list", "APAgreement") == 0
-    assert "(TLC:" not in vsync.out
+@pytest.mark.parametrize("words", [["APFlush", "--engine", "apalache"], ["MCAPSiteViews"]])
+def test_a_removed_model_names_its_replacement(vsync: CommandLine, words: list[str]) -> None:
+    """The names of the bounded models for Apalache were released."""
+    assert vsync("models", *words) == 2
+    assert "was removed" in vsync.err
+    assert vsync("models", "--list", vsync.err.split()[-1]) == 0
+
+
+@pytest.mark.java
+@pytest.mark.slow
+def test_plain_tlc_checks_an_exported_model(vsync: CommandLine, tmp_path: Path) -> None:
+    """The printed command needs no library path, and does not stop where a run ends. No other file is overwritten."""
+    assert vsync("models", "MCFlush_ForwardsNothing", "--export", tmp_path / "flush", "--json") == 0
+    (command,) = vsync.json["commands"]
+    done = subprocess.run(command, cwd=tmp_path / "flush", capture_output=True, text=True, check=False)
+    assert "Invariant VirtualSynchrony is violated" in done.stdout
+    (tmp_path / "Flush.tla").write_text("my changes")
+    assert vsync("models", "MCFlush", "--export", tmp_path) == 2
+    assert "Flush.tla already exists" in vsync.err
+    assert [(path.name, path.read_text()) for path in tmp_path.glob("*.*")] == [("Flush.tla", "my changes")]

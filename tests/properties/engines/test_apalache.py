@@ -1,7 +1,7 @@
 """Apalache gets the questions in apalache.toml, its answers must be consistent, and counterexamples become traces.
 
-Apalache itself is not needed: programs that print and exit as it does stand in for it. What it would be given is
-held against TLC, by the models that apalache.toml names.
+Apalache itself is not needed: programs that print and exit as it does stand in for it. The files `*.out` have its
+output for two mistakes in the definition `Adopted`.
 """
 
 import json
@@ -16,9 +16,9 @@ from vsync.cli import main
 from vsync.engines.apalache import EngineMissing, find_apalache
 from vsync.engines.itf import ItfMap, read_itf, service_events
 from vsync.engines.models import load_models
-from vsync.engines.pruned import definitions_in, pruned
+from vsync.engines.pruned import definitions_in
 from vsync.engines.symbolic_models import load_symbolic_models, run_symbolic_models, write_counterexample
-from vsync.engines.tlc import Verdict, find_java, run_tlc
+from vsync.engines.tlc import find_java
 from vsync.errors import EngineError, InputError
 from vsync.locate import spec_directory, spec_file
 
@@ -47,13 +47,65 @@ def fake(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):  # type: ignore[no-un
     return install
 
 
+LIBRARY = """\
+---- MODULE Lib ----
+EXTENDS Integers
+
+Unused == 1
+Limit ==
+    CHOOSE n \\in Nat : n > 2
+Adopted(r) == r.view + r[1] + Limit
+====
+"""
+BOUNDED = """\
+---- MODULE Bounded ----
+EXTENDS Lib
+VARIABLE
+  \\* @type: Int;
+  x
+OVERRIDE_Limit == 3
+CInit == TRUE
+Init == x = 0
+Next == x' = Adopted(x)
+Small == x < 3
+====
+"""
+TABLE = """
+[{name}]
+module = "Bounded"
+checks = "Lib"
+kind = "bounded"
+constants = "CInit"
+init = "Init"
+next = "Next"
+invariant = "Small"
+length = 10
+verdict = "{verdict}"
+tlc = "MCBounded"
+note = "a counter"
+"""
+
+
+@pytest.fixture(autouse=True)
+def own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The working directory, with two bounded models of a user."""
+    (directory := tmp_path / "own").mkdir()
+    (directory / "Lib.tla").write_text(LIBRARY)
+    (directory / "Bounded.tla").write_text(BOUNDED)
+    tables = TABLE.format(name="Bounded", verdict="holds") + TABLE.format(name="Bounded_Bug", verdict="violated")
+    (directory / "apalache.toml").write_text(tables)
+    monkeypatch.chdir(directory)
+    return directory
+
+
 def models(*names: str):  # type: ignore[no-untyped-def]
-    """Returns models of apalache.toml."""
-    known = {model.name: model for model in load_symbolic_models(spec_file("apalache.toml"))}
+    """Returns models of the user, or of the specification."""
+    lists = (Path("apalache.toml"), spec_file("apalache.toml"))
+    known = {model.name: model for path in lists for model in load_symbolic_models(path)}
     return [known[name] for name in names]
 
 
-def failure(name: str = "APFlush", seconds: float | None = None) -> str:
+def failure(name: str = "Bounded", seconds: float | None = None) -> str:
     """Returns the reason why a model without a verdict is not as expected."""
     [result] = run_symbolic_models(models(name), timeout_seconds=seconds)
     assert not result.as_expected
@@ -68,12 +120,12 @@ def failure(name: str = "APFlush", seconds: float | None = None) -> str:
 def test_a_bounded_model_is_one_question(fake) -> None:  # type: ignore[no-untyped-def]
     """The question has the constants, initial states, steps, invariant and length in apalache.toml."""
     notes = fake(HOLDS)
-    [result] = run_symbolic_models(models("APFlush"))
+    [result] = run_symbolic_models(models("Bounded"))
     assert result.as_expected
     words = notes.read_text().split()
-    expected = ["check", "--cinit=CInit", "--init=Init", "--next=Next", "--inv=VirtualSynchrony", "--length=10"]
+    expected = ["check", "--cinit=CInit", "--init=Init", "--next=Next", "--inv=Small", "--length=10"]
     assert words[:6] == expected
-    assert words[-1].endswith("spec/APFlush.tla")
+    assert words[-1].endswith("spec/Bounded.tla")
 
 
 @pytest.mark.java
@@ -94,12 +146,12 @@ def test_an_inductive_model_is_three_questions(fake) -> None:  # type: ignore[no
 def test_a_violation_where_none_is_expected_is_reported(fake) -> None:  # type: ignore[no-untyped-def]
     """Unexpected violations, planted bugs that are not found, and violations by another question are reported."""
     fake(VIOLATED)
-    flush, planted, step = run_symbolic_models(models("APFlush", "APFlush_InstallsAfterFlush", "APAgreement_Minority"))
+    flush, planted, step = run_symbolic_models(models("Bounded", "Bounded_Bug", "APAgreement_Minority"))
     assert flush.reasons == ("Apalache reports violated (bounded), but apalache.toml says holds",)
     assert planted.as_expected
     assert step.reasons == ("Apalache reports violated (at first), but apalache.toml says violated (step)",)
     fake(HOLDS)
-    [missed] = run_symbolic_models(models("APFlush_InstallsAfterFlush"))
+    [missed] = run_symbolic_models(models("Bounded_Bug"))
     assert missed.reasons == ("Apalache reports holds, but apalache.toml says violated (bounded)",)
 
 
@@ -151,11 +203,11 @@ def test_where_it_is_not_installed_nothing_is_checked(
     """Each model is "not run", the answer says what to install, and the exit code is 2."""
     monkeypatch.delenv("VSYNC_APALACHE", raising=False)
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert main(["models", "--engine", "apalache", "--json"]) == 2
+    assert main(["models", "--engine", "apalache", "--spec-directory", ".", "--json"]) == 2
     told = json.loads(capsys.readouterr().out)
     assert told["verdict"] == "not judged"
     assert "VSYNC_APALACHE" in told["error"]
-    assert len(told["models"]) == 3, "the inductive ones"
+    assert len(told["models"]) == 2
     assert all(model["not_run"] and model["verdict"] is None for model in told["models"])
     with pytest.raises(EngineMissing, match="apalache-mc on the PATH"):
         find_apalache({"PATH": str(tmp_path)})
@@ -174,17 +226,16 @@ def test_where_it_is_not_installed_nothing_is_checked(
 @pytest.mark.java
 def test_some_checked_and_some_not_is_not_checked(fake, capsys: pytest.CaptureFixture[str]) -> None:  # type: ignore[no-untyped-def]
     """If some models are not checked, the exit code is 2, and the table shows the others."""
-    fake(f'case "$@" in *SiteViews*) exit 255;; esac; {HOLDS}')
-    assert main(["models", "--engine", "apalache", "APFlush", "APSiteViews", "--json"]) == 2
+    fake(f'case "$@" in *=NextMinority*) exit 255;; esac; {HOLDS}')
+    assert main(["models", "--engine", "apalache", "APAgreement", "APAgreement_Minority", "--json"]) == 2
     first, second = json.loads(capsys.readouterr().out)["models"]
     assert (first["as_expected"], first["verdict"]) == (True, "holds")
     assert (second["as_expected"], second["verdict"]) == (False, None)
-    assert main(["models", "--engine", "apalache", "APFlush_InstallsAfterFlush", "--json"]) == 1
-    capsys.readouterr()
-    assert main(["models", "--engine", "apalache", "APFlush"]) == 0
+    assert main(["models", "--engine", "apalache", "--spec-directory", ".", "Bounded_Bug"]) == 1
+    assert main(["models", "--engine", "apalache", "--spec-directory", ".", "Bounded"]) == 0
 
 
-@pytest.mark.parametrize("words", [["--pin"], ["APNothing"]])
+@pytest.mark.parametrize("words", [["--distributed"], ["APNothing"]])
 def test_what_makes_no_sense_is_refused(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     """Options that make no sense are refused with exit code 2."""
     assert main(["models", "--engine", "apalache", *words]) == 2
@@ -199,12 +250,12 @@ def test_what_makes_no_sense_is_refused(words: list[str], capsys: pytest.Capture
 def test_a_counterexample_becomes_a_trace_that_is_rejected(fake, tmp_path: Path) -> None:  # type: ignore[no-untyped-def]
     """The trace of a counterexample breaks exactly the guarantee of the planted bug."""
     fake(VIOLATED)
-    [result] = run_symbolic_models(models("APFlush_InstallsAfterFlush"))
+    [result] = run_symbolic_models(models("Bounded_Bug"))
     path = write_counterexample(result, tmp_path / "found")
     assert path is not None
     check_result = check_file(path)
     assert {violation.guarantee for violation in check_result.violations} == {"VirtualSynchrony"}
-    assert (tmp_path / "found" / "APFlush_InstallsAfterFlush.itf.json").read_bytes() == ITF.read_bytes()
+    assert (tmp_path / "found" / "Bounded_Bug.itf.json").read_bytes() == ITF.read_bytes()
     assert main(["check", str(path)]) == 1
 
 
@@ -287,109 +338,61 @@ def test_each_model_is_checked_by_tlc_too() -> None:
         assert of_tlc[model.tlc].module == model.module, model.name
 
 
-ACCEPTED_CHOOSE = {"Rank", "Max", "NextView", "NextOf", "NextBallot", "Agreed", "LastDecided"}
-"""Definitions with a CHOOSE from a finite set: replaced, or not used, by the models for Apalache."""
-
-FORBIDDEN = {
-    "RECURSIVE": r"\bRECURSIVE\b",
-    "Seq(S)": r"\bSeq\(",
-    "an unbounded quantifier": r"\\[AE]\s*\w+(\s*,\s*\w+)*\s*:",
-    "an unbounded CHOOSE": r"\bCHOOSE\s+\w+\s*:",
-}
-
-
-def without_comments(text: str) -> str:
-    return re.sub(r"\\\*[^\n]*", "", re.sub(r"\(\*.*?\*\)", "", text, flags=re.DOTALL))
-
-
-def objections(text: str) -> list[str]:
-    """Returns the constructs in the text of a module that Apalache refuses."""
-    plain = without_comments(text)
-    found = [what for what, pattern in FORBIDDEN.items() if re.search(pattern, plain)]
-    for definition in re.split(r"\n(?=\w+(?:\([^\n]*\))? ==)", plain):
-        name = re.match(r"\s*(\w+)", definition)
-        if "CHOOSE" in definition and (name is None or name[1] not in ACCEPTED_CHOOSE):
-            found.append(f"CHOOSE in {name[1] if name else definition[:20]}")
-    for block in re.finditer(r"^(?:CONSTANT|VARIABLE)S?\b(.*?)(?=^\S|\Z)", text, flags=re.DOTALL | re.MULTILINE):
-        lines = [line.strip() for line in block[1].splitlines() if line.strip()]
-        for before, line in zip(["", *lines], lines, strict=False):
-            if not line.startswith("\\*") and not before.startswith("\\* @type:"):
-                found.append(f"no type of {line.split(',')[0]}")
-    return found
-
-
-def extended(module: str) -> set[str]:
-    """Returns a module and all modules of the specification that it extends."""
-    text = spec_file(f"{module}.tla").read_text(encoding="utf-8")
-    names = re.findall(r"\w+", "".join(re.findall(r"^EXTENDS ([^\n]*)", text, re.MULTILINE)))
-    below = [extended(name) for name in names if list(spec_directory().rglob(f"{name}.tla"))]
-    return {module}.union(*below)
-
-
-@pytest.mark.parametrize("module", sorted({"APFlush", "APSiteViews", "APAgreement"}))
-def test_the_modules_have_nothing_that_apalache_refuses(module: str) -> None:
-    """The modules for Apalache have no construct that it refuses."""
-    for name in sorted(extended(module)):
-        assert objections(spec_file(f"{name}.tla").read_text(encoding="utf-8")) == [], name
-
-
-def test_every_module_for_apalache_is_looked_at() -> None:
-    """The test above covers all modules in apalache.toml."""
-    named = {model.module.stem for model in load_symbolic_models(spec_file("apalache.toml"))}
-    assert (
-        named == {path.stem for path in spec_directory().rglob("AP*.tla")} == {"APFlush", "APSiteViews", "APAgreement"}
-    )
-
-
-@pytest.mark.parametrize(
-    ("text", "objection"),
-    [
-        ("RECURSIVE F(_)\n", "RECURSIVE"),
-        ("A == x \\in Seq(S)\n", "Seq(S)"),
-        ("A == \\E x : x = 1\n", "an unbounded quantifier"),
-        ("A == CHOOSE x : x = 1\n", "an unbounded CHOOSE"),
-        ("A == 1\nB ==\n  CHOOSE x \\in S : TRUE\n", "CHOOSE in B"),
-        (
-            "VARIABLES\n    \\* @type: Int;\n    x,   \\* one\n    y    \\* another\n\nA == 1\n",
-            "no type of y    \\* another",
-        ),
-    ],
-)
-def test_what_apalache_refuses_is_seen(text: str, objection: str) -> None:
-    """The check finds each refused construct in an example."""
-    assert objection in objections(text)
-
-
-# ------------------------------------------------------------------------------- what the real one has refused
-
-REFUSED = {
-    "a replacement that comes after the check of types": r"OVERRIDE_|^\w+ == <<>>$",
-    "a parameter without a type that is used as a record or function":
-        r"\A\w+\((?:\w+, )*(\w+)[,)](?s:.*)(?<![.\w])\1(?:\.\w|\[| EXCEPT)",
-    "two indices in EXCEPT": r"!\[[^=]*\]\[",
-    "a range with a bound that changes": r"\)\.\.|\.\.\(|\.\.\w+[\[(]",
-}  # fmt: skip
-
-
-def refusals(texts: dict[str, str]) -> set[tuple[str, str]]:
-    found = (item for text in texts.values() for item in definitions_in(text).items())
-    return {(why, name) for name, text in found for why, form in REFUSED.items() if re.search(form, text, re.MULTILINE)}
+def test_apalache_gets_only_the_definitions_that_a_model_uses() -> None:
+    """It would refuse the others, and it replaces a definition only after it has checked its type."""
+    texts = models("Bounded")[0].input().texts
+    assert definitions_in(texts["Lib"]).keys() == {"Limit", "Adopted"}
+    assert "Limit == 3" in texts["Lib"]
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("name", ["APFlush", "APSiteViews"])
-def test_what_apalache_gets_has_none_of_the_known_faults_and_means_the_same(name: str, tmp_path: Path) -> None:
-    """TLC finds the pinned number of states in it."""
-    (model,) = models(name)
-    (twin,) = (each for each in load_models(spec_directory()) if each.name == model.tlc)
-    files = {path.stem: path for path in spec_directory().rglob("*.tla")}
-    assert not refusals(pruned(name, files, [model.questions[0].invariant]))
-    settings = re.sub(r".*OVERRIDE_.*\n", "", spec_file(f"{model.tlc}.cfg").read_text(encoding="utf-8"))
-    (tmp_path / "twin.cfg").write_text(settings, encoding="utf-8")
-    for module, text in pruned(name, files, [settings]).items():
-        (tmp_path / f"{module}.tla").write_text(text, encoding="utf-8")
-    result = run_tlc(tmp_path / f"{name}.tla", tmp_path / "twin.cfg")
-    assert (result.verdict, result.distinct) == (Verdict.HOLDS, twin.states), result.message
+@pytest.mark.parametrize(
+    ("output", "code", "said"),
+    [
+        ("wrong_type.out", 120, '[Lib.tla:7:15]: Cannot apply r to the argument "view"'),
+        ("unknown_operator.out", 255, "Lib.tla:7:19 Unknown operator: `nope'"),
+    ],
+)
+def test_an_error_has_its_cause_and_the_line_of_the_original(fake, output: str, code: int, said: str) -> None:
+    """Apalache speaks of a line of the pruned copy, and its last error only follows from the first."""
+    fake(f"cat {ITF.with_name(output)}; exit {code}")
+    assert said in failure()
+
+
+def test_a_line_of_an_override_is_cited_where_it_was_written() -> None:
+    """In the copy, it stands in place of the definition that it replaces."""
+    assert models("Bounded")[0].input().cited("/copy/Lib.tla:4:10-4:11: wrong") == "Bounded.tla:6:10: wrong"
+
+
+# ---------------------------------------------------------------------------------------- recorded verdicts
+
+
+@pytest.mark.java
+def test_a_verdict_is_claimed_only_for_the_input_on_which_apalache_gave_it(fake, vsync, own: Path) -> None:
+    """A changed definition, type, question or verdict makes it stale; a changed comment does not."""
+
+    def recorded() -> list[str | None]:
+        assert vsync(*words, "--list", "--json") == 0
+        return [model["recorded"] for model in vsync.json["models"]]
+
+    words = ("models", "--engine", "apalache", "--spec-directory", own)
+    assert recorded() == [None, None]
+    fake(f'echo "# APALACHE version: 0.62.1 | build: v0.62.1"; {HOLDS}')
+    assert vsync(*words, "--pin") == 1
+    assert recorded() == ["0.62.1", None], "an unexpected verdict is not recorded"
+    for name, old, new, version in (
+        ("Lib.tla", "EXTENDS Integers", "EXTENDS Integers (* whole numbers *)", "0.62.1"),
+        ("Lib.tla", "r[1]", "r[2]", None),
+        ("Bounded.tla", "@type: Int", "@type: Str", None),
+        ("apalache.toml", "length = 10", "length = 11", None),
+        ("apalache.toml", '"holds"', '"violated"', None),
+    ):
+        text = (own / name).read_text()
+        (own / name).write_text(text.replace(old, new))
+        assert recorded()[0] == version, new
+        assert vsync(*words, "--list") == 0
+        assert ("changed since" in vsync.out) == (version is None)
+        (own / name).write_text(text)
 
 
 @pytest.mark.java
@@ -397,12 +400,6 @@ def test_its_launcher_gets_our_java_and_its_marked_error_is_shown(fake) -> None:
     """A later line speaks of an error, too."""
     fake('echo "wrong $(command -v java)   E@10:00:00.000"; echo "It took an error 0 s   I@10:00:00.000"; exit 120')
     assert f"wrong {find_java()};" in failure()
-
-
-def test_each_known_fault_is_seen() -> None:
-    """These are the forms that the specification had."""
-    text = "None == <<>>\nOf(a, e) == e.id\nTake == [n EXCEPT ![p][q] = 1]\nMay == (c[p] + 1)..k[p]\n"
-    assert refusals({"M": text}) == {*zip(REFUSED, ("None", "Of", "Take", "May"), strict=True)}
 
 
 def test_a_counterexample_without_histories_is_drawn(tmp_path: Path) -> None:
@@ -419,5 +416,6 @@ def test_the_real_apalache_proves_the_invariant_and_refutes_the_mistakes(tmp_pat
         find_apalache()
     except EngineMissing as missing:
         pytest.skip(str(missing))
-    assert main(["models", "--engine", "apalache", "--counterexamples", str(tmp_path)]) == 0
+    names = ("APAgreement", "APAgreement_Minority", "APAgreement_Forgets")
+    assert main(["models", "--engine", "apalache", *names, "--counterexamples", str(tmp_path)]) == 0
     assert main(["show", str(tmp_path / "APAgreement_Minority.itf.json"), "-o", str(tmp_path / "a.svg")]) == 0

@@ -427,7 +427,9 @@ def test_what_cannot_be_edited_by_line_is_left_alone(spec: Path) -> None:
 
 # ------------------------------------------------------------------------------------ the models of `verify`
 
-OF_VERIFY = models_to_verify(load_models(spec_directory()))
+MODELS = load_models(spec_directory())
+OF_VERIFY = models_to_verify(MODELS)
+IN_CI = [model for model in MODELS if model.in_ci]
 
 
 @pytest.mark.slow
@@ -439,8 +441,8 @@ def test_verify_has_models_of_every_protocol() -> None:
 
 
 @pytest.mark.java
-@pytest.mark.parametrize("model", OF_VERIFY, ids=lambda model: model.name)
-def test_models_of_verify_are_as_expected(model: Model) -> None:
+@pytest.mark.parametrize("model", IN_CI, ids=lambda model: model.name)
+def test_models_of_ci_are_as_expected(model: Model) -> None:
     """TLC says of the specification what the lists of models say."""
     (result,) = run_models([model], cores=1, library=module_folders())
     assert result.reasons == ()

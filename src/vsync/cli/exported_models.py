@@ -1,0 +1,37 @@
+"""`vsync models NAME --export DIR`: writes models into a folder, and prints the commands that check them there.
+
+JSON: `files`, the names of the files, and `commands`, a list of the words of each command.
+"""
+
+import argparse
+from collections.abc import Mapping, Sequence
+
+from rich.text import Text
+
+from vsync.cli.layout import command, counted
+from vsync.cli.options import refuse_beside
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.engines.export import files_of, tlc_command, write_files
+from vsync.engines.models import Model
+from vsync.locate import module_folders
+
+
+def for_tlc(models: Sequence[Model], arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Export models of TLC."""
+    library = module_folders()
+    files = {name: text for model in models for name, text in files_of(model, library).items()}
+    return export(files, [tlc_command(model) for model in models], arguments, terminal)
+
+
+def export(
+    files: Mapping[str, str], commands: Sequence[Sequence[str]], arguments: argparse.Namespace, terminal: Terminal
+) -> Outcome:
+    """Write the files, and print the commands."""
+    others = ["--list", "--pin", "--all", "--distributed", "--counterexamples"]
+    refuse_beside(arguments, "--export", others, why="it checks nothing")
+    write_files(files, arguments.export)
+    terminal.say(f"Wrote {counted(len(files), 'file')} into {arguments.export}. To check them, run in that directory:")
+    for words in commands:
+        terminal.show(Text(command(*words), no_wrap=True))
+    return Outcome(exit=Exit.HOLDS, fields={"files": list(files), "commands": [list(words) for words in commands]})

@@ -1,0 +1,78 @@
+"""The modules that Apalache is given for a model, their digest, and the way back from a copy's line to the original.
+
+Apalache finds modules only beside the main one, so it works on copies. Some are pruned (`vsync.engines.pruned`), and
+some are generated and have no original.
+"""
+
+import difflib
+import hashlib
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from vsync.engines.pruned import OVERRIDE, pruned
+from vsync.engines.tla_source import modules_used, without_comments
+from vsync.errors import InputError
+from vsync.locate import module_folders
+
+_PLACE: Final = re.compile(
+    r"(?:[^\s\[]*[/\\])?(?P<module>\w+)\.tla:(?P<line>\d+):(?P<column>\d+)(?:-\d+(?::\d+)?)?"
+    r"|line (?P<line2>\d+), col (?P<column2>\d+) to line \d+, col \d+ of module (?P<module2>\w+)"
+)
+
+
+@attrs.frozen(kw_only=True)
+class ApalacheInput:
+    """The texts of modules by name, the name of the main one, and the files from which the texts were made."""
+
+    main: str
+    texts: Mapping[str, str]
+    files: Mapping[str, Path]
+
+    def digest(self, *settings: object) -> str:
+        """Returns a digest of the modules and of `settings`. Of the comments, only type annotations count."""
+        digest = hashlib.sha256(repr(settings).encode())
+        for name, text in sorted(self.texts.items()):
+            lines = [line.rstrip() for line in without_comments(text).splitlines() if line.strip()]
+            digest.update(repr((name, lines, re.findall(r"@type\w*:[^;]*;", text))).encode())
+        return digest.hexdigest()[:16]
+
+    def cited(self, message: str) -> str:
+        """Returns a message of Apalache with each place in a copy replaced by that in the original."""
+
+        def original(place: re.Match[str]) -> str:
+            module, line, column = (place[key] or place[f"{key}2"] for key in ("module", "line", "column"))
+            return f"{self._original(module, int(line))}:{column}" if module in self.texts else place[0]
+
+        return _PLACE.sub(original, message)
+
+    def _original(self, module: str, line: int) -> str:
+        """Returns the file and line from which a line of a copy came. An override came from the main module."""
+        if module not in self.files:
+            return f"(generated; --export writes it) {module}.tla:{line}"
+        copy = self.texts[module].splitlines()
+        for name in dict.fromkeys((module, self.main)):
+            text = self.files[name].read_text(encoding="utf-8-sig", errors="replace")
+            matcher = difflib.SequenceMatcher(None, copy, text.replace(OVERRIDE, "").splitlines(), autojunk=False)
+            for start, other, size in matcher.get_matching_blocks():
+                if start < line <= start + size:
+                    return f"{self.files[name]}:{other + line - start}"
+        return f"(pruned; --export writes it) {module}.tla:{line}"
+
+
+def input_for(module: Path, asked: Iterable[str], generated: Mapping[str, str]) -> ApalacheInput:
+    """Returns what Apalache is given to check the definitions `asked`.
+
+    If there are `generated` modules, the first is the main one, and uses `module`.
+    Raises InputError if `module` is missing.
+    """
+    if not module.is_file():
+        raise InputError(f"{module}: no such file: name an existing TLA+ module")
+    modules = modules_used(module, module_folders())
+    files = {name: each.path for name, each in modules.items()}
+    texts = {name: each.text for name, each in modules.items()}
+    texts |= generated or pruned(module.stem, files, asked)
+    return ApalacheInput(main=next(iter(generated), module.stem), texts=texts, files=files)

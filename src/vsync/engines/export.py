@@ -1,0 +1,39 @@
+"""Writes models into a folder of their own, so that plain TLC, the TLA+ Toolbox or Apalache can check them.
+
+The folder has every module that the models use, so no library path is needed.
+"""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from vsync.engines.models import Model
+from vsync.engines.tla_source import modules_used
+from vsync.engines.tlc import find_jar, find_java
+from vsync.errors import InputError
+
+
+def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
+    """Returns the texts of the configuration and the modules of a model, by the names of their files."""
+    modules = {f"{name}.tla": module.text for name, module in modules_used(model.module, library).items()}
+    return {model.config.name: model.config.read_text(encoding="utf-8-sig", errors="replace"), **modules}
+
+
+def tlc_command(model: Model) -> tuple[str, ...]:
+    """Returns the command that checks an exported model in its folder. `vsync.engines.tlc` explains the options."""
+    java = (str(find_java()), "-Xss8m", "-Dtlc2.value.impl.LazyValue.off=true", "-cp", str(find_jar()))
+    return (*java, "tlc2.TLC", *("-deadlock",) * (not model.deadlock), "-config", model.config.name, model.module.stem)
+
+
+def write_files(files: Mapping[str, str], directory: Path) -> None:
+    """Writes files into a directory. Raises InputError, and writes nothing, if one is there with other content."""
+    try:
+        for name, text in files.items():
+            path = directory / name
+            if path.exists() and path.read_text(encoding="utf-8-sig", errors="replace") != text:
+                raise InputError(f"{path} already exists with other content. Remove it, or name another directory.")
+        directory.mkdir(parents=True, exist_ok=True)
+        for name, text in files.items():
+            if not (directory / name).exists():
+                (directory / name).write_text(text, encoding="utf-8")
+    except OSError as error:
+        raise InputError(f"cannot write into {directory} ({error.strerror}): name another directory") from error

@@ -1,0 +1,75 @@
+"""Every proof has models for Apalache, around its unchanged TLA+ module."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from support.command_line import CommandLine
+from vsync.locate import spec_directory
+from vsync.prove.proofs import PROOFS
+from vsync.prove.tla import module_name
+from vsync.prove.wrappers import proof_models
+
+pytestmark = pytest.mark.slow
+FLUSH = PROOFS["flush"]
+
+
+@pytest.fixture
+def copy(tmp_path: Path) -> Path:
+    """A specification with only the proof of the flush, and no recorded verdict."""
+    for folder in ("apalache", "proofs"):
+        (tmp_path / "spec" / folder).mkdir(parents=True)
+    (tmp_path / "spec" / "apalache" / "apalache.toml").touch()
+    shutil.copy(spec_directory() / "proofs" / f"{module_name(FLUSH)}.tla", tmp_path / "spec" / "proofs")
+    return tmp_path / "spec"
+
+
+def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mistakes() -> None:
+    """The model that holds and the one with the mistakes have the same bounds."""
+    models = proof_models(spec_directory() / "apalache" / "apalache.toml")
+    for proof in PROOFS.values():
+        holds, planted = (model for model in models if model.proof == proof.name)
+        assert planted.planted == tuple(proof.planted)
+        bounds = set()
+        for model in (holds, planted):
+            texts = model.input().texts
+            assert texts[module_name(proof)] == model.module.read_text(encoding="utf-8")
+            checked = texts[model.name].partition("Invariants ==")[2].partition("\n\n")[0]
+            assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
+            bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))
+        assert len(bounds) == 1
+
+
+@pytest.mark.java
+@pytest.mark.parametrize("missed", [0, 1])
+def test_each_planted_mistake_needs_its_own_counterexample(
+    vsync: CommandLine, copy: Path, monkeypatch: pytest.MonkeyPatch, missed: int
+) -> None:
+    """Only then is the verdict recorded, and it is stale once the sizes change."""
+    for number, bug in enumerate([*FLUSH.planted][missed:], 1):
+        trace = {"vars": ["planted"], "states": [{"planted": bug}]}
+        (copy / f"violation{number}.itf.json").write_text(json.dumps(trace))
+    (program := copy / "apalache-mc").write_text(
+        '#!/bin/sh\nfor word in "$@"; do case "$word" in --run-dir=*) run="${word#--run-dir=}";; esac; done\n'
+        f'mkdir -p "$run"; cp {copy}/*.json "$run"\n'
+        'echo "version: 0.62.1"; echo "The outcome is: Error"; echo "EXITCODE: ERROR (12)"; exit 12\n'
+    )
+    program.chmod(0o755)
+    monkeypatch.setenv("VSYNC_APALACHE", str(program))
+    words = ("models", "--engine", "apalache", "--spec-directory", copy, "APProveFlush_Planted", "--json")
+    assert vsync(*words, "--pin") == missed
+    assert (f"does not find {next(iter(FLUSH.planted))} " in vsync.out) == bool(missed)
+    path = copy / "apalache" / "apalache.toml"
+    assert proof_models(path)[1].confirmed_by() == (None if missed else "0.62.1")
+    path.write_text(path.read_text() + '\n[APProveFlush]\nproof = "flush"\nsizes = { Process = 3 }\n')
+    assert proof_models(path)[1].confirmed_by() is None
+
+
+@pytest.mark.parametrize("line", ["sizes = 3", "sizes = { Process = 0 }", "size = { Process = 3 }"])
+def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -> None:
+    """The message names the table."""
+    (copy / "apalache" / "apalache.toml").write_text(f'[APProveFlush]\nproof = "flush"\n{line}\n')
+    assert vsync("models", "--engine", "apalache", "--spec-directory", copy, "--list") == 2
+    assert "APProveFlush: " in vsync.err
