@@ -66,8 +66,14 @@
 (* applies the next element, it has delivered what was multicast to it in   *)
 (* the epoch that ends. A multicast of a failed site is delivered by all    *)
 (* survivors or by none. The order of delivery within an epoch does not     *)
-(* matter here. A wrongly excluded site counts as crashed, because no site  *)
-(* continues together with it.                                              *)
+(* matter here.                                                             *)
+(*                                                                          *)
+(* A site that is excluded wrongly continues until it learns of that        *)
+(* (Exclude). It may begin multicasts in an epoch that the others have      *)
+(* left, and deliver messages that no survivor ever gets. Such a message is *)
+(* lost, and a site that has sent or delivered it never leaves its epoch.   *)
+(* So all sites that apply an element of `agreed`, excluded or not, have    *)
+(* delivered the same before it.                                            *)
 (*                                                                          *)
 (* Symbolic names are unique at any time: if two groups are created under   *)
 (* one name, the first remains and the second creation has no effect.       *)
@@ -102,6 +108,9 @@ VARIABLES
     applied,       \* how many of these it has seen; 0 before its first site view
     \* @type: Set(SITE);
     crashed,       \* the sites that have stopped
+    \* @type: Set(SITE);
+    excluded,      \* the sites that a decided site view leaves out, whether or
+                   \* not they have stopped; `agreed` may not show that view yet
     \* @type: Set(PROCESS);
     failed,        \* the processes that have stopped although their site works
     \* @type: SITE -> VIEW;
@@ -123,7 +132,8 @@ VARIABLES
     \* @type: Set(PACKET);
     inflight       \* the multicasts that some site has still to deliver
 
-below == <<agreed, applied, crashed, failed, proposed, inflight>>
+removed == <<crashed, excluded>>
+below == <<agreed, applied, removed, failed, proposed, inflight>>
 memberships == <<directory, unwelcomed>>
 own   == <<sites, memberships, informed, joining, asked>>
 vars  == <<below, own, waiting, log, history>>
@@ -169,18 +179,21 @@ EmptyDirectory == [g \in Group |-> NoView]
 (*   "directory"  what those who joined in this view have to know           *)
 (*   "welcome"    older members have installed a view with these members    *)
 (* It knows which sites have still to deliver it, and which have done so.   *)
+(* Sites that have crashed before the end of its epoch are left out of      *)
+(* both, which keeps the state space small.                                 *)
 Packet(kind, s, S, ids, to, request, known) ==
-    [kind |-> kind, from |-> s, epoch |-> applied[s], awaited |-> S, had |-> {},
+    [kind |-> kind, from |-> s, epoch |-> applied[s], had |-> {},
+     awaited |-> S \ {t \in crashed : applied[t] <= applied[s]},
      ids |-> ids, to |-> to, request |-> request, known |-> known, members |-> {}]
 
 (* The same to all sites of the view; s has it already.                     *)
 PacketToAll(kind, s, known, members) ==
-    [Packet(kind, s, Members(sites[s]) \ (crashed \cup {s}), <<>>, {}, {}, known)
+    [Packet(kind, s, Members(sites[s]) \ {s}, <<>>, {}, {}, known)
         EXCEPT !.had = {s}, !.members = members]
 
 GroupsTypeOK ==
     /\ TypeOK
-    /\ crashed \subseteq Site /\ failed \subseteq Process
+    /\ crashed \subseteq Site /\ excluded \subseteq Site /\ failed \subseteq Process
     /\ \A s \in Site :
         /\ applied[s] \in 0..Len(agreed)
         /\ Members(sites[s]) \subseteq Site
@@ -193,7 +206,7 @@ GroupsTypeOK ==
             c.change \in {"create", "add", "enrol", "refuse", "leave", "fail", "configure"}
     /\ \A m \in inflight :
         /\ m.kind \in {"message", "request", "kill", "directory", "welcome"}
-        /\ m.awaited # {} /\ m.awaited \cap crashed = {}
+        /\ m.awaited # {} /\ \A s \in m.awaited \cap crashed : applied[s] > m.epoch
 
 (****************************************************************************)
 (* Decisions                                                                *)
@@ -205,8 +218,9 @@ Working(s) == s \notin crashed /\ applied[s] > 0
 (* s knows the directory.                                                   *)
 Knows(s) == s \in informed[s]
 
-(* The current epoch has not been closed: s may begin a multicast.          *)
-MayBegin(s) == Working(s) /\ applied[s] = Len(agreed)
+(* s may begin a multicast: the current epoch has not been closed, or it    *)
+(* has been closed without s.                                               *)
+MayBegin(s) == Working(s) /\ (applied[s] = Len(agreed) \/ s \in excluded)
 
 (* The sites of the members of a group, according to the directory of s.    *)
 SitesOf(s, g) == {SiteOf[p] : p \in Members(directory[s][g])}
@@ -235,11 +249,13 @@ MayCall(s, p) ==
     /\ waiting[p] = <<>>
     /\ HasEnded(s, p)
 
-(* The first n multicasts of p have been delivered wherever they had to be. *)
+(* The first n multicasts of p have been delivered wherever they had to be, *)
+(* at all sites that are still in the view of its own.                      *)
 Flushed(p, n) ==
-    \A ids \in {{<<p, i>> : i \in 1..n}} :
-        /\ \A m \in inflight : Range(m.ids) \cap ids = {}
-        /\ \A q \in Process : \A x \in Range(waiting[q]) : x.entry.message \notin ids
+    \A ids \in {{<<p, i>> : i \in 1..n}}, S \in {Members(sites[SiteOf[p]])} :
+        /\ \A m \in inflight : m.awaited \cap S # {} => Range(m.ids) \cap ids = {}
+        /\ \A q \in Process : \A x \in Range(waiting[q]) :
+            SiteOf[q] \in S => x.entry.message \notin ids
 
 (* The site of the oldest member, according to s, decides who may join.     *)
 DecidingSite(s, g) == SiteOf[directory[s][g].members[1]]
@@ -342,8 +358,36 @@ Unwanted(s, known, next, changes) ==
                        \/ \A c \in Range(changes) : <<c.change, c.group, c.process>> # <<"enrol", g, q>>}} :
            g \in {h \in Group : known[h] # NoView}}
 
-(* s has delivered all that it has to deliver in its epoch.                 *)
-Complete(s) == \A m \in inflight : s \in m.awaited => m.epoch # applied[s]
+(* The sites that have sent or delivered m.                                 *)
+Holders(m) == m.had \cup {m.from}
+
+(* A destination has left the epoch of m without it.                        *)
+Lost(m) == \E t \in m.awaited : applied[t] > m.epoch
+
+(* The changes that end the epoch of m come from its sender. A GBCAST does  *)
+(* not arrive without what its site has multicast before. (A change that    *)
+(* answers a request comes from another site than its process.)             *)
+Followed(m) ==
+    \E i \in {m.epoch + 1} \cap DOMAIN agreed : \E c \in Range(agreed[i].changes) :
+        c.change \notin {"add", "refuse"} /\ SiteOf[c.by] = m.from
+
+(* The epoch may end without m: only excluded sites hold it, and none of    *)
+(* them has left the epoch.                                                 *)
+MayBeLost(m) ==
+    /\ \A t \in Holders(m) : t \in excluded /\ applied[t] = m.epoch
+    /\ ~ Followed(m)
+
+(* s may still deliver m: no survivor gets a lost message.                  *)
+Reaches(s, m) == Lost(m) => s \in excluded
+
+(* s holds a lost message, so its epoch differs from that of the survivors. *)
+Diverged(s) == \E m \in inflight : m.epoch = applied[s] /\ s \in Holders(m) /\ Lost(m)
+
+(* s has delivered all that it has to deliver in its epoch, and no more.    *)
+Complete(s) ==
+    /\ \A m \in inflight :
+        s \in m.awaited /\ m.epoch = applied[s] => s # m.from /\ (Lost(m) \/ MayBeLost(m))
+    /\ ~ Diverged(s)
 
 (* The message belongs to the epoch of s.                                   *)
 Present(s, m) == m.epoch = applied[s]
@@ -447,6 +491,7 @@ GroupsInit(known) ==
     /\ agreed    = <<SiteView(View(1, FirstSites))>>
     /\ applied   = [s \in Site |-> IF s \in Range(FirstSites) THEN 1 ELSE 0]
     /\ crashed   = {}
+    /\ excluded  = {}
     /\ failed    = {}
     /\ sites     = [s \in Site |-> IF s \in Range(FirstSites) THEN View(1, FirstSites) ELSE NoView]
     /\ directory = [s \in Site |-> IF s \in Range(FirstSites) THEN known ELSE EmptyDirectory]
@@ -463,9 +508,7 @@ GroupsInit(known) ==
 (* s begins a GBCAST with this change.                                      *)
 Propose(s, change) == proposed' = [proposed EXCEPT ![s] = Append(@, change)]
 
-(* s multicasts a packet; if it is for nobody, that is all.  (What would go *)
-(* to a crashed site is left out at once; that keeps the state space        *)
-(* small.)                                                                  *)
+(* s multicasts a packet; if it is for nobody, that is all.                 *)
 SendTo(packet) == inflight' = IF packet.awaited = {} THEN inflight ELSE inflight \cup {packet}
 
 (* s has delivered m.                                                       *)
@@ -473,6 +516,7 @@ Handed(s, m) ==
     /\ m \in inflight
     /\ s \in m.awaited
     /\ Present(s, m)
+    /\ Reaches(s, m)
     /\ \E rest \in {[m EXCEPT !.awaited = @ \ {s}, !.had = @ \cup {s}]} :
         inflight' = (inflight \ {m}) \cup (IF rest.awaited = {} THEN {} ELSE {rest})
 
@@ -482,7 +526,7 @@ Create(s, p, g) ==
     /\ directory[s][g] = NoView
     /\ Propose(s, Change("create", g, p))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, inflight, own>>
 
 (* p asks to join g: its site asks the sites of the group. (If there are    *)
 (* none, the group is gone, and the request is refused at once.)            *)
@@ -492,9 +536,9 @@ AskToJoin(s, p, g, credentials) ==
     /\ p \notin Members(directory[s][g])
     /\ \E request \in {Request(p, g, credentials)}, S \in {SitesOf(s, g)} :
         /\ joining' = [joining EXCEPT ![s] = @ \cup {Joining(request, S)}]
-        /\ SendTo(Packet("request", s, S \ crashed, <<>>, {}, {request}, EmptyDirectory))
+        /\ SendTo(Packet("request", s, S, <<>>, {}, {request}, EmptyDirectory))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, memberships, informed, asked>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, informed, asked>>
 
 (* A site has come into the group that has not heard of the request of p:   *)
 (* it is asked, too.                                                        *)
@@ -504,9 +548,9 @@ AskAgain(s, p, g) ==
         /\ j.request.process = p /\ j.request.group = g
         /\ S # {}
         /\ joining' = [joining EXCEPT ![s] = (@ \ {j}) \cup {Joining(j.request, j.sites \cup S)}]
-        /\ SendTo(Packet("request", s, S \ crashed, <<>>, {}, {j.request}, EmptyDirectory))
+        /\ SendTo(Packet("request", s, S, <<>>, {}, {j.request}, EmptyDirectory))
         /\ Unseen
-        /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, memberships, informed, asked>>
+        /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, informed, asked>>
 
 (* Every site of the group keeps the request, whether it decides or not.    *)
 Keeps(s, request) == request.process \notin Members(directory[s][request.group])
@@ -516,7 +560,7 @@ ReceiveRequest(s, m) ==
     /\ Handed(s, m)
     /\ asked' = [asked EXCEPT ![s] = @ \cup {r \in m.request : Keeps(s, r)}]
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, memberships, informed, joining>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, informed, joining>>
 
 (* The site of the oldest member verifies the credentials, and has the      *)
 (* process added or refused.  Should it fail before that is done, then the  *)
@@ -529,7 +573,7 @@ Verify(s, p, g) ==
         /\ asked' = [asked EXCEPT ![s] = @ \ {r}]
         /\ Propose(s, IF Accepts(r) THEN Change("add", g, p) ELSE Refusal(r))
         /\ Unseen
-        /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, sites, memberships, informed, joining>>
+        /\ UNCHANGED <<agreed, applied, removed, failed, inflight, sites, memberships, informed, joining>>
 
 (* The directory is known at the site of q, as far as s can tell.           *)
 MayBeEnrolled(s, q) == SiteOf[q] \in informed[s]
@@ -541,7 +585,7 @@ Enrol(s, p, q, g) ==
     /\ MayBeEnrolled(s, q)
     /\ Propose(s, Enrolment(p, g, q))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, inflight, own>>
 
 (* No member leaves before its site has welcomed the newcomers, so a member *)
 (* that enrols its successor and then leaves is really succeeded.           *)
@@ -553,7 +597,7 @@ Leave(s, p, g) ==
     /\ p \in Members(directory[s][g])
     /\ Propose(s, Change("leave", g, p))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, inflight, own>>
 
 (* p, a member of g, sets a part of its configuration: a change that        *)
 (* changes no view.                                                         *)
@@ -562,7 +606,7 @@ Configure(s, p, g) ==
     /\ p \in Members(directory[s][g])
     /\ Propose(s, Change("configure", g, p))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, inflight, own>>
 
 (* It comes from a member, or from one that could become one.               *)
 MayKill(s, request) ==
@@ -574,9 +618,9 @@ AskToKill(s, p, g, credentials) ==
     /\ directory[s][g].members # <<>>
     /\ \E request \in {Request(p, g, credentials)} :
         /\ MayKill(s, request)
-        /\ SendTo(Packet("kill", s, SitesOf(s, g) \ crashed, <<>>, {g}, {request}, EmptyDirectory))
+        /\ SendTo(Packet("kill", s, SitesOf(s, g), <<>>, {g}, {request}, EmptyDirectory))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, own>>
 
 (* The members of the group at s stop; s tells the others that they have    *)
 (* failed.                                                                  *)
@@ -588,7 +632,7 @@ Kill(s, m) ==
         /\ joining' = [joining EXCEPT ![s] = {j \in @ : j.request.process \notin P}]
         /\ \E list \in Orders({Change("fail", NoGroup, p) : p \in P}) :
             proposed' = [proposed EXCEPT ![s] = @ \o list]
-        /\ UNCHANGED <<agreed, applied, crashed, sites, memberships, informed, asked>>
+        /\ UNCHANGED <<agreed, applied, removed, sites, memberships, informed, asked>>
         /\ Record(AllCrashed(P))
 
 (* p fails; its site knows it for certain, and tells all others.            *)
@@ -598,7 +642,7 @@ ProcessFails(s, p) ==
     /\ failed' = failed \cup {p}
     /\ joining' = [joining EXCEPT ![s] = {j \in @ : j.request.process # p}]
     /\ Propose(s, Change("fail", NoGroup, p))
-    /\ UNCHANGED <<agreed, applied, crashed, inflight, sites, memberships, informed, asked>>
+    /\ UNCHANGED <<agreed, applied, removed, inflight, sites, memberships, informed, asked>>
     /\ Record(AllCrashed({p}))
 
 (* s applies the i-th agreed element, whose changes lead to this directory, *)
@@ -611,7 +655,7 @@ ReplaceDirectory(s, i, next, changes, S) ==
     /\ \E list \in Orders(Unwanted(s, directory[s], next, changes)) :
         proposed' = [proposed EXCEPT ![s] = @ \o list]
     /\ unwelcomed' = [unwelcomed EXCEPT ![s] = UnwelcomedIn(directory[s], @, next)]
-    /\ UNCHANGED <<agreed, crashed, failed, inflight>>
+    /\ UNCHANGED <<agreed, removed, failed, inflight>>
     /\ Record(AllShown(s, directory[s], next))
 
 (* The directory after the changes, as s makes them: none, if it does not   *)
@@ -650,7 +694,7 @@ TellDirectory(s) ==
     /\ informed' = [informed EXCEPT ![s] = Members(sites[s])]
     /\ SendTo(PacketToAll("directory", s, directory[s], unwelcomed[s]))
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, memberships, joining, asked>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, memberships, joining, asked>>
 
 (* What s takes from such a message: the directory of the epoch of both.    *)
 Taken(m) == m.known
@@ -665,7 +709,7 @@ Inform(s, known) ==
         /\ unwelcomed' = IF Knows(s) THEN unwelcomed ELSE [unwelcomed EXCEPT ![s] = m.members]
         /\ informed' = [informed EXCEPT ![s] = Members(sites[s])]
         /\ Unseen
-        /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, joining, asked>>
+        /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, joining, asked>>
 
 (* s tells all sites whom its members welcome; but not before all know the  *)
 (* directory.                                                               *)
@@ -675,7 +719,7 @@ Welcome(s, new) ==
     /\ new # {} /\ new \subseteq MayWelcome(s)
     /\ SendTo(PacketToAll("welcome", s, EmptyDirectory, new))
     /\ unwelcomed' = [unwelcomed EXCEPT ![s] = @ \ new]
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, directory, informed, joining, asked>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, directory, informed, joining, asked>>
     /\ Record([p \in Process |-> Come(p)])
 
 (* s hears of a welcome: after the directory, which came before it.         *)
@@ -684,7 +728,7 @@ ReceiveWelcome(s, m) ==
     /\ \A x \in inflight : x.kind = "directory" /\ Present(s, x) => s \notin x.awaited
     /\ Handed(s, m)
     /\ unwelcomed' = [unwelcomed EXCEPT ![s] = @ \ m.members]
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, sites, directory, informed, joining, asked>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, sites, directory, informed, joining, asked>>
     /\ Record([p \in Process |-> Come(p)])
 
 (* The process is running, so its request is carried out; but a newcomer    *)
@@ -700,8 +744,8 @@ Multicast(s, ids, to) ==
     /\ \A id \in Range(ids) : MayMulticast(s, id[1]) /\ HasEnded(s, id[1])
     /\ \E S \in {Resolved(s, to)} :
         /\ S # {}
-        /\ SendTo(Packet("message", s, S \ crashed, ids, to, {}, EmptyDirectory))
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, own>>
+        /\ SendTo(Packet("message", s, S, ids, to, {}, EmptyDirectory))
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, own>>
     /\ Record(AllLogged("multicast", ids, to, LAMBDA p, id : id[1] = p))
 
 (* What s delivers of a packet to p: all of it, or nothing.                 *)
@@ -711,7 +755,7 @@ Hears(s, m, p, id) == p \in Recipients(s, m.to)
 Deliver(s, m) ==
     /\ m.kind = "message"
     /\ Handed(s, m)
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, own>>
     /\ Record(AllLogged("deliver", m.ids, m.to, LAMBDA p, id : Hears(s, m, p, id)))
 
 (* The first n multicasts of p, without those of which it was told before   *)
@@ -782,9 +826,10 @@ Crash(s) ==
     /\ unwelcomed' = [unwelcomed EXCEPT ![s] = {}]
     /\ joining'   = [joining EXCEPT ![s] = {}]
     /\ asked'     = [asked EXCEPT ![s] = {}]
-    /\ inflight'  = {x \in {[m EXCEPT !.awaited = @ \ {s}, !.had = @ \ {s}] : m \in inflight} :
+    /\ inflight'  = {x \in {IF applied[s] > m.epoch THEN m
+                            ELSE [m EXCEPT !.awaited = @ \ {s}, !.had = @ \ {s}] : m \in inflight} :
                         x.awaited # {}}
-    /\ UNCHANGED <<agreed, applied, failed, proposed, sites>>
+    /\ UNCHANGED <<agreed, applied, excluded, failed, proposed, sites>>
     /\ Record(AllCrashed(Local(s) \ failed))
 
 (* A multicast of a crashed site is lost. This is possible as long as no    *)
@@ -801,25 +846,38 @@ Lose(m) ==
     /\ inflight' = inflight \ {m}
     /\ proposed' = [proposed EXCEPT ![m.from] = <<>>]
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, failed, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, own>>
 
 (* The last site view that is agreed on.                                    *)
 LastSites == agreed[Max({i \in DOMAIN agreed : agreed[i].view # NoView})].view
 
-(* The GBCAST of s with its first n changes ends the epoch: all sites have  *)
-(* been in it.                                                              *)
+(* The sites that have neither crashed nor been excluded.                   *)
+Survivors == Site \ (crashed \cup excluded)
+
+(* The sites decide a view without the sites S, which may be running. The   *)
+(* view takes its place in `agreed` later (AgreeOnSites), because its flush *)
+(* may still deliver a GBCAST.                                              *)
+Exclude(S) ==
+    /\ S # {} /\ S \subseteq Members(LastSites) \ excluded
+    /\ excluded' = excluded \cup S
+    /\ Unseen
+    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, inflight, own>>
+
+(* The GBCAST of s with its first n changes ends the epoch: all survivors   *)
+(* have been in it, and so has s.                                           *)
 AgreeOnChanges(s, n) ==
     /\ n \in DOMAIN proposed[s]
-    /\ \A t \in Members(LastSites) \ crashed : applied[t] = Len(agreed)
+    /\ s \in excluded => applied[s] = Len(agreed)
+    /\ \A t \in Members(LastSites) \cap Survivors : applied[t] = Len(agreed)
     /\ agreed' = Append(agreed, Changes(SubSeq(proposed[s], 1, n)))
     /\ proposed' = [proposed EXCEPT ![s] = SubSeq(@, n + 1, Len(@))]
     /\ Unseen
-    /\ UNCHANGED <<applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<applied, removed, failed, inflight, own>>
 
-(* The next site view: these sites have failed, and these join, in this     *)
-(* order. The changes that the failed sites had begun are lost.             *)
+(* The next site view: these sites have crashed or are excluded, and these  *)
+(* join, in this order. The changes that the former had begun are lost.     *)
 AgreeOnSites(gone, joiners) ==
-    /\ gone \subseteq Members(LastSites) \cap crashed
+    /\ gone \subseteq Members(LastSites) \ Survivors
     /\ Range(joiners) \cap UNION {Members(agreed[i].view) : i \in DOMAIN agreed} = {}
     /\ gone # {} \/ joiners # <<>>
     /\ Without(LastSites.members, gone) # <<>>
@@ -827,7 +885,7 @@ AgreeOnSites(gone, joiners) ==
             SiteView(View(LastSites.id + 1, Without(LastSites.members, gone) \o joiners)))
     /\ proposed' = [s \in Site |-> IF s \in gone THEN <<>> ELSE proposed[s]]
     /\ Unseen
-    /\ UNCHANGED <<applied, crashed, failed, inflight, own>>
+    /\ UNCHANGED <<applied, removed, failed, inflight, own>>
 
 (****************************************************************************)
 (* Guarantees                                                               *)

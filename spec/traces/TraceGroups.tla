@@ -20,12 +20,9 @@
 (* become pointless, and the failure of a process that was neither a member *)
 (* nor waiting to be one is not announced.                                  *)
 (*                                                                          *)
-(* A site that is excluded wrongly counts as crashed in the specification.  *)
-(* In a trace it continues for a while, in the epoch in which it was last,  *)
-(* and what it multicasts comes to all of those who remain, or to none. The *)
-(* same holds for what a site that crashed had begun.  The configuration    *)
-(* therefore has MayBeginHere, HandedHere and CompleteHere in place of      *)
-(* MayBegin, Handed and Complete; with that there is no Lose.               *)
+(* Agree also does what Exclude does, for the sites that the next view of   *)
+(* the trace leaves out. That includes those that have crashed, so there is *)
+(* no Lose.                                                                 *)
 (*                                                                          *)
 (* Names and credentials of the groups are read from the trace: NamedHere   *)
 (* and AcceptsHere.  A group that is gone is not recorded; in the           *)
@@ -98,45 +95,9 @@ NextMembers(i) ==
     IF ~ ViewFollows(i) THEN Site
     ELSE {s \in Site : \A j \in NextViews(i) : s \in Members(Traces[trace].agreed[j].view)}
 
-Remains(s, i) == s \notin crashed /\ s \in NextMembers(i)
-
-(* s was excluded, and does not know it: perhaps not by the next view but   *)
-(* by one that has overtaken that, or after changes that the others have    *)
-(* made without it, as they flushed.                                        *)
-Excluded(s) ==
-    /\ applied[s] < Len(agreed)
-    /\ s \notin NextMembers(applied[s])
-
-MayBeginHere(s) == Working(s) /\ (applied[s] = Len(agreed) \/ Excluded(s))
-
-(* All who remain deliver m, or none: some have continued without it.       *)
-Lost(m) ==
-    /\ ~ Remains(m.from, m.epoch)
-    /\ \E t \in m.awaited : applied[t] > m.epoch
-
-HandedHere(s, m) ==
-    /\ m \in inflight
-    /\ s \in m.awaited
-    /\ Present(s, m)
-    /\ Lost(m) => ~ Remains(s, m.epoch)
-    /\ \E rest \in {[m EXCEPT !.awaited = @ \ {s}, !.had = @ \cup {s}]} :
-        inflight' = (inflight \ {m}) \cup (IF rest.awaited = {} THEN {} ELSE {rest})
-
-(* Nobody who remains has what s lacks, if its sender does not remain.      *)
-CompleteHere(s) ==
-    \A m \in inflight :
-        s \in m.awaited /\ m.epoch = applied[s] =>
-            /\ ~ Remains(m.from, m.epoch)
-            /\ m.had \cap NextMembers(m.epoch) = {}
-
 (* Of the calls of p, only a join is seen to be in flight: what has been    *)
 (* proposed is never taken away here.                                       *)
 HasEndedHere(s, p) == \A j \in joining[s] : j.request.process # p
-
-(* All who remain, in the eyes of the site of p, have delivered.            *)
-FlushedHere(p, n) ==
-    \A m \in inflight :
-        (\E id \in Range(m.ids) : id[1] = p /\ id[2] <= n) => m.awaited \cap Members(sites[SiteOf[p]]) = {}
 
 (****************************************************************************)
 (* What the sites agree on next                                             *)
@@ -163,6 +124,7 @@ Agree ==
     \E next \in {Traces[trace].agreed[Len(agreed) + 1]} :
         /\ IF next.view = NoView THEN MayAgreeOnChanges(next.changes) ELSE MayAgreeOnView(next.view)
         /\ agreed' = Append(agreed, next)
+        /\ excluded' = excluded \cup (Members(LastSites) \ NextMembers(Len(agreed)))
         /\ Unseen
         /\ UNCHANGED <<applied, crashed, failed, proposed, inflight, own>>
 
@@ -185,7 +147,7 @@ CrashEarly(s) ==
     /\ applied[s] = 0 /\ NextElement(s) = {}
     /\ crashed' = crashed \cup {s}
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, failed, proposed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, excluded, failed, proposed, inflight, own>>
 
 (* A process fails whose site is in no view yet: it is in no group, and     *)
 (* nobody has to be told.  (The specification has no such processes.)       *)
@@ -194,7 +156,7 @@ FailsEarly(s, p) ==
     /\ p \in Local(s) \ failed
     /\ failed' = failed \cup {p}
     /\ Unseen
-    /\ UNCHANGED <<agreed, applied, crashed, proposed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, proposed, inflight, own>>
 
 RequestStep(e) ==
     CASE e.action = "Groups!AskToJoin" -> AskToJoin(e.s, e.p, e.g, e.credentials)
@@ -257,6 +219,7 @@ TraceInit ==
         /\ sites     = [s \in Site |-> IF s \in Range(founders) THEN View(1, founders) ELSE NoView]
         /\ informed  = [s \in Site |-> IF s \in Range(founders) THEN Range(founders) ELSE {}]
     /\ crashed   = {}
+    /\ excluded  = {}
     /\ failed    = {}
     /\ directory = [s \in Site |-> EmptyDirectory]
     /\ unwelcomed = [s \in Site |-> {}]

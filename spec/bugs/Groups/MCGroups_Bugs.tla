@@ -111,7 +111,7 @@ FailsByGroup(s, p) ==
     /\ p \in Local(s) \ failed
     /\ failed' = failed \cup {p}
     /\ proposed' = [proposed EXCEPT ![s] = @ \o [i \in DOMAIN GroupList |-> Change("leave", GroupList[i], p)]]
-    /\ UNCHANGED <<agreed, applied, crashed, inflight, own>>
+    /\ UNCHANGED <<agreed, applied, removed, inflight, own>>
     /\ Record(AllCrashed({p}))
 
 (* MCGroups_ForgetsFailed: a process that failed after it had asked to join *)

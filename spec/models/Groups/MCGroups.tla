@@ -98,7 +98,7 @@ Next ==
           \/ \E m \in inflight : Lose(m)
           \/ \E s \in Site : \E n \in DOMAIN proposed[s] : AgreeOnChanges(s, n)
           \/ /\ LastSites.id < MaxSiteViews
-             /\ \E gone \in SUBSET crashed, joiners \in Newcomers \cup {<<>>} :
+             /\ \E gone \in SUBSET (Site \ Survivors), joiners \in Newcomers \cup {<<>>} :
                     AgreeOnSites(gone, joiners)
        /\ UNCHANGED done
 
@@ -142,23 +142,23 @@ AdmissionInv ==
 (* Failures Seen. When nothing is left to do, and the crashed sites are     *)
 (* excluded, no group has a member that has failed.                         *)
 AllDone ==
-    /\ inflight = {}
-    /\ Members(LastSites) \cap crashed = {}
-    /\ \A s \in Site \ crashed : proposed[s] = <<>> /\ NextElement(s) = {}
+    /\ \A m \in inflight : Lost(m) \/ m.awaited \cap Survivors = {}
+    /\ Members(LastSites) \subseteq Survivors
+    /\ \A s \in Survivors : proposed[s] = <<>> /\ NextElement(s) = {}
 FailuresSeenInv ==
-    AllDone => \A s \in Site \ crashed : \A x \in Group :
+    AllDone => \A s \in Survivors : \A x \in Group :
         Members(directory[s][x]) \cap failed = {}
 
 (* Requests Answered.  When there is nothing left to do, then nobody waits  *)
 (* to join or to be welcomed, and no site keeps a request.                  *)
 NothingToDo ==
     /\ AllDone
-    /\ \A s \in Site \ crashed :
+    /\ \A s \in Survivors :
         /\ \A r \in asked[s] : ~ Decides(s, r.group)
         /\ \A j \in joining[s] : SitesOf(s, j.request.group) \subseteq j.sites
         /\ applied[s] > 0 => MayWelcome(s) = {} /\ ~ Informs(s)
 RequestsAnsweredInv ==
     NothingToDo =>
-        /\ \A s \in Site \ crashed : asked[s] = {} /\ joining[s] = {} /\ unwelcomed[s] = {}
-        /\ \A p \in Process : waiting[p] = <<>>
+        /\ \A s \in Survivors : asked[s] = {} /\ joining[s] = {} /\ unwelcomed[s] = {}
+        /\ \A p \in Process : SiteOf[p] \notin excluded => waiting[p] = <<>>
 =============================================================================

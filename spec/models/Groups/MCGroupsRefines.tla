@@ -87,7 +87,7 @@ GoesOnEarly(s) == TRUE
 SkipsTheSender(s, m) ==
     /\ m.kind = "message"
     /\ Handed(s, m)
-    /\ UNCHANGED <<agreed, applied, crashed, failed, proposed, own>>
+    /\ UNCHANGED <<agreed, applied, removed, failed, proposed, own>>
     /\ Record(AllLogged("deliver", m.ids, m.to, LAMBDA p, id : p \in Recipients(s, m.to) \ {id[1]}))
 
 (* Every site that knows the directory is at some point of what is agreed.  *)

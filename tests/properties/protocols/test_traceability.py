@@ -74,6 +74,7 @@ PARTS = {
         "Crash": "what SiteViews does, seen from Groups; a trace has it as a step of SiteViews",
         "Lose": "a packet lost in a crash leaves no line: it just never arrives",
         "AgreeOnChanges": "what Gbcast does, seen from Groups",
+        "Exclude": "what SiteViews does, seen from Groups",
         "AgreeOnSites": "what SiteViews does, seen from Groups",
         "GenuineProp": "a guarantee, of steps",
     },

@@ -295,11 +295,7 @@ TRACE_GROUPS: Final = Writer(
         "Admits": "NoCredentials",
     },
     replaced={
-        "MayBegin": "MayBeginHere",
-        "Handed": "HandedHere",
         "HasEnded": "HasEndedHere",
-        "Flushed": "FlushedHere",
-        "Complete": "CompleteHere",
         "Local": "LocalHere",
         "Named": "NamedHere",
         "Accepts": "AcceptsHere",
