@@ -130,6 +130,10 @@ FromExcluded(p, q, packet) ==
 (* delivered in the view in which it began, and that view is being closed.  *)
 Blocked(p) == current[p] = 0 \/ current[p] < known[p]
 
+(* What p forwards for view k. That includes messages of views that it has  *)
+(* not installed yet: their senders may have, and may be gone by view k.    *)
+Forwarded(p, k) == {m \in received[p] : m.view < k}
+
 HasFlushes(p, k) == \A q \in Continuing(k) : <<q, k>> \in flushes[p]
 HasReadies(p, k) == \A q \in Continuing(k) : <<q, k>> \in readies[p]
 
@@ -222,8 +226,7 @@ Forward(p) ==
         /\ known' = [known EXCEPT ![p] = k]
         /\ IF p \in Continuing(k)
            THEN /\ flushes' = [flushes EXCEPT ![p] = @ \cup {<<p, k>>}]
-                /\ SendTo(p, Continuing(k),
-                          FlushPacket(k, {m \in received[p] : m.view < k}))
+                /\ SendTo(p, Continuing(k), FlushPacket(k, Forwarded(p, k)))
            ELSE UNCHANGED <<flushes, net>>
         /\ UNCHANGED <<world, current, received, readies, history>>
 

@@ -68,6 +68,16 @@ CrashOfTalker ==
         /\ known[p] > 0
         /\ Crash(p)
 
+(* A constraint for three views, which otherwise take too many states: view *)
+(* 2 adds the joiner, all multicasts begin in it, and only then does a      *)
+(* sender crash or view 3 exclude one. So two members are left to compare,  *)
+(* of which either may still be in an earlier view when a message arrives.  *)
+JoinThenFailure ==
+    /\ Len(views) > 1 => Members(views[2]) = Range(Founders) \cup Joiners
+    /\ \A e \in Happened("multicast") : At(e).view.id = 2
+    /\ crashed # {} \/ Len(views) > 2 => Cardinality(Happened("multicast")) = MaxMulticasts
+    /\ crashed \cup WronglyExcluded \subseteq Talkers
+
 (* A fault of the network: only where its guarantee is weak enough.  At     *)
 (* most two packets are in a channel after it.                              *)
 Fault ==
@@ -106,4 +116,14 @@ SometimesOutlivedInv ==
     ~ \E p \in Process \ crashed : \E t \in Transitions(p) :
         \E m \in DeliveredBetween(p, t[1], t[2]) :
             m[1] \in crashed /\ m[1] \notin Members(history[p][t[2]].view)
+
+(* A message of a view has arrived before the view, and its receiver is     *)
+(* told of a further one: its flush has to carry the message.               *)
+SometimesForwardsEarlyStep ==
+    ~ \E p \in Process :
+        /\ known'[p] > known[p] /\ p \in Continuing(known'[p])
+        /\ \E m \in received[p] : current[p] < m.view /\ m.view < known'[p]
+
+(* A joiner has delivered a message.                                        *)
+SometimesJoinerDeliversInv == \A p \in Joiners : Places(p, "deliver") = {}
 =============================================================================

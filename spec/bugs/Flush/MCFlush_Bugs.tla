@@ -47,4 +47,8 @@ InstallsFirst(p) == Advance(p)
 (* the name of another.                                                     *)
 InTheNameOfTheFirst(id, view, to, time) ==
     [id |-> <<p1, id[2]>>, view |-> view, to |-> to, time |-> time]
+
+(* MCFlush_ForwardsCurrentView: it forwards no message that has arrived     *)
+(* before its view.                                                         *)
+ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
 =============================================================================

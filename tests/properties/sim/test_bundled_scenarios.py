@@ -190,6 +190,13 @@ EXERCISES: dict[str, list[Pattern]] = {
         acts("2.1", "Groups!AskToJoin"),
         sees("2.1.1", "install", group="g1.1.1"),
     ],
+    "flush/message_arrives_before_its_view": [
+        acts("3.1", "Flush!Receive", q="1.1"),
+        {"move": "crash_site", "site": "1.1"},
+        acts("3.1", "Flush!Forward"),
+        sees("3.1", "install", view={"id": 2, "members": ["1.1", "2.1", "3.1", "4.1", "5.1"]}),
+        sees("3.1.1", "deliver"),
+    ],
     "flush/sender_crashes_after_reaching_one": [
         {"move": "crash_site", "site": "1.1", "lost": [["3.1", 1]]},
         acts("3.1", "Flush!ReceiveFlush", q="2.1", unstable=["1.1:5", "1.1:6"]),
@@ -356,6 +363,13 @@ EXERCISES: dict[str, list[Pattern]] = {
         {"move": "crash_site", "site": "1.1"},
         acts("6.1", "SiteViews!Suspect", Q=["1.1"]),
         acts("2.1", "SiteViews!Install", q="6.1"),
+    ],
+    "site_views/takeover_finds_two_proposals": [
+        acts("5.1", "SiteViews!Acknowledge", q="1.1"),
+        acts("2.1", "SiteViews!Commit"),
+        acts("3.1", "SiteViews!ReceiveResponse", q="4.1"),
+        acts("3.1", "SiteViews!ReceiveResponse", q="5.1"),
+        sees("5.1", "install", view={"id": 2, "members": ["2.1", "3.1", "4.1", "5.1"]}),
     ],
     "site_views/two_coordinators_crash": [
         acts("3.1", "SiteViews!Acknowledge", q="1.1"),
