@@ -137,6 +137,7 @@ nav:
       - reference/commands.md
       - reference/settings.md
       - reference/trace-format.md
+      - reference/pattern-format.md
       - reference/conform-protocol.md
       - reference/history-format.md
       - reference/scenario-format.md

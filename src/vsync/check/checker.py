@@ -73,7 +73,7 @@ def check_file(
     """Checks a trace file against the guarantees.
 
     Args:
-        path: The file, which may be compressed with gzip or Zstandard; `"-"` is standard input.
+        path: The file, which may be compressed; `"-"` is standard input.
         guarantees: The names of the only guarantees to check. `"module:function"` names a custom one.
         profile: A profile to use instead of the header's: `primary`, `partitionable`, `same-view` or `fifo`.
         without: The names of guarantees to leave out.

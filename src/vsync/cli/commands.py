@@ -31,7 +31,7 @@ GROUPS: Final = {
         "check": "check traces against the guarantees of virtual synchrony",
         "explain": "explain why a trace violates a guarantee",
         "show": "draw a trace as a space-time diagram",
-        "import": "convert logs of Corosync, JGroups or Spread to a trace",
+        "import": "convert the logs of another system to a trace",
     },
     "Test your own implementation": {
         "conform": "test a program in any language, and shrink a failing run",

@@ -1,70 +1,121 @@
-"""`vsync import`: converts logs of Corosync, JGroups or Spread to a trace.
+"""`vsync import`: converts logs of Corosync, JGroups or Spread to a trace, or those of any system by a pattern file.
 
-JSON: `output`, `events` (how many), `processes` and `profile`.
+JSON: `output`, `events` (how many), `processes`, `profile`, and `notes`, sentences about what was skipped or missing.
 """
 
 import argparse
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 
 import attrs
 from rich.text import Text
 
-from vsync.check.profiles import PROFILES
+from vsync.check.profiles import PROFILES, CheckOptions, plan_for
+from vsync.check.results import selected
 from vsync.cli.layout import command, counted, suggested
+from vsync.cli.options import refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
-from vsync.traces.adapters import SYSTEMS, events_of
-from vsync.traces.format import STANDARD_STREAM
+from vsync.traces.adapters import SYSTEMS, events_of, validated
+from vsync.traces.adapters.pattern_file import read_patterns
+from vsync.traces.adapters.patterns import PatternImport
+from vsync.traces.format import GAP, STANDARD_STREAM, Header
 from vsync.traces.writer import TraceWriter
 
 DESCRIPTION = (
     "Convert the logs of another group communication system to a trace for 'vsync check'. 'vsync examples DIR' copies "
-    "clients that record Corosync and JGroups. For Spread, save the output of spuser. See docs/guides/other-systems.md."
+    "clients that record Corosync and JGroups. For Spread, save the output of spuser. For any other system, write a "
+    "pattern file. Logs may be colored, rotated or compressed, and come from Docker, Kubernetes or journald. See "
+    "docs/guides/other-systems.md."
 )
-EXIT_CODES = {0: "the trace was written", 2: "a log cannot be read, or the trace cannot be written"}
+EXIT_CODES = {0: "the trace was written", 2: "a log or the pattern file cannot be read, or the trace cannot be written"}
 EXAMPLES = ("vsync import corosync traces/foreign/corosync/partition -o trace.jsonl",)
+LOG_NAMES = "*.[lL][oO][gG]*"
+NAMED_MAX = 5
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
-    parser.add_argument("system", choices=SYSTEMS, type=str.lower, metavar="SYSTEM", help=", ".join(SYSTEMS))
-    parser.add_argument(
-        "logs", nargs="+", type=Path, metavar="LOG", help="the log of a process, or a directory of *.log"
-    )
-    parser.add_argument("-o", "--output", required=True, metavar="FILE", help="the trace to write, or - for stdout")
-    parser.add_argument("--profile", choices=PROFILES, metavar="NAME", help="override the system's usual profile")
-    parser.add_argument("--incomplete", action="store_true", help="the logs may begin late, or end at different times")
+    add = parser.add_argument
+    add("system", type=_system, metavar="SYSTEM", help=f"{', '.join(SYSTEMS)}, or a pattern file (.toml)")
+    add("logs", nargs="+", type=Path, metavar="LOG", help="a log, a directory of *.log, or - for stdin")
+    add("-o", "--output", required=True, metavar="FILE", help="the trace to write, or - for stdout")
+    add("--profile", choices=PROFILES, metavar="NAME", help="override the system's usual profile")
+    add("--incomplete", action="store_true", help="the logs may begin late, or end at different times")
+    add("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
+    add("--plain", action="store_true", help="do not look for the prefixes of Docker or journald")
+
+
+def _system(word: str) -> str:
+    if word.lower() in SYSTEMS:
+        return word.lower()
+    if not word.lower().endswith(".toml"):
+        raise argparse.ArgumentTypeError(f"must be {', '.join(SYSTEMS)} or a pattern file (.toml), not {word!r}")
+    return word
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
-    output, header = arguments.output, SYSTEMS[arguments.system]
-    header = attrs.evolve(header, profile=arguments.profile or header.profile, incomplete=arguments.incomplete or None)
-    logs = [log for given in arguments.logs for log in _log_files(given)]
-    if any(log.resolve() == Path(output).resolve() for log in logs):
-        raise InputError(f"{output}: the output would overwrite a log. Choose another file.")
+    refuse_beside(arguments, "--complete", ["--incomplete"], why="they contradict each other")
+    by_patterns = None if arguments.system in SYSTEMS else PatternImport(read_patterns(arguments.system))
+    output, header = arguments.output, _header(arguments, by_patterns)
+    logs = [str(log) for given in arguments.logs for log in _log_files(given)]
+    inputs = [log for log in logs if log != STANDARD_STREAM] + ([arguments.system] if by_patterns else [])
+    if any(Path(each).resolve() == Path(output).resolve() for each in inputs):
+        raise InputError(f"{output}: the output would overwrite a log or the pattern file. Choose another file.")
     if output == STANDARD_STREAM:
         terminal.results_to_messages()
-    events = Counter[str]()
+    if by_patterns:
+        found = by_patterns.events_of(logs, plain=arguments.plain)
+    else:
+        found = events_of(arguments.system, logs, plain=arguments.plain)
+    events, gaps = Counter[str](), dict[str, None]()
     with TraceWriter(output, header) as writer:
-        for event in events_of(arguments.system, [*map(str, logs)]):
+        for event in validated(found):
             writer.write(event)
             events[event["process"]] += 1
-    terminal.show(
-        Text(
-            f"{output}: {counted(events.total(), 'event')} from {counted(len(logs), 'log')}, profile {header.profile}."
-        )
-    )
+            if event.get("label") == GAP:
+                gaps[event["origin"]] = None
+    notes = [*_notes(arguments.logs, Path(output), [*gaps]), *(by_patterns.notes() if by_patterns else ())]
+    size = f"{counted(events.total(), 'event')} from {counted(len(logs), 'log')}"
+    terminal.show(Text(f"{output}: {size}, profile {header.profile}."), *(Text(note, style="yellow") for note in notes))
     if output != STANDARD_STREAM:
         terminal.show(Text(), suggested({command("vsync", "check", "--views", output): "checks it"}, terminal.columns))
     fields = {"output": output, "events": events.total(), "processes": [*events], "profile": header.profile}
-    return Outcome(exit=Exit.HOLDS, fields=fields)
+    return Outcome(exit=Exit.HOLDS, fields=fields | {"notes": notes})
+
+
+def _header(arguments: argparse.Namespace, by_patterns: PatternImport | None) -> Header:
+    """Return the header of the trace. Raises InputError if a pattern file names an unknown profile or guarantee."""
+    header = by_patterns.patterns.header if by_patterns else SYSTEMS[arguments.system]
+    try:
+        selected([name.replace(":", " ") for name in (*(header.promises or ()), *(header.without or ()))], None)
+        profile = plan_for(header, CheckOptions(profile=arguments.profile)).profile
+    except InputError as error:
+        raise InputError(f"{arguments.system}: {error}") from None
+    return attrs.evolve(
+        header, profile=profile, incomplete=arguments.incomplete or None, complete=arguments.complete or None
+    )
 
 
 def _log_files(given: Path) -> list[Path]:
-    logs = sorted(given.glob("*.[lL][oO][gG]*")) if given.is_dir() else [given]
+    logs = sorted(log for log in given.glob(LOG_NAMES) if not log.name.startswith(".")) if given.is_dir() else [given]
     if not logs:
         raise InputError(f"{given}: no *.log files in this directory. Name the files instead.")
     return logs
+
+
+def _notes(given: list[Path], output: Path, gaps: list[str]) -> Iterator[str]:
+    """Yield sentences about the files that were not read, and about the gaps."""
+    others = (path for folder in given if folder.is_dir() for path in sorted(folder.iterdir()))
+    unread = [path for path in others if not path.match(LOG_NAMES) and path.resolve() != output.resolve()]
+    if unread := [path for path in unread if not path.name.startswith(".")]:
+        yield f"Not read, because their names lack .log: {_some([*map(str, unread)])}."
+    if gaps:
+        yield f"Lines are missing or cut off at {_some(gaps)}. The trace marks these gaps."
+
+
+def _some(names: list[str]) -> str:
+    return ", ".join(names[:NAMED_MAX]) + (f" and {len(names) - NAMED_MAX} more" if names[NAMED_MAX:] else "")

@@ -33,7 +33,7 @@ from vsync.show.layout import laid_out
 from vsync.show.page import Sheet, as_page
 from vsync.show.selection import Part, groups_of, of_group, rows_of
 from vsync.show.svg import as_file
-from vsync.traces.files import opened, rereadable
+from vsync.traces.files import rereadable, whole_text
 from vsync.traces.format import DEFAULT_GROUP, STANDARD_STREAM, Stepped, failure_of, open_trace
 from vsync.traces.record import Record
 
@@ -41,6 +41,7 @@ DESCRIPTION = (
     "Draw a trace as a space-time diagram: processes are lines, views are bands, and messages are arrows. Events that "
     "violate a guarantee are marked and explained. The page is a single file that works offline."
 )
+ITF_BYTES_MAX = 64 << 20
 EXIT_CODES = {
     0: "the diagram was written, and no guarantee is violated",
     1: "the diagram was written, and shows a violation or a failure of the application",
@@ -120,8 +121,9 @@ def _from_itf(file: Path | str) -> Iterator[Path]:
     from vsync.engines.behaviours import write_drawing
     from vsync.engines.itf import read_itf
 
-    with opened(file) as source, tempfile.TemporaryDirectory(prefix="vsync-") as folder:
-        write_drawing(read_itf(source.read(), name=str(file)), path := Path(folder) / "run.jsonl", source=str(file))
+    text = whole_text(file, ITF_BYTES_MAX, "counterexample")
+    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
+        write_drawing(read_itf(text.encode(), name=str(file)), path := Path(folder) / "run.jsonl", source=str(file))
         yield path
 
 

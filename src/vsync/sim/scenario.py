@@ -68,9 +68,10 @@ from vsync.sim.scenario_steps import (
     Takes,
     Trust,
 )
-from vsync.traces.files import MARK, opened
+from vsync.traces.files import whole_text
 from vsync.types import Address
 
+FILE_BYTES_MAX: Final = 1 << 20
 SUFFIX: Final = ".story"
 
 #: The packets whose names in scenario files differ from those of their classes. Files may use either.
@@ -219,7 +220,7 @@ def read_scenario(path: Path) -> Scenario:
     """Read a scenario from a file.
 
     Args:
-        path: The file, in UTF-8.
+        path: The file, in UTF-8, of at most 1 MiB.
 
     Returns:
         The scenario.
@@ -228,13 +229,9 @@ def read_scenario(path: Path) -> Scenario:
         InputError: If the file cannot be read or parsed.
     """
     try:
-        with opened(path) as file:
-            text = file.read().removeprefix(MARK).decode("utf-8")
+        text = whole_text(path, FILE_BYTES_MAX, "scenario")
     except FileNotFoundError as error:
         raise InputError(f"{path}: no such file; {remedy_for(path)}") from error
-    except (OSError, UnicodeDecodeError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "it is not UTF-8"
-        raise InputError(f"{path}: cannot read the scenario: {reason}") from error
     return parse_scenario(text, str(path))
 
 

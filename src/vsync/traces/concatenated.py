@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
-from vsync.traces.files import MARK, opened
+from vsync.traces.files import MARK, limited_lines, opened
 from vsync.traces.format import FORMAT
 
 TRACES_MAX: Final = 100
@@ -19,9 +19,9 @@ def parted(path: Path | str, directory: Path) -> list[tuple[int, Path]]:
     Returns each new file with the number of its first line. Raises InputError if there are too many.
     """
     parts: list[tuple[int, Path]] = []
-    with opened(path) as lines, contextlib.ExitStack() as stack:
+    with opened(path) as file, contextlib.ExitStack() as stack:
         part: BinaryIO | None = None
-        for number, line in enumerate(lines, start=1):
+        for number, line in enumerate(limited_lines(file, str(path)), start=1):
             if _is_header(line):
                 if len(parts) == TRACES_MAX:
                     raise InputError(f"{path}: the file contains more than {TRACES_MAX} traces: split it")

@@ -2,52 +2,25 @@
 
 import codecs
 import contextlib
-import io
 import os
 import re
 import sys
-import zlib
 from collections.abc import Collection, Iterable, Iterator
-from importlib import import_module
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO, Final
 
 from vsync.errors import InputError
+from vsync.traces.decoding import as_utf8, unreadable
 
 MARK: Final = codecs.BOM_UTF8
-GZIP: Final = b"\x1f\x8b"
-ZSTANDARD: Final = (b"\x28\xb5\x2f\xfd", b"\x50\x2a\x4d\x18")
-"""The magic numbers of a frame, and of the skippable frame with which pzstd begins."""
-_ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
-SUFFIXES: Final = (".jsonl", ".jsonl.gz", ".jsonl.zst")
+LINE_BYTES_MAX: Final = 16 * 1024 * 1024
+SUFFIXES: Final = (".jsonl", ".jsonl.gz", ".jsonl.zst", ".jsonl.bz2", ".jsonl.xz")
 """The suffixes of trace files, in lower case."""
 INFLECTED: Final = re.compile(r"s|es|d|ed|ing|y")
 IRREGULAR: Final = {"left": "leave"}
 LETTERS_MIN: Final = 6
 """The minimum length of a word for which typos are detected."""
-
-
-def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
-    """Returns the stream; if it is compressed or in UTF-16, another one with its text in UTF-8.
-
-    Raises InputError if it cannot be decompressed or decoded.
-    """
-    reader = stream if hasattr(stream, "peek") else io.BufferedReader(stream)  # type: ignore[type-var]
-    try:
-        start = reader.peek(4)[:4]
-        if start.startswith((GZIP, *ZSTANDARD)):
-            reader = import_module("gzip" if start.startswith(GZIP) else _ZSTD).open(reader)
-            start = reader.peek(2)
-    except unreadable() as problem:
-        raise InputError(f"{name}: cannot read the file: {problem}") from problem
-    if start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        try:
-            return io.BytesIO(reader.read().decode("utf-16").encode())
-        except unreadable() as problem:
-            raise InputError(
-                f"{name}: the file begins like UTF-16, but is not ({problem}): save it as UTF-8"
-            ) from problem
-    return reader
 
 
 @contextlib.contextmanager
@@ -57,9 +30,29 @@ def opened(path: Path | str) -> Iterator[BinaryIO]:
         yield as_utf8(stream, str(path))
 
 
-def unreadable() -> tuple[type[Exception], ...]:
-    """Returns the exceptions that reading a file can raise, whether it is compressed or not."""
-    return OSError, EOFError, UnicodeError, zlib.error, getattr(sys.modules.get(_ZSTD), "ZstdError", OSError)
+def limited_lines(stream: BinaryIO, name: str) -> Iterator[bytes]:
+    """Yields the lines of a stream. Raises InputError at one that is longer than `LINE_BYTES_MAX`."""
+    for number, line in enumerate(iter(partial(stream.readline, LINE_BYTES_MAX + 1), b""), start=1):
+        if len(line) > LINE_BYTES_MAX:
+            raise InputError(f"{name}: line {number}: the line is longer than {LINE_BYTES_MAX} bytes: is it damaged?")
+        yield line
+
+
+def whole_text(path: Path | str, bytes_max: int, what: str) -> str:
+    """Returns the text of a small file. Raises FileNotFoundError, or InputError if it is too large or unreadable."""
+    try:
+        with opened(path) as file:
+            data = file.read(bytes_max + 1)
+        if len(data) > bytes_max:
+            raise InputError(
+                f"{path}: the {what} is larger than the limit of {bytes_max:,} bytes: is it the right file?"
+            )
+        return data.decode("utf-8-sig")
+    except FileNotFoundError:
+        raise
+    except unreadable() as problem:
+        reason = "it is not UTF-8" if isinstance(problem, UnicodeError) else getattr(problem, "strerror", None)
+        raise InputError(f"{path}: cannot read the {what}: {reason or problem}") from problem
 
 
 @contextlib.contextmanager

@@ -31,7 +31,8 @@ import msgspec
 from vsync import __version__
 from vsync.errors import InputError
 from vsync.locate import remedy_for
-from vsync.traces.files import as_utf8, meant_by, mistyped, plain
+from vsync.traces.decoding import as_utf8
+from vsync.traces.files import meant_by, mistyped, plain
 from vsync.traces.json_lines import SHOWN_MAX, JsonLines, quoted
 
 FORMAT: Final = "vsync-trace"
@@ -313,7 +314,7 @@ def open_trace(path: Path | str) -> Iterator["TraceReader"]:
     """Opens a trace for reading, as a context manager.
 
     Args:
-        path: The file, which may be compressed with gzip or Zstandard; `"-"` is standard input.
+        path: The file, which may be compressed; `"-"` is standard input.
 
     Yields:
         A reader with the `header`. Iterate over it to get the events.

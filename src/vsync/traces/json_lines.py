@@ -9,10 +9,10 @@ from typing import Any, BinaryIO, Final, NoReturn
 import msgspec
 
 from vsync.errors import InputError
-from vsync.traces.files import MARK, unreadable
+from vsync.traces.decoding import unreadable
+from vsync.traces.files import LINE_BYTES_MAX, MARK
 from vsync.traces.rows import Row, RowDecoder
 
-LINE_BYTES_MAX: Final = 16 * 1024 * 1024
 CHUNK_BYTES: Final = 1 << 14
 SHOWN_MAX: Final = 60
 

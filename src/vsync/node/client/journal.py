@@ -8,8 +8,6 @@ written before the application can see it.
 from __future__ import annotations
 
 import asyncio
-import gzip
-import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
@@ -22,24 +20,30 @@ from vsync.node.append_file import AppendFile
 from vsync.node.bodies import UNREADABLE, batch_of, count_of, decoder_of, encoded
 from vsync.node.frames import LENGTH_BYTES, framed
 from vsync.node.log import Log
+from vsync.traces.decoding import decompressed, unreadable
 
 HEAD: Final = b"vsync journal 2\n"
 HEADS: Final = (b"vsync journal 1\n", HEAD)
 """Version 2 adds the calls and notices of version 2 of the daemon's protocol."""
+FRAME_BYTES_MAX: Final = 1 << 28
 
 Entry = tuple[float, calls.Call | calls.Notice]
 
 
 def entries_of(path: Path) -> Iterator[Entry]:
-    """Read a journal, plain or gzipped, up to its last complete frame. Raise ``InputError`` for another file."""
+    """Read a journal, plain or compressed, up to its last complete frame. Raise ``InputError`` for another file."""
     try:
         with path.open("rb") as plain:
-            file = gzip.GzipFile(fileobj=plain) if plain.peek(2).startswith(b"\x1f\x8b") else plain
+            file = decompressed(plain, str(path))
             if (head := file.read(len(HEAD))) not in HEADS:
                 raise ValueError(f"it begins with {head!r}")
-            while (length := int.from_bytes(file.read(LENGTH_BYTES))) and len(data := file.read(length)) == length:
+            while length := int.from_bytes(file.read(LENGTH_BYTES)):
+                if length > FRAME_BYTES_MAX:
+                    raise ValueError(f"a frame claims {length:,} bytes, and the limit is {FRAME_BYTES_MAX:,}")
+                if len(data := file.read(length)) < length:
+                    return
                 yield decoder_of(Entry)(data)
-    except (OSError, EOFError, zlib.error, *UNREADABLE) as error:
+    except unreadable() + UNREADABLE as error:
         raise InputError(f"cannot read {path} as a journal of version 1 or 2: {error}") from None
 
 

@@ -20,6 +20,8 @@ from attrs import define, field
 
 from vsync.errors import InputError
 from vsync.node import Refused
+from vsync.traces.decoding import unreadable
+from vsync.traces.files import LINE_BYTES_MAX, MARK, limited_lines, opened
 
 FORMAT: Final = "vsync-history"
 VERSION: Final = 1
@@ -207,13 +209,13 @@ class History:
             The history of all processes that wrote to the file.
 
         Raises:
-            InputError: The file is damaged, or has another format or version.
+            InputError: The file is damaged, has another format or version, or has a line of more than 16 MiB.
         """
         history, pending, has_header = cls(), {}, False
-        for number, line in enumerate(Path(path).read_bytes().splitlines(), 1):
+        for number, line in enumerate(_lines_of(path), 1):
             try:
                 record = _DECODER.decode(line)
-            except msgspec.DecodeError as error:
+            except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
                 if not line or (has_header and line.startswith(b"{") and "truncated" in str(error)):
                     continue
                 raise InputError(f"{path}, line {number} is not a record of a history: {error}") from None
@@ -273,8 +275,19 @@ class History:
         # The line break comes first, so that a record which was cut short does not spoil that of the next process.
         if self._file:
             line = b"\n" + msgspec.json.encode(record)
+            if len(line) > LINE_BYTES_MAX:
+                raise ValueError(f"a record of a history may have {LINE_BYTES_MAX} bytes: record a digest of the value")
             if self._file.write(line) != len(line):
                 raise OSError(f"could not append a whole record to {self._file.name}: is the disk full?")
+
+
+def _lines_of(path: str | Path) -> Iterator[bytes]:
+    """Yield the lines of a file, which may be compressed, without their line breaks."""
+    with opened(path) as file:
+        try:
+            yield from (line.removeprefix(MARK).strip() for line in limited_lines(file, str(path)))
+        except unreadable() as problem:
+            raise InputError(f"{path}: cannot read the history: {problem}") from problem
 
 
 def hashable(value: Any) -> Hashable:

@@ -1,20 +1,35 @@
 """Reads the lines of a text log, whatever its encoding or compression."""
 
+import contextlib
+import sys
 from collections.abc import Iterator
 from typing import Any
 
 from vsync.errors import InputError
-from vsync.traces.files import opened, unreadable
+from vsync.traces.decoding import as_utf8, unreadable
+from vsync.traces.files import limited_lines
+from vsync.traces.format import STANDARD_STREAM
 
 Fields = dict[str, Any]
 
 
-def lines_of(log: str) -> Iterator[tuple[str, str]]:
-    """Yields the origin and the text of each line, including its line break if it has one."""
+def raw_lines_of(log: str) -> Iterator[tuple[str, bytes]]:
+    """Yields the origin and the bytes of each line, including its line break if it has one; "-" is standard input."""
+    name = "standard input" if log == STANDARD_STREAM else log
     try:
-        with opened(log) as file:
-            for number, raw in enumerate(file, start=1):
-                yield f"{log}:{number}", raw.decode("utf-8-sig", errors="backslashreplace")
+        with contextlib.nullcontext(sys.stdin.buffer) if log == STANDARD_STREAM else open(log, "rb") as file:
+            for number, raw in enumerate(limited_lines(as_utf8(file, name), name), start=1):
+                yield f"{name}:{number}", raw
     except unreadable() as problem:
         reason = getattr(problem, "strerror", None) or problem
-        raise InputError(f"{log}: cannot read the log: {reason}") from None
+        raise InputError(f"{name}: cannot read the log: {reason}") from None
+
+
+def lines_of(log: str) -> Iterator[tuple[str, str]]:
+    """Yields the same as text."""
+    return ((origin, decoded(raw)) for origin, raw in raw_lines_of(log))
+
+
+def decoded(raw: bytes) -> str:
+    """Returns a line as text. Bytes that are not UTF-8 stay distinct, as escapes."""
+    return raw.decode("utf-8-sig", errors="backslashreplace")

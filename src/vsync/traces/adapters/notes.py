@@ -5,58 +5,103 @@ TIME vsync: view [NUMBER] MEMBER...
 TIME vsync: send ID [PRIMITIVE]
 TIME vsync: deliver SENDER ID
 TIME vsync: gap
+
+A note may also be a string in a line of JSON or logfmt, as structured loggers write it.
 """
 
+import contextlib
+import json
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from vsync.errors import InputError
-from vsync.traces.adapters.lines import Fields, lines_of
+from vsync.traces.adapters.envelopes import LogLine, log_lines
+from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.members import is_name, names_in
+from vsync.traces.adapters.processes import Processes
+from vsync.traces.adapters.rotation import series_of
 from vsync.traces.format import GAP, PRIMITIVES
 
 SIGN: Final = "vsync: "
 REMEDY: Final = "record with a client that `vsync examples DIR` writes into DIR/clients"
+TIME_KEYS: Final = ("time", "timestamp", "@timestamp", "ts")
+_SIGN: Final = re.compile(r"vsync:(?:\s+|(?=(?:me|view|send|deliver)\s))")
+_LOGFMT: Final = re.compile(r'\b(?:msg|message)=("(?:[^"\\]|\\.)*+")')
+_JGROUPS_VIEW: Final = re.compile(r"\[[^\s|]+\|(?P<number>\d+)\] \(\d+\) (?P<members>\[.*\])")
+_NUMBER: Final = re.compile(r"[0-9]{1,30}")
 
 
-def events_of(logs: Sequence[str], *, numbered: bool, primitive: str) -> Iterator[Fields]:
-    """Yields the events in these logs. Views may be `numbered`, from 0. An unterminated last line counts as a gap."""
-    begun: dict[str, str] = {}
-    for log in logs:
-        me = ""
-        for origin, line in lines_of(log):
-            time, sign, note = line.partition(SIGN)
-            words = note.split() if line.endswith("\n") else [GAP]
-            if sign and len(words) == 2 and words[0] == "me":
-                if (me := words[1]) in begun:
-                    raise InputError(
-                        f"{origin}: the name {me} was already used at {begun[me]}: give each start its own name"
-                    )
-                begun[me] = origin
-            elif sign and not me:
-                raise InputError(f'{origin}: the log does not begin with "{SIGN}me NAME": add it, then "{SIGN}gap"')
-            elif sign or (me and words == [GAP]):
-                event = _event(words, me, numbered, primitive)
+def events_of(logs: Sequence[str], *, numbered: bool, primitive: str, plain: bool = False) -> Iterator[Fields]:
+    """Yields the events in these logs. Views may be `numbered`, from 0. With `plain`, lines have no envelopes."""
+    processes = Processes()
+    for files in series_of(logs):
+        processes.next_log()
+        for line in log_lines(files, plain=plain):
+            if line.text is None:
+                yield from processes.gaps(line)
+            elif "vsync:" in line.text and (found := _note_in(line.text)):
+                time, note = found[0] or line.time, found[1]
+                if len(words := note.split()) == 2 and words[0] == "me" and is_name(words[1]):
+                    processes.start(words[1], line)
+                    continue
+                me = processes.running.get(line.stream)
+                if me is None and words[:1] != ["me"]:
+                    raise _anonymous(line)
+                event = _event(words, me, numbered, primitive) if me and not _SIGN.search(note) else None
                 if event is None:
                     raise InputError(
-                        f"{origin}: {note.strip()[:60]!r} is not a valid me, view, send or deliver line: {REMEDY}"
+                        f"{line.origin}: {note.strip()[:60]!r} is not a valid me, view, send or deliver line: {REMEDY}"
                     )
-                yield {**event, "process": me, "origin": origin} | ({"time": time.strip()} if time.strip() else {})
-        if not me:
-            raise InputError(f'{log}: no line contains "{SIGN}": {REMEDY}')
+                processes.refuse_interleaved(event, line)
+                yield {**event, "process": me, "origin": line.origin} | ({"time": time} if time else {})
+        if not processes.running:
+            raise InputError(f'{files[-1].path}: no line contains "{SIGN}": {REMEDY}')
+
+
+def _note_in(text: str) -> tuple[str, str] | None:
+    """Returns the time and the note in a line, if it has one."""
+    time = ""
+    with contextlib.suppress(ValueError, RecursionError):
+        if text.startswith("{") and isinstance(fields := json.loads(text), dict):
+            time = next((str(fields[key]) for key in TIME_KEYS if key in fields), "")
+            text = next((value for value in fields.values() if isinstance(value, str) and SIGN in value), text)
+        elif (quoted := _LOGFMT.search(text)) and SIGN in quoted[1]:
+            time, text = text[: quoted.start()], json.loads(quoted[1])
+    sign = _SIGN.search(text)
+    return ((time or text[: sign.start()]).strip(), text[sign.end() :]) if sign else None
+
+
+def _anonymous(line: LogLine) -> InputError:
+    problem = f'the log{f" of {line.stream}" if line.stream else ""} does not begin with "{SIGN}me NAME"'
+    otherwise = f" If {line.stream!r} is not a container or a process, pass --plain." if line.stream else ""
+    return InputError(
+        f'{line.origin}: {problem}: name its older files, too, or add that line and then "{SIGN}gap".{otherwise}'
+    )
 
 
 def _event(words: list[str], me: str, numbered: bool, primitive: str) -> Fields | None:
     match words:
-        case ["view", *members] if not numbered:
-            if not all("/" in member for member in members):
-                return None
-            return {"event": "install", "view": {"members": members}} if me in members else {"event": "leave"}
-        case ["view", number, *members] if number.isdecimal() and members:
-            return {"event": "install", "view": {"id": int(number) + 1, "members": members}}
-        case ["send", name, *how] if len(how) < 2 and {*how} <= {*PRIMITIVES}:
+        case ["view", *rest]:
+            return _view(" ".join(rest), me, numbered)
+        case ["send", name, *how] if len(how) < 2 and {*how} <= {*PRIMITIVES} and is_name(name):
             return {"event": "multicast", "message": f"{me}:{name}", "primitive": next(iter(how), primitive)}
-        case ["deliver", sender, name]:
+        case ["deliver", sender, name] if names_in(sender) == [sender] and is_name(name):
             return {"event": "deliver", "message": f"{sender}:{name}", "sender": sender}
         case ["gap"]:
             return {"event": "mark", "label": GAP}
     return None
+
+
+def _view(text: str, me: str, numbered: bool) -> Fields | None:
+    if not numbered:
+        members = names_in(text)
+        if members is None or not all("/" in member for member in members):
+            return None
+        return {"event": "install", "view": {"members": members}} if me in members else {"event": "leave"}
+    number, _, listed = text.partition(" ")
+    if printed := _JGROUPS_VIEW.fullmatch(text):
+        number, listed = printed["number"], printed["members"]
+    if not _NUMBER.fullmatch(number) or not (members := names_in(listed)):
+        return None
+    return {"event": "install", "view": {"id": int(number) + 1, "members": members}}

@@ -14,24 +14,27 @@ from itertools import pairwise
 from typing import Final
 
 from vsync.errors import InputError
-from vsync.traces.adapters.lines import Fields, lines_of
-from vsync.traces.format import ABCAST, CBCAST
+from vsync.traces.adapters.envelopes import LogLine, log_lines
+from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.rotation import LogFile, series_of
+from vsync.traces.format import ABCAST, CBCAST, GAP
 
 OF_MULTICASTS: Final = ("DeliveryIntegrity", "SenderIntegrity", "FIFO", "ReliableFIFO", "Causal", "ReliableCausal")
 SENDERS: Final = "(a sender)"
 _OUTPUT: Final = re.compile(
-    r"Received REGULAR membership for group (?P<group>\S+) with \d+ members, where I am member (?P<rank>\d+):\n"
+    r"Received REGULAR membership for group (?P<group>\S+) with \d+ members, where I am member (?P<rank>\d{1,9}):\n"
     r"(?P<members>(?:[ \t]+#\S+\n)+)grp id is (?P<id>-?\d+ -?\d+ -?\d+)\n"
     r"(?P<due>Due to .*\n(?:(?:LOCAL|OTHER) VS set .*\n(?:[ \t]+#\S+\n)+)*)"
     r"|received (?P<service>\w+) message from (?P<sender>\S+), of type .*\n\(\d+ bytes\): ?(?P<text>.*)\n"
     r"|received (?P<signal>TRANSITIONAL membership for|membership message that left) group"
+    r"|(?P<gap>\0\n)"
     r"|(?P<broken>Received REGULAR membership|received \w+ message from)"
 )
 
 
-def events_of(logs: Sequence[str]) -> Iterator[Fields]:
+def events_of(logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
     """The events in these logs. The views get numbers in an order that fits all logs."""
-    own = [[*_read(log)] for log in logs]
+    own = [events for files in series_of(logs) for events in _clients(files, plain)]
     if len({events[0]["process"] for events in own}) < len(own):
         raise InputError("two logs are from the same private group: give each spuser its own -u")
     views = [[event["view"] for event in events if event["event"] == "install"] for events in own]
@@ -53,21 +56,36 @@ def events_of(logs: Sequence[str]) -> Iterator[Fields]:
         yield event
 
 
-def _read(log: str) -> Iterator[Fields]:
-    text = "".join(line.rstrip() + "\n" for _, line in lines_of(log) if line.endswith("\n"))
-    me, group, before, line, place = "", "", list[str](), 1, 0
+def _clients(files: Sequence[LogFile], plain: bool) -> list[list[Fields]]:
+    """Returns the events of each client in one log."""
+    streams: dict[str | None, list[LogLine]] = {}
+    for line in log_lines(files, plain=plain):
+        for lines in streams.values() if line.stream is None else [streams.setdefault(line.stream, [])]:
+            lines.append(line)
+    clients = [events for lines in streams.values() if (events := [*_read(lines)])]
+    if not clients:
+        raise InputError(f'{files[-1].path}: no line says "Received REGULAR membership": let spuser join a group')
+    return clients
+
+
+def _read(lines: list[LogLine]) -> Iterator[Fields]:
+    lines = lines[:-1] if lines[-1].text is None else lines  # the output ends with a prompt
+    text = "".join("\0\n" if line.text is None else line.text.rstrip() + "\n" for line in lines)
+    me, group, before, line, place = "", "", list[str](), 0, 0
     for match in _OUTPUT.finditer(text):
         line, place = line + text.count("\n", place, match.start()), match.start()
-        here: Fields = {"origin": f"{log}:{line}"}
+        here: Fields = {"origin": (origin := lines[line].origin)}
         if match["broken"]:
             if _OUTPUT.search(text, match.end()):
-                raise InputError(f"{log}:{line}: part of this message of spuser is missing: record the run again")
+                raise InputError(f"{origin}: part of this message of spuser is missing: record the run again")
         elif match["group"]:
             members = match["members"].split()
             if match["group"] != (group := group or match["group"]) or int(match["rank"]) >= len(members):
                 raise InputError(
-                    f"{log}:{line}: this is not a view of {group} with this client: record one group at a time"
+                    f"{origin}: this is not a view of {group} with this client: record one group at a time"
                 )
+            if me not in ("", members[int(match["rank"])]):
+                raise InputError(f"{origin}: {me} has written to this log, too: give each spuser a file of its own")
             me = members[int(match["rank"])]
             local = re.search(r"LOCAL VS set .*\n((?:[ \t]+#\S+\n)+)", match["due"])
             came = local[1].split() if local else [name for name in members if name in before]
@@ -78,6 +96,8 @@ def _read(log: str) -> Iterator[Fields]:
                 "came_with": came,
             }
             before = members
+        elif me and match["gap"]:
+            yield here | {"event": "mark", "process": me, "label": GAP}
         elif me and match["signal"]:
             leaves = match["signal"].endswith("left")
             yield (
@@ -91,5 +111,3 @@ def _read(log: str) -> Iterator[Fields]:
                 "message": f"{match['sender']}:{match['text']}",
                 "primitive": primitive,
             }
-    if not me:
-        raise InputError(f'{log}: no line says "Received REGULAR membership": let spuser join a group')

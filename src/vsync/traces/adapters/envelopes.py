@@ -1,0 +1,211 @@
+"""Recovers what programs printed from the forms in which terminals, containers and journals keep it.
+
+An *envelope* is what a collector puts around a line: Docker's JSON object, the prefix of `docker compose logs`, a
+record of journald. It may say which *stream* the line belongs to, that is, which container or process printed it, and
+when. Colour codes are dropped. Where a collector says that it has dropped lines, the stream has a gap. Where it has
+hidden them, the log is refused.
+
+Every regular expression here takes linear time, since lines can be long.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from itertools import chain
+from typing import Any, Final, NamedTuple
+
+from vsync.errors import InputError
+from vsync.traces.adapters import journald
+from vsync.traces.adapters.lines import decoded, raw_lines_of
+from vsync.traces.adapters.rotation import LogFile
+from vsync.traces.files import LINE_BYTES_MAX
+
+_COLOURS: Final = re.compile(r"\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[()][0-B])|\x0f")
+_ESCAPED_COLOURS: Final = re.compile(r"#033\[[0-9;]{0,64}m")
+"""As rsyslog writes them."""
+_LEVEL: Final = r"(?i:trace|debug|fine|info|notice|warn|warning|error|severe|fatal|critical)"
+_ISO_TIME: Final = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[+-]\d\d:?\d\d)"
+_SYSLOG_TIME: Final = r"[^\W\d]{3,4}\.? [ \d]\d \d\d:\d\d:\d\d(?:\.\d{1,9})?"
+_JOURNAL_TIME: Final = (
+    rf"{_ISO_TIME}|[^\W\d]{{2,3}} \d{{4}}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d{{1,9}})? \S{{1,6}}"
+    r"|\d{9,11}\.\d{6}|\[ {0,12}\d{1,12}\.\d{6}[ \d.<>*]{0,32}\]"
+)
+_SYSLOG: Final = re.compile(
+    rf"(?:(?P<old>{_SYSLOG_TIME})|(?P<new>{_JOURNAL_TIME})) (?!{_LEVEL} )(?:(?P<host>\w[\w.-]{{0,254}}) )?"
+    r"(?P<tag>[^\s\[\]:]{1,255})(?P<pid>\[\d{1,10}\])?:(?: |$)"
+)
+_CRI: Final = re.compile(rf"(?P<time>{_ISO_TIME}) (?P<channel>stdout|stderr) (?P<part>[FP])(?: |$)")
+_PREFIXED: Final = re.compile(
+    rf"(?!{_LEVEL} )(?P<compose>[A-Za-z][\w.@-]{{0,254}}) {{1,128}}\|(?: |$)|\[pod/(?P<pod>[\w./-]{{1,512}})\] "
+)
+_HEADING: Final = re.compile(r"==> (.{1,4096}) <==")
+"""How `tail` and `head` announce the next file."""
+_SUPPRESSED: Final = re.compile(
+    r"Suppressed \d+ messages from |imuxsock.{0,200} messages (?:lost )?due to rate-limiting"
+)
+_HIDDEN: Final = re.compile(r"\[[\d.]{1,12} ?[BKMG] blob data\]$")
+_REPEATED: Final = re.compile(r" ?message repeated (?P<times>\d{1,9}) times: \[ ?(?P<text>.*)\]")
+REPEATS_MAX: Final = 2
+"""A line that syslog says was repeated is restored at most this often, which is enough to show a duplicate."""
+
+
+class LogLine(NamedTuple):
+    """A line as a program printed it, without its line break; or, if `text` is None, a gap."""
+
+    origin: str
+    text: str | None
+    stream: str | None = ""
+    """The container or process, if the envelope names one. A gap in all streams has None."""
+    time: str = ""
+
+
+def log_lines(files: Sequence[LogFile], *, plain: bool = False) -> Iterator[LogLine]:
+    """Yields the lines in the files of one log. With `plain`, envelopes are not looked for.
+
+    A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read.
+    """
+    reader = _Reader()
+    for file in files:
+        if file.after_gap:
+            yield LogLine(f"{file.path}:1", None, None)
+        yield from reader.plain(file.path) if plain else reader.unwrapped(file.path)
+    yield from (LogLine(origin, None, stream) for (stream, _), (origin, _) in reader.partial.items())
+
+
+def _without_colours(text: str) -> str:
+    return _COLOURS.sub("", text) if "\x1b" in text or "\x0f" in text else text
+
+
+def _printed(origin: str, text: str, stream: str, time: str) -> Iterator[LogLine]:
+    """Yields the lines of some text. A carriage return ends a line, too."""
+    for line in _without_colours(text).replace("\r\n", "\n").replace("\r", "\n").removesuffix("\n").split("\n"):
+        yield LogLine(origin, line.strip("\0\ufeff"), stream, time)
+
+
+class _Lookahead(Iterator[tuple[str, bytes]]):
+    """The lines of a file, of which the `following` one is known in advance."""
+
+    def __init__(self, lines: Iterator[tuple[str, bytes]]) -> None:
+        self._lines = lines
+        self._origin, self.following = next(lines, ("", b""))
+
+    def __next__(self) -> tuple[str, bytes]:
+        if not self.following:
+            raise StopIteration
+        line = self._origin, self.following
+        self._origin, self.following = next(self._lines, ("", b""))
+        return line
+
+
+class _Reader:
+    """Reads the files of one log, and keeps what continues from line to line."""
+
+    def __init__(self) -> None:
+        self.partial: dict[tuple[str, str], tuple[str, bytearray]] = {}
+        """By stream and channel: the origin and the beginning of a line that a container runtime has split."""
+        self._heading = ""
+        self._continued: tuple[str, str, str] | None = None
+        """The indentation, stream and time with which journalctl continues a message of several lines."""
+
+    def plain(self, path: str) -> Iterator[LogLine]:
+        for origin, raw in raw_lines_of(path):
+            if raw.endswith((b"\n", b"\r")):
+                yield from _printed(origin, decoded(raw), "", "")
+            elif _without_colours(decoded(raw)).strip():
+                yield LogLine(origin, None, None)
+
+    def unwrapped(self, path: str) -> Iterator[LogLine]:
+        lines = _Lookahead(raw_lines_of(path))
+        self._heading = ""
+        for origin, raw in lines:
+            text = decoded(raw).lstrip("\0")
+            if records := journald.records(chain([(origin, raw)], lines), text, lines.following):
+                for where, record in records:
+                    yield from self._of_journal(where, record) if record else [LogLine(where, None, None)]
+            elif (fields := _json_envelope(origin, text)) is not None:
+                yield from self._of_json(origin, fields)
+            elif text.endswith(("\n", "\r")):
+                for line in _printed(origin, text, "", ""):
+                    yield from self._of_text(origin, line.text or "")
+            elif _without_colours(text).strip():
+                yield LogLine(origin, None, None)
+
+    def _of_json(self, origin: str, fields: dict[str, Any]) -> Iterator[LogLine]:
+        if "log" not in fields:
+            yield from self._of_journal(origin, fields)
+        elif not isinstance(text := fields["log"], str):
+            raise InputError(f'{origin}: "log" is not a string: is this a log of Docker?')
+        else:
+            channel, time = str(fields.get("stream")), str(fields.get("time") or "")
+            yield from self._joined(origin, text, self._heading, channel, time, is_last=text.endswith("\n"))
+
+    def _of_journal(self, origin: str, record: dict[str, Any]) -> Iterator[LogLine]:
+        stream, time, text = journald.stream_of(record), journald.time_of(record), journald.message_of(origin, record)
+        if _SUPPRESSED.match(text):
+            yield LogLine(origin, None, None)
+        else:
+            is_last = record.get("CONTAINER_PARTIAL_MESSAGE") != "true" and record.get("_LINE_BREAK") != "line-max"
+            is_last |= record.get("CONTAINER_PARTIAL_LAST") == "true"
+            yield from self._joined(origin, text, stream, "", time, is_last=is_last)
+
+    def _of_text(self, origin: str, text: str) -> Iterator[LogLine]:
+        continued, self._continued = self._continued, None
+        if continued and text.startswith(continued[0]):
+            self._continued = continued
+            yield LogLine(origin, text.removeprefix(continued[0]), *continued[1:])
+        elif heading := _HEADING.fullmatch(text):
+            self._heading = heading[1]
+        elif prefix := _PREFIXED.match(text):
+            yield LogLine(origin, text[prefix.end() :], prefix["compose"] or prefix["pod"].partition("/")[0])
+        elif cri := _CRI.match(text):
+            rest, is_last = text[cri.end() :], cri["part"] == "F"
+            yield from self._joined(origin, rest, self._heading, cri["channel"], cri["time"], is_last=is_last)
+        elif (syslog := _SYSLOG.match(text)) and (syslog["pid"] or (syslog["old"] and syslog["host"])):
+            yield from self._of_syslog(origin, text, syslog)
+        else:
+            yield LogLine(origin, text, self._heading)
+
+    def _of_syslog(self, origin: str, line: str, prefix: re.Match[str]) -> Iterator[LogLine]:
+        text, time = _ESCAPED_COLOURS.sub("", line[prefix.end() :]), prefix["old"] or prefix["new"]
+        stream = f"{prefix['host'] or ''} {prefix['tag']}{prefix['pid'] or ''}".lstrip()
+        self._continued = (" " * prefix.end(), stream, time)
+        if _HIDDEN.match(text):
+            raise InputError(f"{origin}: journalctl has hidden this line as {text}: export the log with --all")
+        if _SUPPRESSED.match(text):
+            yield LogLine(origin, None, None)
+            return
+        repeated = _REPEATED.fullmatch(text)
+        text = repeated["text"] if repeated else text
+        if prefix["tag"] == "vsync" and not prefix["pid"] and "vsync: " not in text:
+            text = f"vsync: {text}"  # what looks like a tag is the beginning of the line
+        yield from [LogLine(origin, text, stream, time)] * (min(int(repeated["times"]), REPEATS_MAX) if repeated else 1)
+
+    def _joined(
+        self, origin: str, text: str, stream: str, channel: str, time: str, *, is_last: bool
+    ) -> Iterator[LogLine]:
+        """Yields the lines that end with this part."""
+        origin, begun = self.partial.pop((stream, channel), (origin, bytearray()))
+        begun += text.encode(errors="backslashreplace")
+        if len(begun) > LINE_BYTES_MAX:
+            raise InputError(f"{origin}: the line is longer than {LINE_BYTES_MAX} bytes: is the log damaged?")
+        if is_last:
+            yield from _printed(origin, begun.decode(), stream, time)
+        elif begun:
+            self.partial[stream, channel] = origin, begun
+
+
+def _json_envelope(origin: str, text: str) -> dict[str, Any] | None:
+    """Returns the object on a line of Docker's or journald's JSON, or None for another line."""
+    body = text.removeprefix("\x1e").removeprefix("data: ")  # as in json-seq and json-sse
+    body = _without_colours(body) if body.startswith(("{", "\x1b")) else ""
+    if not body.startswith("{") or not any(key in body for key in ('"log"', '"MESSAGE"', '"__CURSOR"')):
+        return None
+    try:
+        fields = json.loads(body)
+    except (ValueError, RecursionError):
+        if text.endswith("\n") and (body.startswith('{"log"') or '"__CURSOR"' in body):
+            raise InputError(f"{origin}: this line of JSON is damaged: repair it, or split the log there") from None
+        return None
+    return fields if {"log", "stream"} <= fields.keys() or "MESSAGE" in fields or "__CURSOR" in fields else None

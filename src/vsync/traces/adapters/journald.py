@@ -1,0 +1,142 @@
+"""The records of systemd's journal, as `journalctl -o export`, `verbose` and `json-pretty` print them on many lines."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import re
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.traces.adapters.lines import decoded
+from vsync.traces.files import LINE_BYTES_MAX
+
+Lines = Iterator[tuple[str, bytes]]
+Records = Iterator[tuple[str, dict[str, Any] | None]]
+"""Records with their origins; None stands for one that is cut off."""
+
+_VERBOSE: Final = re.compile(r"(?P<time>\S.{10,60}) \[s=[0-9a-f]{32};[\w=;]{1,300}\]\s*")
+_VERBOSE_FIELD: Final = re.compile(r"    (?P<key>\w{1,64})=")
+_PRETTY_FIELD: Final = re.compile(rb'\s{1,8}"[A-Z_][A-Z0-9_]{0,63}" ?:')
+_BLOB: Final = re.compile(r"\[[\d.]{1,12} ?[BKMG] blob data\]")
+_SIZE_BYTES: Final = 8
+"""In the export format, a binary value begins with its size."""
+
+
+def records(lines: Lines, first: str, second: bytes) -> Records | None:
+    """Returns the records in these lines, or None if their `first` and `second` do not begin one."""
+    if first.startswith("__CURSOR="):
+        return _exported(lines)
+    if first.rstrip() == "{" and _PRETTY_FIELD.match(second):
+        return _pretty(lines)
+    return _verbose(lines) if _VERBOSE.fullmatch(first) else None
+
+
+def stream_of(record: dict[str, Any]) -> str:
+    """Returns the container or the process that printed a record, as journalctl names it."""
+    if container := record.get("CONTAINER_NAME"):
+        return str(container)
+    tag, pid = record.get("SYSLOG_IDENTIFIER") or record.get("_COMM"), record.get("_PID") or record.get("SYSLOG_PID")
+    return f"{record.get('_HOSTNAME') or ''} {tag or ''}{f'[{pid}]' if pid else ''}".strip()
+
+
+def time_of(record: dict[str, Any]) -> str:
+    """Returns the time of a record, or ""."""
+    time = str(record.get("__REALTIME_TIMESTAMP") or "")
+    with contextlib.suppress(ValueError, OverflowError):
+        return (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=int(time))).isoformat()
+    return time
+
+
+def message_of(origin: str, record: dict[str, Any]) -> str:
+    """Returns the text of a record. Raises InputError if journalctl has left it out."""
+    message = record.get("MESSAGE", "")
+    if isinstance(message, list):  # the bytes of a message with control characters, such as colours
+        with contextlib.suppress(TypeError, ValueError):
+            return decoded(bytes(message))
+    if not isinstance(message, str) or _BLOB.fullmatch(message):
+        raise InputError(f"{origin}: journalctl has left out the text of this message: export the log with --all")
+    return message
+
+
+def _within_limit(origin: str, size: int) -> None:
+    if size > LINE_BYTES_MAX:
+        raise InputError(f"{origin}: the record is longer than {LINE_BYTES_MAX} bytes: is the log damaged?")
+
+
+def _exported(lines: Lines) -> Records:
+    record: dict[str, Any] = {}
+    begin, size = "", 0
+    for origin, raw in lines:
+        begin, size = (begin, size + len(raw)) if record else (origin, 0)
+        _within_limit(begin, size)
+        key, equals, value = raw.partition(b"=")
+        if not raw.endswith(b"\n"):
+            yield begin, None
+            return
+        if not raw.strip():
+            if record:
+                yield begin, record
+            record = {}
+        elif not re.fullmatch(rb"\w+\n?", key):
+            raise InputError(f"{origin}: this is not a field of journald's export format: export the log again")
+        elif equals:
+            record[decoded(key)] = decoded(value).rstrip("\r\n")
+        else:
+            record[decoded(key).strip()] = binary = _binary(origin, lines)
+            size += len(binary)
+    if record:
+        yield begin, record if "MESSAGE" in record else None
+
+
+def _binary(origin: str, lines: Lines) -> str:
+    data = bytearray()
+    for _, raw in lines:
+        data += raw
+        if len(data) >= _SIZE_BYTES:
+            _within_limit(origin, size := int.from_bytes(data[:_SIZE_BYTES], "little"))
+            if len(data) == _SIZE_BYTES + size + 1:
+                return decoded(bytes(data[_SIZE_BYTES:-1]))
+            if len(data) > _SIZE_BYTES + size:
+                break
+    raise InputError(f"{origin}: this binary field is damaged or cut off: export the log again")
+
+
+def _pretty(lines: Lines) -> Records:
+    """Yields one object, and leaves the lines after it."""
+    begin, data = "", bytearray()
+    for origin, raw in lines:
+        begin, is_last = begin or origin, bool(data) and not raw[:1].isspace()
+        data += raw
+        _within_limit(begin, len(data))
+        if is_last:
+            break
+    try:
+        yield begin, json.loads(decoded(bytes(data)))
+    except (ValueError, RecursionError):
+        raise InputError(f"{begin}: this record of the journal is damaged or cut off: export the log again") from None
+
+
+def _verbose(lines: Lines) -> Records:
+    record: dict[str, Any] = {}
+    begin, key, size = "", "", 0
+    for origin, raw in lines:
+        text, size = decoded(raw).rstrip("\r\n"), size + len(raw)
+        if not raw.endswith(b"\n"):
+            yield origin, None
+            return
+        if heading := _VERBOSE.fullmatch(text):
+            if record:
+                yield begin, record
+            begin, record, key, size = origin, {"__REALTIME_TIMESTAMP": heading["time"]}, "", 0
+        elif field := _VERBOSE_FIELD.match(text):
+            record[key := field["key"]] = text[field.end() :]
+        elif key and text.startswith(indentation := " " * (len(key) + 5)):
+            record[key] += "\n" + text.removeprefix(indentation)
+        elif text.strip() and not text.startswith("-- "):
+            raise InputError(f"{origin}: this is not a field of journalctl's verbose format: export it with -o json")
+        _within_limit(begin, size)
+    if record:
+        yield begin, record

@@ -1,0 +1,185 @@
+"""Maps the lines of any system's logs to events by the rules of a pattern file.
+
+A wrong rule would make a correct system look faulty. So what is a sure sign of one is refused: a view without the
+process whose name was only inferred, or deliveries none of which bears the name of a multicast.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from pathlib import Path
+from typing import Any, Final
+
+from vsync.errors import InputError
+from vsync.jobs.time_limit import TimedOut, time_limit
+from vsync.traces.adapters.envelopes import LogLine, log_lines
+from vsync.traces.adapters.lines import Fields
+from vsync.traces.adapters.members import names_in
+from vsync.traces.adapters.pattern_file import PLACEHOLDER, Patterns, Rule
+from vsync.traces.adapters.processes import Processes, gap_of
+from vsync.traces.adapters.rotation import series_of, unrotated
+
+BATCH_LINES: Final = 100
+BATCH_SECONDS_MAX = 2.0
+"""The processor time that the patterns may take for `BATCH_LINES` lines."""
+BATCH_CHARACTERS_MAX: Final = 1 << 20
+SAMPLED_NAMES: Final = 100_000
+_LISTS: Final = ("members", "came_with", "to")
+
+
+class PatternImport:
+    """Reads logs by the rules of a pattern file.
+
+    Attributes:
+        matches: How many lines each rule has matched.
+        skipped: How many lines no rule has matched, apart from blank ones.
+        first_skipped: The origin of the first of them.
+    """
+
+    def __init__(self, patterns: Patterns) -> None:
+        self.patterns = patterns
+        self.matches = Counter[Rule]()
+        self.skipped, self.first_skipped = 0, ""
+        self._processes = Processes()
+        self._has_starts = any(rule.event == "start" for rule in patterns.rules)
+        self._in_log: dict[str, bool] = {}
+        """The processes of the current log, and whether each is still running."""
+        self._names: dict[str, dict[str, None]] = {"multicast": {}, "deliver": {}}
+
+    def events_of(self, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
+        """Yields the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
+        for files in series_of(logs):
+            self._processes.next_log()
+            self._in_log.clear()
+            lines, stem = log_lines(files, plain=plain), Path(unrotated(files[-1].path)).stem
+            while batch := [*_batch(lines)]:
+                for line, found in zip(batch, self._search(batch), strict=True):
+                    if line.text is None:
+                        yield from (gap_of(name, line) for name, runs in self._in_log.items() if runs)
+                    elif found and (event := self._event(line, *found, stem)):
+                        yield event
+            if not self._in_log:
+                raise InputError(f"{files[-1].path}: no line is an event by the rules of {self.patterns.path}")
+        sent, delivered = self._names["multicast"], self._names["deliver"]
+        if sent and delivered and sent.keys().isdisjoint(delivered) and max(len(sent), len(delivered)) < SAMPLED_NAMES:
+            raise InputError(
+                f"{self.patterns.path}: no delivery has the name of a multicast (compare {next(iter(delivered))!r} "
+                f'with {next(iter(sent))!r}): build both names alike, as in message = "{{sender}}:{{number}}"'
+            )
+
+    def notes(self) -> Iterator[str]:
+        """Yields sentences about the lines and rules that were not used."""
+        if self.skipped:
+            yield f"Lines that match no rule, and were skipped: {self.skipped:,}, from {self.first_skipped} on."
+        if unused := [rule.name for rule in self.patterns.rules if not self.matches[rule]]:
+            yield f"No line matches {', '.join(unused)}."
+
+    def _search(self, batch: Sequence[LogLine]) -> list[tuple[Rule, re.Match[str]] | None]:
+        """Returns the first rule that matches each line, within the time limit."""
+        found: list[tuple[Rule, re.Match[str]] | None] = []
+        must_match, line, trying = self.patterns.must_match, batch[0], ""
+        try:
+            with time_limit(BATCH_SECONDS_MAX, of_processor=True):
+                for line in batch:
+                    found.append(None)
+                    if not line.text or line.text.isspace():
+                        continue
+                    for rule in self.patterns.rules:
+                        trying = rule.name
+                        if match := rule.pattern.search(line.text):
+                            found[-1] = rule, match
+                            break
+                    else:
+                        trying = "must_match"
+                        if must_match and must_match.search(line.text):
+                            raise InputError(
+                                f"{line.origin}: no rule of {self.patterns.path} matches {line.text!r:.100}, although "
+                                'must_match does: correct a rule, or add one with event = "ignore"'
+                            )
+                        self.skipped, self.first_skipped = self.skipped + 1, self.first_skipped or line.origin
+        except TimedOut:
+            raise InputError(
+                f"{line.origin}: {trying} of {self.patterns.path} takes more than {BATCH_SECONDS_MAX:g} s: "
+                "remove nested repetitions such as (a+)+, and any .* at the beginning of the pattern"
+            ) from None
+        return found
+
+    def _event(self, line: LogLine, rule: Rule, match: re.Match[str], stem: str) -> Fields | None:
+        self.matches[rule] += 1
+        if rule.event == "ignore":
+            return None
+        groups = {name: text for name, text in match.groupdict().items() if text}
+        named = _filled(rule.fields.get("process", ""), groups)
+        if rule.event == "start" and named:
+            self._processes.start(named, line)
+            self._in_log[named] = True
+            return None
+        process = named or self._inferred_process(line, rule, stem)
+        filled = {key: _filled(text, groups | {"process": process}) for key, text in rule.fields.items()}
+        fields: dict[str, Any] = {key: self._value(key, text, line, rule) for key, text in filled.items() if text}
+        event = {"time": line.time} if line.time else {}
+        event = event | fields | {"event": rule.event, "process": process, "origin": line.origin}
+        self._in_log[process] = rule.event != "crash"
+        if rule.event == "install":
+            self._make_view(event, line, rule, is_named=bool(named or self._has_starts))
+        elif "message" in event and len(names := self._names.get(rule.event, {})) < SAMPLED_NAMES:
+            names[event["message"]] = None
+        if not named:
+            self._processes.refuse_interleaved(event, line)
+        return gap_of(process, line) if rule.event == "gap" else event
+
+    def _inferred_process(self, line: LogLine, rule: Rule, stem: str) -> str:
+        if "process" in rule.fields:
+            raise InputError(f"{line.origin}: {rule.name} captures no process in this line: correct its pattern")
+        if not self._has_starts:
+            return line.stream or stem
+        if (process := self._processes.running.get(line.stream)) is None:
+            raise InputError(
+                f"{line.origin}: no process has started before this line: name the older files of the log, too, "
+                "or capture (?P<process>...) in each rule"
+            )
+        return process
+
+    def _value(self, key: str, text: str, line: LogLine, rule: Rule) -> Any:
+        if key in _LISTS:
+            if (names := names_in(text)) is None:
+                raise InputError(f"{line.origin}: {rule.name}: {text!r:.60} is not a list of names: capture less")
+            return names
+        if key != "view":
+            return text
+        if not re.fullmatch(r"-?[0-9]{1,30}", text):
+            raise InputError(f"{line.origin}: {rule.name}: the view {text!r:.60} is not a number: capture its digits")
+        if int(text) < self.patterns.first_view:
+            raise InputError(
+                f"{line.origin}: view {text} is below first_view: set first_view = {text} in {self.patterns.path}"
+            )
+        return int(text) + 1 - self.patterns.first_view
+
+    def _make_view(self, event: Fields, line: LogLine, rule: Rule, *, is_named: bool) -> None:
+        members = event.pop("members", [])
+        event["view"] = {"members": members} | ({"id": event["view"]} if "view" in event else {})
+        if members and event["process"] not in members and not is_named:
+            raise InputError(
+                f"{line.origin}: the process is taken to be {event['process']!r}, after its file or stream, but the "
+                f"view has {', '.join(members):.100}: capture (?P<process>...) in {rule.name} and the others, or add "
+                'a rule with event = "start"'
+            )
+
+
+def _batch(lines: Iterator[LogLine]) -> Iterator[LogLine]:
+    characters = 0
+    for line in islice(lines, BATCH_LINES):
+        yield line
+        if (characters := characters + len(line.text or "")) > BATCH_CHARACTERS_MAX:
+            return
+
+
+def _filled(text: str, groups: dict[str, str]) -> str:
+    """Returns a field with its placeholders replaced; "" if one of their groups has captured nothing."""
+    try:
+        return PLACEHOLDER.sub(lambda name: groups[name[1]], text).strip()
+    except KeyError:
+        return ""

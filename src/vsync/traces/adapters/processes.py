@@ -1,0 +1,72 @@
+"""Decides which process printed a line, where the line itself does not say.
+
+A process announces itself when it starts. The later lines of its stream are its own, until another process announces
+itself there: after a restart, or because logs were concatenated. If the lines of several processes were interleaved in
+one stream instead, they cannot be told apart. That shows when the last process seems to do the same thing twice, and
+such a log is refused.
+"""
+
+from collections.abc import Iterator
+
+from vsync.errors import InputError
+from vsync.traces.adapters.envelopes import LogLine
+from vsync.traces.adapters.lines import Fields
+from vsync.traces.format import GAP
+
+
+class Processes:
+    """The processes of one run, and the one that is running in each stream of the current log."""
+
+    def __init__(self) -> None:
+        self.running: dict[str | None, str] = {}
+        self._started: dict[str, str] = {}
+        """The origin of each start."""
+        self._shared: dict[str | None, tuple[str, str, dict[object, object]]] = {}
+        """For a stream in which a process follows another in one file: that file, the other, and the events since."""
+
+    def next_log(self) -> None:
+        """Forgets the streams."""
+        self.running.clear()
+        self._shared.clear()
+
+    def start(self, name: str, line: LogLine) -> None:
+        """Notes that a process announces itself. Raises InputError if its name is taken."""
+        if name in self._started:
+            raise InputError(
+                f"{line.origin}: the name {name} was already used at {self._started[name]}: "
+                "give each start its own name"
+            )
+        before, self._started[name] = self.running.get(line.stream), line.origin
+        self.running[line.stream] = name
+        self._shared.pop(line.stream, None)
+        if before and _file(self._started[before]) == _file(line.origin):
+            self._shared[line.stream] = _file(line.origin), before, {}
+
+    def refuse_interleaved(self, event: Fields, line: LogLine) -> None:
+        """Raises InputError if this event of the running process looks like that of an earlier one in its stream."""
+        if line.stream not in self._shared or event["event"] not in ("install", "multicast", "deliver"):
+            return
+        file, other, seen = self._shared[line.stream]
+        key, what = (event["event"], event.get("group"), event.get("message")), event.get("view", True)
+        if seen.get(key) == what:
+            raise InputError(
+                f"{line.origin}: {self.running[line.stream]} seems to repeat an event, and {other} has written to "
+                f"{file}, too. If their lines are interleaved, they cannot be told apart: give each process a file "
+                "of its own"
+            )
+        seen[key] = what
+
+    def gaps(self, line: LogLine) -> Iterator[Fields]:
+        """Yields a mark for each running process that a gap concerns."""
+        for stream, name in self.running.items():
+            if line.stream in (None, stream):
+                yield gap_of(name, line)
+
+
+def gap_of(process: str, line: LogLine) -> Fields:
+    """Returns the mark that events of a process are missing at this line."""
+    return {"event": "mark", "label": GAP, "process": process, "origin": line.origin}
+
+
+def _file(origin: str) -> str:
+    return origin.rpartition(":")[0]

@@ -1,0 +1,65 @@
+"""Puts rotated files back together, oldest first: `a.log.2.gz`, `a.log.1`, `a.log`.
+
+A number after `.log` counts backwards in time, as with logrotate and Docker. A date, before or after `.log`, counts
+forwards, and so does a number after the date.
+"""
+
+import re
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from vsync.errors import InputError
+
+_COMPRESSED: Final = re.compile(r"\.(gz|zst|bz2|xz)$", re.IGNORECASE)
+_DATE: Final = r"[-._](?P<date>(?:19|20)\d\d-?[01]\d-?[0-3]\d(?:[-._T]?\d{1,12}){0,5})"
+_DATED: Final = re.compile(rf"(?P<stem>.+?){_DATE}(?P<suffix>\.[A-Za-z]+)?")
+_NUMBERED: Final = re.compile(r"(?P<stem>.+\.[A-Za-z]+)\.(?P<number>\d{1,6})")
+
+
+class LogFile(NamedTuple):
+    """A file of a log; `after_gap` says that the numbers show a file to be missing before it."""
+
+    path: str
+    after_gap: bool = False
+
+
+class _Place(NamedTuple):
+    """The position of a file in its log; these sort from old to new."""
+
+    is_undated: bool
+    date: tuple[int, ...]
+    age: int
+    """Minus the number; 1 for the current file."""
+
+
+def series_of(paths: Sequence[str]) -> list[list[LogFile]]:
+    """Returns the files of each log, oldest first. Raises InputError if two files hold the same part of a log."""
+    logs: dict[str, list[tuple[_Place, str]]] = {}
+    for path in dict.fromkeys(paths):
+        name, place = _parsed(path)
+        logs.setdefault(name, []).append((place, path))
+    series = []
+    for files in map(sorted, logs.values()):
+        series.append([LogFile(files[0][1])])
+        for (before, older), (place, path) in pairwise(files):
+            if before == place:
+                raise InputError(f"{older} and {path} are the same part of a log: leave one of them out")
+            series[-1].append(LogFile(path, after_gap=before.is_undated and min(place.age, 0) - before.age > 1))
+    return series
+
+
+def unrotated(path: str) -> str:
+    """Returns the name that a file had before it was rotated and compressed."""
+    return _parsed(path)[0]
+
+
+def _parsed(path: str) -> tuple[str, _Place]:
+    name = _COMPRESSED.sub("", path)
+    if dated := _DATED.fullmatch(name):
+        return dated["stem"] + (dated["suffix"] or ""), _Place(
+            False, (*map(int, re.findall(r"\d+", dated["date"])),), 0
+        )
+    if numbered := _NUMBERED.fullmatch(name):
+        return numbered["stem"], _Place(True, (), -int(numbered["number"]))
+    return name, _Place(True, (), 1)

@@ -1,0 +1,154 @@
+"""Turns compressed and UTF-16 streams into UTF-8 while they are read, in constant memory.
+
+A few kilobytes of compressed input can stand for gigabytes, so the expansion is limited.
+"""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import io
+import sys
+import zlib
+from importlib import import_module
+from typing import Any, BinaryIO, Final
+
+from vsync.errors import InputError
+
+MIB: Final = 1 << 20
+EXPANSION_FREE_BYTES: Final = 32 * MIB
+EXPANSION_MAX: Final = 250
+"""Compressed input may expand to `EXPANSION_FREE_BYTES` plus this many times its size."""
+PROBED_BYTES: Final = 64 * MIB
+"""So much of a compressed file is expanded before it is parsed, because parsing up to the limit would take long."""
+_BLOCK_BYTES: Final = 1 << 16
+_COMPRESSED_BLOCK_BYTES: Final = 1 << 13
+
+_ZSTD: Final = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
+_MODULES: Final = {
+    b"\x1f\x8b": "gzip",
+    b"\x28\xb5\x2f\xfd": _ZSTD,
+    b"\x50\x2a\x4d\x18": _ZSTD,  # the skippable frame with which pzstd begins
+    b"\xfd7zXZ\x00": "lzma",
+    **{b"BZh%d1AY&SY" % level: "bz2" for level in range(1, 10)},
+    **{b"BZh%d\x17rE8P\x90" % level: "bz2" for level in range(1, 10)},  # an empty file
+}
+_UNSUPPORTED: Final = {
+    b"PK\x03\x04": "this is a ZIP archive: unpack it",
+    b"7z\xbc\xaf\x27\x1c": "this is a 7-Zip archive: unpack it",
+    b"\x04\x22\x4d\x18": "the file is compressed with LZ4: decompress it",
+    b"LPKSHHRH": "this is a binary journal of systemd: convert it with journalctl --file FILE --all -o json",
+    **dict.fromkeys(_MODULES, "the file is compressed twice: decompress it"),
+}
+_TAR_MAGIC: Final = slice(257, 263)
+_ENCODINGS: Final = {
+    codecs.BOM_UTF32_LE: "utf-32",
+    codecs.BOM_UTF32_BE: "utf-32",
+    codecs.BOM_UTF16_LE: "utf-16",
+    codecs.BOM_UTF16_BE: "utf-16",
+}
+
+
+def as_utf8(stream: BinaryIO, name: str) -> BinaryIO:
+    """Returns the stream; if it is compressed or in UTF-16, another one with its text in UTF-8.
+
+    Raises InputError, here or when it is read, if it cannot be decoded or expands past the limit.
+    """
+    try:
+        reader: Any = decompressed(stream, name)
+        start = reader.peek(_TAR_MAGIC.stop)
+    except unreadable() as problem:
+        raise InputError(f"{name}: cannot read the file: {problem}") from problem
+    if unsupported := _by_start(_UNSUPPORTED, start):
+        raise InputError(f"{name}: {unsupported}")
+    if start[_TAR_MAGIC] in (b"ustar\0", b"ustar "):
+        raise InputError(f"{name}: this is a tar archive: unpack it")
+    encoding = _by_start(_ENCODINGS, start)
+    return io.BufferedReader(_Transcoded(reader, encoding, name), _BLOCK_BYTES) if encoding else reader
+
+
+def decompressed(stream: BinaryIO, name: str) -> BinaryIO:
+    """Returns a buffered stream with the content of one that may be compressed.
+
+    Raises InputError, here or when it is read, if it expands past the limit; and the exceptions of `unreadable`.
+    """
+    reader: Any = stream if hasattr(stream, "peek") else io.BufferedReader(stream)
+    module = _by_start(_MODULES, reader.peek(16))
+    if not module:
+        return reader  # type: ignore[no-any-return]
+    if reader.seekable():
+        start, probe = reader.tell(), _Expanded(reader, module, name)
+        with contextlib.suppress(*unreadable()):  # damage is reported when the parser reaches it
+            while probe.produced < PROBED_BYTES and probe.read(_BLOCK_BYTES):
+                pass
+        reader.seek(start)
+    return io.BufferedReader(_Expanded(reader, module, name), _BLOCK_BYTES)
+
+
+def unreadable() -> tuple[type[Exception], ...]:
+    """Returns the exceptions that reading a file can raise, whether it is compressed or not."""
+    of_modules = (
+        getattr(sys.modules.get(m), error, OSError) for m, error in ((_ZSTD, "ZstdError"), ("lzma", "LZMAError"))
+    )
+    return OSError, EOFError, UnicodeError, zlib.error, *of_modules
+
+
+def _by_start(table: dict[bytes, str], start: bytes) -> str:
+    return next((value for magic, value in table.items() if start.startswith(magic)), "")
+
+
+class _Counted:
+    """Counts the compressed bytes. It hands out few at a time, so the count is close to what has been expanded."""
+
+    def __init__(self, stream: BinaryIO) -> None:
+        self._stream, self.consumed = stream, 0
+
+    def read(self, size: int) -> bytes:
+        data = self._stream.read(min(size, _COMPRESSED_BLOCK_BYTES))
+        self.consumed += len(data)
+        return data
+
+
+class _Expanded(io.RawIOBase):
+    def __init__(self, stream: BinaryIO, module: str, name: str) -> None:
+        self._source, self._name, self.produced = _Counted(stream), name, 0
+        self._file = import_module(module).open(self._source, "rb")
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        count: int = self._file.readinto(memoryview(buffer)[:MIB])
+        self.produced += count
+        if self.produced > EXPANSION_FREE_BYTES + EXPANSION_MAX * self._source.consumed:
+            raise InputError(
+                f"{self._name}: the file expands past the limit of {EXPANSION_FREE_BYTES // MIB} MiB plus "
+                f"{EXPANSION_MAX} times its size: if it is not damaged, decompress it first"
+            )
+        return count
+
+
+class _Transcoded(io.RawIOBase):
+    def __init__(self, stream: BinaryIO, encoding: str, name: str) -> None:
+        self._stream, self._encoding, self._name = stream, encoding, name
+        self._decoder = codecs.getincrementaldecoder(encoding)()
+        self._pending = memoryview(b"")
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        while not self._pending:
+            data = self._stream.read(_BLOCK_BYTES)
+            try:
+                self._pending = memoryview(self._decoder.decode(data, final=not data).encode())
+            except UnicodeError as problem:
+                raise InputError(
+                    f"{self._name}: the file begins like {self._encoding.upper()}, but is not "
+                    f"({getattr(problem, 'reason', problem)}): save it as UTF-8"
+                ) from problem
+            if not data:
+                break
+        count = min(len(buffer), len(self._pending))
+        buffer[:count], self._pending = self._pending[:count], self._pending[count:]
+        return count

@@ -1,0 +1,171 @@
+"""A pattern file maps the lines of any system's logs to events."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import random
+from pathlib import Path
+
+import pytest
+
+from support.log_forms import FORMS, each
+from support.random_histories import by_process
+from support.unfinished_histories import unfinished
+from vsync.errors import InputError
+from vsync.traces.adapters import patterns, validated
+from vsync.traces.adapters.pattern_file import parse_patterns
+from vsync.traces.adapters.patterns import PatternImport
+from vsync.traces.writer import event_fields
+
+HEAD = 'format = "vsync-patterns"\nversion = 1\n'
+
+
+def rule(event: str, pattern: str, **fields: str) -> str:
+    return f"[[rule]]\nevent = '{event}'\npattern = '{pattern}'\n" + "".join(
+        f"{k} = '{v}'\n" for k, v in fields.items()
+    )
+
+
+VIEW = rule("install", r"view (?P<view>\S+): (?P<members>.*)")
+SEND = rule("multicast", r"sent (?P<n>\d+)", message="{process}:{n}", primitive="abcast")
+GOT = rule("deliver", r"got (?P<n>\d+) from (?P<sender>\w+)", message="{sender}:{n}")
+START = rule("start", r"I am (?P<process>\w+)")
+RULES = VIEW + SEND + GOT
+OF_GROUPS = HEAD + "first_view = 0\n" + START + "".join([
+    rule("install", r"(?P<group>\w) has view (?P<view>\d+) (?P<members>.*)"),
+    rule("multicast", r"(?P<primitive>\w+) (?P<message>\w+) to (?P<group>\w)"),
+    rule("deliver", r"got (?P<message>\w+) in (?P<group>\w)"),
+    rule("leave", r"left (?P<group>\w)"),
+    rule("crash", "panic"),
+])  # fmt: skip
+
+
+@pytest.fixture(autouse=True)
+def in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def imported(text: str, files) -> list[dict]:
+    for name, data in files.items():
+        Path(name).write_bytes(data.encode() if isinstance(data, str) else data)
+    events = validated(PatternImport(parse_patterns(text, "p.toml")).events_of(sorted(files)))
+    return [{key: value for key, value in event.items() if key not in ("origin", "time")} for event in events]
+
+
+def printed(event) -> str:
+    match event.kind:
+        case "install":
+            return f"{event.group} has view {event.view.id - 1} {[*event.view.members]}"
+        case "multicast":
+            return f"{event.primitive} {event.message} to {event.group}"
+        case "deliver":
+            return f"got {event.message} in {event.group}"
+    return f"left {event.group}" if event.kind == "leave" else "panic"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seed", "form"), [*enumerate(FORMS)])
+def test_a_random_run_that_is_printed_is_read_back(seed, form):
+    """That holds in each form of logs."""
+    events = by_process(unfinished(seed), "pqrs")
+    lines = {event.process: [f"I am {event.process}", "listening"] for event in events}
+    for event in events:
+        lines[event.process].append(printed(event))
+    read = sorted(imported(OF_GROUPS, FORMS[form](lines)), key=lambda event: event["process"])
+    read = [{key: value for key, value in event.items() if value != "cbcast"} for event in read]
+    assert read == json.loads(json.dumps([*map(event_fields, events)]))
+
+
+def test_the_command_says_what_it_skipped_and_the_verdict_names_the_lines(vsync):
+    """Each process is named after its file."""
+    Path("p.toml").write_text(HEAD + RULES + rule("crash", "panic"), encoding="utf-16")
+    for name, other in ("ab", "ba"):
+        Path(f"{name}.log").write_text(f"hello\n\nview 1: [a, b]\nsent 1\ngot 1 from {name}\ngot 1 from {other}\n")
+    assert vsync("import", "p.toml", "a.log", "b.log", "--complete", "-o", "t.jsonl", "--json") == 0
+    assert vsync.json["notes"] == [
+        "Lines that match no rule, and were skipped: 2, from a.log:1 on.",
+        "No line matches rule 4 (crash).",
+    ]
+    assert vsync("check", "t.jsonl") == 1
+    assert "b.log:6" in vsync.out
+    assert vsync("import", "p.toml", "a.log", "-o", "p.toml") == vsync("import", "q.toml", "a.log", "-o", "u") == 2
+    for setting in ("profile = 'fast'\n", "without = ['Fifo']\n", "promises = ['os:getcwd']\n"):
+        Path("p.toml").write_text(HEAD + setting + RULES)
+        assert vsync("import", "p.toml", "a.log", "-o", "u.jsonl") == 2
+        assert "p.toml: unknown" in vsync.err
+
+
+BAD_FILES = [
+    (RULES, "not a pattern file"),
+    (HEAD.replace("1", "2") + RULES, "unsupported version 2"),
+    (HEAD + '[[rule]]\npattern = "\\d"', "not valid TOML.*single quotes"),
+    (HEAD.replace("1", "'1'") + RULES, "version is '1': it must be an integer"),
+    (HEAD, "no rule makes an event"),
+    (HEAD + "first_veiw = 0\n" + RULES, "Did you mean 'first_view'"),
+    (HEAD + "first_view = '0'\n" + RULES, "must be an integer"),
+    (HEAD + "without = 'FIFO'\n" + RULES, "must be a list of strings"),
+    (HEAD + RULES + "profile = 'fifo'\n", "rule 3 .*move it above the first rule"),
+    (HEAD + "[rule]\nevent = 'crash'\n", r"begin each rule with \[\[rule\]\]"),
+    (HEAD + "[[rule]]\nevent = 'crash'\n", "rule 1 needs both"),
+    (HEAD + VIEW + rule("delivered", "x"), "rule 2: unknown event 'delivered'. Did you mean 'deliver'"),
+    (HEAD + rule("deliver", "got (x"), r"rule 1 \(deliver\): .* not a regular expression"),
+    (HEAD + rule("deliver", "got (?<message>x)"), r"\(\?P<name>"),
+    (HEAD + rule("deliver", "got (?P<message>[[:digit:]]+)"), "not a regular expression"),
+    (HEAD + rule("deliver", "got"), "has no message: capture it"),
+    (HEAD + rule("deliver", "(?P<message>.) (?P<sendr>.)"), "no field uses the group 'sendr'. Did you mean 'sender'"),
+    (HEAD + rule("deliver", "(?P<number>.)", message="{numbr}"), "no group 'numbr'. Did you mean 'number'"),
+    (HEAD + rule("crash", "x", group="g"), "unknown field 'group'"),
+    (HEAD + rule("multicast", "(?P<message>.)", primitive="total"), "unknown primitive 'total'"),
+]
+
+
+@pytest.mark.parametrize(("text", "message"), BAD_FILES, ids=[message for _, message in BAD_FILES])
+def test_a_mistake_in_a_pattern_file_is_named(text, message):
+    """The message has the file, the rule, and what to do."""
+    with pytest.raises(InputError, match=f"p.toml: .*{message}"):
+        parse_patterns(text, "p.toml")
+
+
+BAD_LOGS = [
+    (RULES, "view 1: x y\n", "a.log:1: the process is taken to be 'a'"),
+    (RULES, "view one: a\n", "a.log:1: rule 1 .* is not a number"),
+    (RULES, "view 0: a\n", "a.log:1: .*first_view = 0"),
+    (RULES, "view 1: [a, b] (was\n", "a.log:1: rule 1 .*not a list of names"),
+    (RULES, "nothing\n", "a.log: no line is an event"),
+    (START + RULES, "sent 1\n", "a.log:1: no process has started"),
+    (START + RULES, "I am a\nI am b\nview 1: a b\nview 1: a b\n", "a.log:4: .*interleaved"),
+    ("must_match = 'got'\n" + RULES, "sent 1\ngot 1 via a\n", "a.log:2: no rule of p.toml matches 'got 1 via a'"),
+    (SEND + rule("deliver", r"got (?P<message>\d)"), "sent 1\ngot 1\n", "no delivery has the name of a multicast"),
+    (RULES + rule("crash", "panic"), "x\npanic\nsent 1\n", "a.log:3: .*after its crash at a.log:2"),
+    (rule("deliver", r"got (?P<message>\d)?"), "got x\n", 'a.log:1: "message" is missing'),
+]
+
+
+@pytest.mark.parametrize(("rules", "log", "message"), BAD_LOGS, ids=[message for *_, message in BAD_LOGS])
+def test_rules_that_do_not_fit_the_log_are_refused(rules, log, message):
+    """Otherwise the checker would report a correct system."""
+    with pytest.raises(InputError, match=message):
+        imported(HEAD + rules, {"a.log": log})
+
+
+def test_a_pattern_that_backtracks_is_stopped(monkeypatch):
+    """The message names the rule and the line."""
+    monkeypatch.setattr(patterns, "BATCH_SECONDS_MAX", 0.05)
+    with pytest.raises(InputError, match=r"a.log:2: rule 4 \(crash\) of p.toml takes more than"):
+        imported(HEAD + RULES + rule("crash", "(a+)+$"), {"a.log": f"sent 1\n{'a' * 80}!\n"})
+
+
+@pytest.mark.slow
+def test_a_damaged_pattern_file_works_or_is_refused():
+    """Nothing but an InputError is raised."""
+    rng, text = random.Random(0), HEAD + "first_view = 1\nmust_match = 'got'\nwithout = ['FIFO']\n" + START + RULES
+    files = each(str)({"a": ["I am a", "view 1: a", "sent 1", "got 1 from a"]})
+    pieces = ["", "'", "{", "}", "(", "?", "1", "\n", "[", "]", "true", "[1]", "{process}", "\\", "view", "=", "#"]
+    worked = 0
+    for _ in range(200):
+        place = rng.randrange(len(text))
+        with contextlib.suppress(InputError):
+            imported(text[:place] + rng.choice(pieces) + text[place + rng.randrange(4) :], files)
+            worked += 1
+    assert 10 < worked < 190
