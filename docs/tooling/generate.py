@@ -26,6 +26,7 @@ from vsync import Settings
 from vsync.campaign.progress import PROGRESS
 from vsync.check.properties import GUARANTEES
 from vsync.cli.parser import Command, all_commands
+from vsync.dev.evidence import Evidence
 from vsync.dev.mutants.by_rule.results import Store
 from vsync.dev.mutants.by_rule.survey import Survey
 from vsync.dev.mutants.matrix import markdown_table
@@ -270,6 +271,31 @@ def models() -> str:
         "the tier *CI*."
     )
     return "\n\n".join([total, *sections])
+
+
+EVIDENCE_HEADINGS = {
+    "overview": ["Behaviour", "Specified by", "Models", "Bugs", "Refines", "Composed", "Traces", "Proved"],
+    "bounds": ["Behaviour", "Largest model in CI", "Largest model"],
+    "proofs": ["Proof", "Proves", "Leaves out"],
+    "ties": ["Model", "Bounds", "States"],
+    "apalache": ["Proof", "Sizes", "Invariants", "Planted mistakes"],
+}
+
+
+def evidence(part: str) -> str:
+    """One of the tables of what is specified, checked and proved."""
+    return table(EVIDENCE_HEADINGS[part], getattr(_evidence(), part)())
+
+
+def unspecified() -> str:
+    """The behaviours without a specification."""
+    *names, last = (each.name for each in _evidence().behaviours if not each.module)
+    return textwrap.fill(f"These have tests but no specification: {', '.join(names)}, and {last}.", 120)
+
+
+@cache
+def _evidence() -> Evidence:
+    return Evidence(spec_directory())
 
 
 def kill_matrix() -> str:

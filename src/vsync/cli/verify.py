@@ -1,7 +1,8 @@
-"""`vsync verify`: checks the most important parts of the specification and the implementation.
+"""`vsync verify`: checks a selection of the specification and the implementation.
 
 - Models: for each module, TLC checks a model that holds and one with a planted bug. The results must be those in
   `models.toml`. This is most of the time, because each model starts a JVM. `--full` checks all models.
+- Proofs, only with `--full`: z3 checks each, and refutes its planted mistakes (`vsync.cli.verify_proofs`).
 - Scenarios: each must hold, and must produce its golden trace.
 - A campaign: seeded runs with crashes, joins and false suspicions, each checked by the trace checker. TLC checks some
   of them as well, and the two must agree. The traces of failing runs are kept.
@@ -10,13 +11,15 @@ JSON: `seed`, `models` (as for `vsync models`), `scenarios` (a list of `name`, `
 of objects: `name`, `first_seed`, `runs`, `settled`, `blocked`, `events`, `views`, `installations`, `multicasts`,
 `deliveries`, `joins`, `leaves`, `faults` (how often each happened), `cases` (how often each guarantee was exercised),
 `failures` (a list of `seed`, `configuration`, `guarantees`, `sentence`, `trace`), `spec`: `traces`, `accepted`,
-`steps`, `disagreements` (a list of `seed`, `sentence`, `trace`), `seconds`), `seconds`, and `problems`, a list of
-sentences.
+`steps`, `disagreements` (a list of `seed`, `sentence`, `trace`), `seconds`), `seconds`, `problems` (a list of
+sentences), `proofs` (a list of `proof`, `verdict`, `refuted`, `not_refuted`) and `skipped_models`, a number.
 """
 
 import argparse
 import time
 from collections.abc import Iterator, Sequence
+from importlib import import_module
+from types import ModuleType
 from typing import Any
 
 from rich.console import RenderableType
@@ -31,17 +34,19 @@ from vsync.cli.scenario import ScenarioReport
 from vsync.cli.terminal import Terminal
 from vsync.engines.models import ModelResult, load_models, models_to_verify, results_json
 from vsync.engines.tlc import find_jar, find_java
+from vsync.jobs.interrupts import deferred_signals
 from vsync.locate import spec_directory
 from vsync.sim.scenario import read_scenario
 
 DESCRIPTION = (
     "Check the specification and the implementation together: model-check two models of each module with TLC, run all "
     "scenarios, simulate the protocols from many seeds, check every run, and validate some of the runs against the "
-    "specification. This takes about two minutes of CPU time, spread over all cores. Needs Java."
+    "specification. This takes about two minutes of CPU time, spread over all cores. The other models and the proofs "
+    "are left to --full. Needs Java."
 )
 EXIT_CODES = {
-    0: "everything holds",
-    1: "a model, a scenario or a simulated run failed",
+    0: "everything that was checked holds",
+    1: "a model, a proof, a scenario or a simulated run failed",
     2: "something could not be checked: invalid input, no Java, or Ctrl-C",
 }
 RUNS = 60
@@ -53,7 +58,9 @@ PROBLEMS_MAX = 6
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add_campaign_arguments(parser, runs=RUNS, sample=SAMPLE)
-    parser.add_argument("--full", action="store_true", help="check all models, which takes about two hours")
+    parser.add_argument(
+        "--full", action="store_true", help="also check all other models and the proofs, which takes hours"
+    )
     add_spec_directory(parser)
 
 
@@ -61,22 +68,27 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     began = time.monotonic()
     find_java(), find_jar()
-    known = load_models(arguments.spec_directory or spec_directory())
+    directory = arguments.spec_directory or spec_directory()
+    known = load_models(directory)
+    prover = _prover() if arguments.full else None  # a missing z3 is reported before the models, not after them
     selected = known if arguments.full else models_to_verify(known)
     results = models.check_models(selected, terminal, cores=arguments.cores, verbose=arguments.full)
     scenarios = _run_scenarios(terminal)
     campaign = campaigns.run_and_check(arguments, terminal)
-    problems = [*_problems(results, scenarios, campaign)]
+    proofs = prover.check_proofs(directory, terminal) if prover else None
+    problems = [*_problems(results, scenarios, campaign), *(proofs.problems if proofs else ())]
     seconds = time.monotonic() - began
-    terminal.show(*_report(results, scenarios, campaign))
+    terminal.show(*_report(results, scenarios, campaign, proofs.line if proofs else None))
     shown = problems[:PROBLEMS_MAX] if terminal.is_screen else problems
     terminal.show(*(Text(problem, style="bold red") for problem in shown))
     if len(problems) > len(shown):
         terminal.show(Text(f"{len(problems) - len(shown)} more: vsync verify --json", style="bold red"))
-    if skipped := len(known) - len(selected):
-        terminal.show(Text(f"Skipped {counted(skipped, 'further model')}: --full checks all.", style="dim"))
+    skipped = len(known) - len(selected)
+    if not arguments.full:
+        terminal.show(Text(f"Left to --full: {counted(skipped, 'further model')}, and the proofs.", style="dim"))
     terminal.show(_last_line(results, scenarios, campaign, problems, seconds))
     ends = [models.exit_of(results), *(each.exit for each in scenarios), campaign.exit]
+    ends += [proofs.exit] if proofs else []
     fields = {
         "seed": arguments.seed,
         "models": results_json(results),
@@ -84,8 +96,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "campaigns": [campaigns.as_json(campaign)],
         "seconds": round(seconds, 1),
         "problems": problems,
+        "proofs": list(proofs.proofs) if proofs else [],
+        "skipped_models": skipped,
     }
     return Outcome(exit=Exit.worst(ends), fields=fields)
+
+
+def _prover() -> ModuleType:
+    with deferred_signals():  # Ctrl-C is not safe while z3 is loaded
+        return import_module("vsync.cli.verify_proofs")
 
 
 def _run_scenarios(terminal: Terminal) -> list[ScenarioReport]:
@@ -115,9 +134,9 @@ def _problems(results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport
 
 
 def _report(
-    results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign
+    results: Sequence[ModelResult], scenarios: Sequence[ScenarioReport], campaign: Campaign, proofs: str | None
 ) -> Iterator[RenderableType]:
-    """Yield the report: a line for each module, one for the scenarios, and three for the campaign."""
+    """Yield the report: a line for each module, one for the scenarios, three for the campaign, one for proofs."""
     yield from model_report.of_modules(results)
     yield Text()
     yield from model_report.in_columns(
@@ -126,6 +145,7 @@ def _report(
             ("Simulated runs", _of_runs(campaign)),
             ("Trace checker", _of_checker(campaign)),
             ("TLC on traces", _of_tlc(campaign)),
+            *([("Proofs", proofs)] if proofs else []),
         )
     )
 

@@ -21,7 +21,8 @@ def files_of(model: Model, library: Sequence[Path]) -> dict[str, str]:
 def tlc_command(model: Model) -> tuple[str, ...]:
     """Returns the command that checks an exported model in its folder. `vsync.engines.tlc` explains the options."""
     java = (str(find_java()), "-Xss8m", "-Dtlc2.value.impl.LazyValue.off=true", "-cp", str(find_jar()))
-    return (*java, "tlc2.TLC", *("-deadlock",) * (not model.deadlock), "-config", model.config.name, model.module.stem)
+    options = (*(model.random.options if model.random else ()), *("-deadlock",) * (not model.deadlock))
+    return (*java, "tlc2.TLC", *options, "-config", model.config.name, model.module.stem)
 
 
 def write_files(files: Mapping[str, str], directory: Path) -> None:

@@ -4,9 +4,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from z3 import Not
 
 from support.command_line import CommandLine
 from support.promises import missing_keys
+from vsync.prove.language import Invariant, Proof, Relation, Sort, Step, action, forall, put
+from vsync.prove.proofs import PROOFS
 from vsync.sim.world import World
 
 pytestmark = [pytest.mark.java, pytest.mark.slow]
@@ -45,6 +48,23 @@ def test_verify_fails_where_the_implementation_does(
     assert "vsync replay --step" in vsync.out
     assert "vsync scenario --golden" in vsync.out
     assert vsync.out.rstrip().splitlines()[-1].startswith("NOT VERIFIED")
-    assert "Skipped 2 further models: --full checks all." in vsync.out
+    assert "Left to --full: 2 further models, and the proofs." in vsync.out
     (kept, *_) = (tmp_path / "kept").iterdir()
     assert vsync("check", kept) == 1
+
+
+def test_the_full_check_runs_the_proofs(vsync: CommandLine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A proof whose action breaks its invariant fails the command."""
+    process = Sort("Process", "p")
+    crash = action("Wrong!Crash", "p stops", p=process)(lambda _, p: Step(guards=[], changes=[put("crashed", p)]))
+    alive = Invariant("Alive", "nobody stops", lambda s: forall(process)(lambda p: Not(s.crashed(p))))
+    words = dict.fromkeys(("name", "title", "proves", "abstracts"), "wrong")
+    system = {"sorts": [process], "relations": [Relation("crashed", (process,), "")], "axioms": {}, "initially": {}}
+    claims = {"actions": [crash], "invariants": [alive], "guarantees": [], "planted": {"Same": crash}}
+    monkeypatch.setitem(PROOFS, "wrong", Proof(module="Wrong", **words, **system, **claims))
+    (tmp_path / "proofs").mkdir()
+    (tmp_path / "proofs" / "PRWrong.tla").touch()
+    (tmp_path / "models.toml").touch()
+    assert vsync("verify", "--full", "--spec-directory", tmp_path, "--runs", "1", "--sample", "0", "--json") == 1
+    assert vsync.json["proofs"] == [{"proof": "wrong", "verdict": "refuted", "refuted": ["Same"], "not_refuted": []}]
+    assert vsync.json["problems"] == ["proof wrong: refuted; see vsync dev prove wrong"]

@@ -1,0 +1,49 @@
+"""The part of `vsync verify --full` that needs z3: each proof must hold, and each planted mistake must be refuted."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import attrs
+
+from vsync.cli.layout import counted
+from vsync.cli.outcome import Exit
+from vsync.cli.terminal import Terminal
+from vsync.prove.induction import Verdict, check_proof, refute
+from vsync.prove.proofs import PROOFS
+from vsync.prove.tla import module_name
+
+_EXITS = {Verdict.HOLDS: Exit.HOLDS, Verdict.REFUTED: Exit.VIOLATED, Verdict.UNKNOWN: Exit.NOT_CHECKED}
+
+
+@attrs.frozen(kw_only=True)
+class ProofsReport:
+    """The results of the proofs: as a line, as JSON objects, as a sentence for each problem, and as an exit code."""
+
+    line: str
+    proofs: Sequence[dict[str, Any]]
+    problems: Sequence[str]
+    exit: Exit
+
+
+def check_proofs(directory: Path, terminal: Terminal) -> ProofsReport:
+    """Check the proofs that have a module in the specification at `directory`."""
+    selected = [each for each in PROOFS.values() if (directory / "proofs" / f"{module_name(each)}.tla").is_file()]
+    proofs: list[dict[str, Any]] = []
+    problems, exits = [], [Exit.HOLDS]
+    with terminal.progress("proofs", len(selected)) as meter:
+        for proof in selected:
+            meter.note(proof.name)
+            verdict = check_proof(proof).verdict
+            refuted = [bug for bug in proof.planted if refute(proof, bug) is not None]
+            missed = [bug for bug in proof.planted if bug not in refuted]
+            proofs.append({"proof": proof.name, "verdict": verdict.value, "refuted": refuted, "not_refuted": missed})
+            if verdict is not Verdict.HOLDS:
+                problems.append(f"proof {proof.name}: {verdict.value}; see vsync dev prove {proof.name}")
+            problems += [f"proof {proof.name}: the planted mistake {bug} is not refuted" for bug in missed]
+            exits += [_EXITS[verdict], Exit.NOT_CHECKED if missed else Exit.HOLDS]
+            meter.advance(1, f"{proof.name}: {verdict.value}")
+    holding = sum(each["verdict"] == Verdict.HOLDS for each in proofs)
+    mistakes = counted(sum(len(each["refuted"]) for each in proofs), "planted mistake")
+    line = f"{holding} of {len(proofs)} hold for any size; refuted: {mistakes}"
+    return ProofsReport(line=line, proofs=proofs, problems=problems, exit=Exit.worst(exits))

@@ -1,0 +1,192 @@
+"""Derives the evidence for each behaviour of the shipped system, as the tables of `docs/concepts/verification.md`.
+
+`spec/behaviours.toml` only says where to look. What is found there comes from the lists of models, the trace modules,
+`spec/traces/coverage.toml`, the proofs, and the verdicts that Apalache has given on the present modules.
+"""
+
+import re
+import tomllib
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cache, cached_property
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from vsync.engines.configurations import constants_of, read_config
+from vsync.engines.models import Model, load_models
+from vsync.engines.symbolic_models import SymbolicModel
+from vsync.engines.tla_source import Module, modules_used, resolve, without_comments
+from vsync.errors import InputError
+from vsync.locate import module_folders
+from vsync.prove.language import Proof
+from vsync.prove.proofs import PROOFS
+from vsync.prove.wrappers import proof_models
+
+COMPOSED: Final = "System"
+"""The module that composes the others."""
+TOOLS: Final = "TraceTools"
+"""The trace module of the tools. A test has TLC check every action that it names."""
+
+Row = tuple[str, ...]
+
+
+@attrs.frozen(kw_only=True)
+class Behaviour:
+    """A table of `behaviours.toml`, whose head describes the fields."""
+
+    name: str
+    module: str = ""
+    actions: Sequence[str] = ()
+    models: str = ""
+    proofs: Sequence[str] = ()
+    proved: str = ""
+    leaves_out: str = ""
+
+
+class Evidence:
+    """The evidence in the specification at `directory`. In the rows, bold marks what CI runs."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory
+        self._library = module_folders(directory)
+        self._modules = cache(lambda path: modules_used(path, self._library))
+        self.models = load_models(directory)
+        self.behaviours = tuple(
+            Behaviour(name=name, leaves_out=table.pop("except", ""), **table)
+            for name, table in tomllib.loads((directory / "behaviours.toml").read_text(encoding="utf-8")).items()
+        )
+        self.specified = [behaviour for behaviour in self.behaviours if behaviour.module]
+        for behaviour in self.specified:
+            self._check(behaviour)
+
+    def overview(self) -> Iterator[Row]:
+        """Yields for each behaviour: its name, module, models, refinements, composition, traces and proofs."""
+        for each in self.specified:
+            own = self._models_of(each, each.module)
+            holding = [model for model in own if model.verdict == "holds"]
+            refining = [model for model in holding if model.kind == "refinement"]
+            composed = [model for model in self._models_of(each, COMPOSED) if model.verdict == "holds"]
+            refined = dict.fromkeys(name for model in refining for name in self._refined_by(model))
+            module = f"[`{each.module}`](../../spec/{each.module}.tla)"
+            yield (
+                each.name,
+                f"{module}, except {each.leaves_out}" if each.leaves_out else module,
+                _count(holding),
+                _count([model for model in own if model.kind == "planted bug"]),
+                _marked(", ".join(refined) or "yes", _any_in_ci(refining)) if refining else "no",
+                _marked("yes", _any_in_ci(composed)) if composed else "no",
+                self._traces(each),
+                ", ".join(f"`{proof.name}`" for proof in self._proofs(each)) or "no",
+            )
+
+    def bounds(self) -> Iterator[Row]:
+        """Yields for each behaviour its largest explored model that CI checks, and the largest of all."""
+        for each in (*self.specified, Behaviour(name="The composed system", module=COMPOSED)):
+            explored = [model for model in self._models_of(each, each.module) if model.states]
+            in_ci, of_all = self._largest(model for model in explored if model.in_ci), self._largest(explored)
+            if explored:
+                yield each.name, in_ci, "the same" if in_ci == of_all else of_all
+
+    def proofs(self) -> Iterator[Row]:
+        """Yields for each proof: its name, what it proves, and what it leaves out."""
+        return ((f"`{proof.name}`", proof.proves, proof.abstracts) for proof in PROOFS.values())
+
+    def ties(self) -> Iterator[Row]:
+        """Yields for each model that compares the specification with a proof: its name, bounds and states."""
+        for model in self.models:
+            if model.config.parent.name == "proofs" and model.verdict == "holds":
+                states = f"{model.states:,}" if model.states else "random runs" if model.random else "not pinned"
+                yield _marked(f"`{model.name}`", model.in_ci), _bounds(model), states
+
+    def apalache(self) -> Iterator[Row]:
+        """Yields for each proof: its name, the sizes, and Apalache's current verdicts on it and on its mistakes."""
+        models = proof_models(self._directory / "apalache" / "apalache.toml")
+        for holds in (model for model in models if not model.planted):
+            planted = next((model for model in models if model.planted and model.proof == holds.proof), None)
+            found = _given(planted, f"finds all {len(planted.planted)}") if planted else "none"
+            yield f"`{holds.proof}`", holds.note, _given(holds, "holds"), found
+
+    # ------------------------------------------------------------------------------------------- the columns
+
+    def _check(self, behaviour: Behaviour) -> None:
+        """Raises InputError if a behaviour names what the specification lacks."""
+        path = self._directory / f"{behaviour.module}.tla"
+        modules = self._modules(path) if path.is_file() else {}
+        if missing := [name for name in behaviour.actions if not resolve(modules, behaviour.module, name)]:
+            raise InputError(f"{behaviour.module} has no {missing[0]}: correct {behaviour.name} in behaviours.toml")
+
+    def _models_of(self, behaviour: Behaviour, checks: str) -> list[Model]:
+        """Returns the models of the module `checks` that exercise a behaviour."""
+        return [
+            model
+            for model in self.models
+            if model.checks == checks
+            and (checks == behaviour.module or behaviour.module in self._modules(model.module))
+            and re.search(behaviour.models, f"{model.name} {model.config.read_text(encoding='utf-8')}")
+        ]
+
+    def _refined_by(self, model: Model) -> Iterator[str]:
+        """Yields the modules of whose instances the properties of a model speak."""
+        modules = self._modules(model.module)
+        for name in read_config(model.config).properties:
+            if definition := resolve(modules, model.module.stem, name):
+                for used in re.findall(r"\w+(?:\([^()]*\))?!\w+", definition.body):
+                    if found := resolve(modules, definition.module, re.sub(r"\(.*\)", "", used)):
+                        yield f"`{found.module}`"
+
+    def _traces(self, behaviour: Behaviour) -> str:
+        """Returns which trace module has all actions of a behaviour, and whether the tests give it such steps."""
+        coverage = tomllib.loads((self._directory / "traces" / "coverage.toml").read_text(encoding="utf-8"))
+        untaken = {each["action"] for each in coverage.get("untaken", ())}
+        steps = {f"{behaviour.module}!{action}" for action in behaviour.actions}
+        names = [name for name, modules in self._trace_modules.items() if _validates(modules, behaviour)]
+        if not names:
+            return "no"
+        name = min(names, key=lambda name: (COMPOSED not in name, behaviour.module not in name))
+        return _marked(f"`{name}`", name == TOOLS or (behaviour.module in coverage["modules"] and not steps & untaken))
+
+    @cached_property
+    def _trace_modules(self) -> dict[str, dict[str, Module]]:
+        return {path.stem: self._modules(path) for path in sorted((self._directory / "traces").glob("Trace*.tla"))}
+
+    def _proofs(self, behaviour: Behaviour) -> Iterator[Proof]:
+        named = (PROOFS[name] for name in behaviour.proofs if name in PROOFS)
+        return (proof for proof in named if any(re.search(behaviour.proved, each.name) for each in proof.actions))
+
+    def _largest(self, models: Iterable[Model]) -> str:
+        model = max(models, key=lambda model: model.states or 0, default=None)
+        return "none" if model is None else f"`{model.name}`, {model.states:,} states: {_bounds(model)}"
+
+
+def _bounds(model: Model) -> str:
+    """Returns the note of a model if it states bounds of its own; else the sizes and numbers in its configuration."""
+    if re.search(r"\b\d+ \w", model.note) and not re.search(r"(?i)^the same\b|\bas MC", model.note):
+        return model.note
+    constants = re.findall(r"(\w+) *= *(?:([1-9]\d*)|\{(\w[\w, ]*)\})", without_comments(constants_of(model.config)))
+    return ", ".join(f"{name} {number or len(elements.split(','))}" for name, number, elements in constants)
+
+
+def _validates(modules: dict[str, Module], behaviour: Behaviour) -> bool:
+    """Whether a trace module uses the module of a behaviour, and takes each of its actions by name."""
+    text = "\n".join(module.plain for name, module in modules.items() if name.startswith("Trace"))
+    named = (re.search(rf'"(?:{behaviour.module}!)?{action}"', text) for action in behaviour.actions)
+    return behaviour.module in modules and all(named)
+
+
+def _given(model: SymbolicModel, verdict: str) -> str:
+    version = model.confirmed_by()
+    return f"{verdict} ({version})" if version else "not checked"
+
+
+def _any_in_ci(models: Iterable[Model]) -> bool:
+    return any(model.in_ci for model in models)
+
+
+def _count(models: Sequence[Model]) -> str:
+    in_ci = sum(model.in_ci for model in models)
+    return "none" if not models else f"**{in_ci}** of {len(models)}" if in_ci else f"0 of {len(models)}"
+
+
+def _marked(text: str, in_ci: bool) -> str:
+    return f"**{text}**" if in_ci else text
