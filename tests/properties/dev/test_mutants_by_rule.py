@@ -39,22 +39,24 @@ Spec == Init /\ [][Open \/ Fill \/ Read]_vars /\ WF_vars(Open) /\ WF_vars(Fill)
 LevelInv == level >= 0 /\ level <= 2
 OnlyWhenOpenProp == [][level' # level => open]_vars
 FullProp == <>(level = 2)
+StaysFullProp == <>[](level = 2)
 ====
 """
 MODELS = {
     "MCTank": ("safety", "INVARIANT LevelInv PROPERTY OnlyWhenOpenProp"),
-    "MCTankLive": ("liveness", "PROPERTY FullProp"),
+    "MCTankLive": ("liveness", "PROPERTY StaysFullProp"),
+    "MCTankOnce": ("liveness", "PROPERTY FullProp"),
 }
 FINDINGS = {
-    r"Open: always ~ open": ("survived", ""),
-    r"Open: drop open' = TRUE": ("killed", "FullProp"),
+    r"Open: always ~ open": ("no effect", ""),
+    r"Open: drop open' = TRUE": ("killed", "StaysFullProp"),
     r"Count: drop fills' = IF fills < 9 THEN fills + 1 ELSE 0": ("survived", ""),
     r"Count: always fills < 9": ("no effect", ""),
     r"Count: never fills < 9": ("survived", ""),
     r"Fill: always open": ("killed", "OnlyWhenOpenProp"),
     r"Fill: always level < 2": ("killed", "LevelInv"),
     r"Fill: always level >= 0": ("no effect", ""),
-    r"Fill: drop level' = level + 1": ("killed", "FullProp"),
+    r"Fill: drop level' = level + 1": ("killed", "StaysFullProp"),
     r"Fill: drop Count": ("survived", ""),
     r"Read: always level > 0": ("error", ""),
     r"Read: always Gauge[level - 1] >= 0": ("no effect", ""),
@@ -63,7 +65,7 @@ FINDINGS = {
 
 @pytest.fixture
 def tank(tmp_path):
-    """A specification with one protocol and two models."""
+    """A specification with one protocol and three models. TLC needs a tableau only for the last one."""
     folder = tmp_path / "spec" / "models" / "Tank"
     folder.mkdir(parents=True)
     (tmp_path / "spec" / "Tank.tla").write_text(TANK)

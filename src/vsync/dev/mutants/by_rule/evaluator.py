@@ -17,6 +17,8 @@ from typing import Any, Final
 
 import jpype
 
+from vsync.dev.mutants.by_rule.liveness import Liveness
+from vsync.dev.mutants.by_rule.results import LIVENESS
 from vsync.dev.mutants.by_rule.spec_rules import REACHED, SWITCHES, switch_name
 from vsync.engines.configurations import read_config
 from vsync.engines.models import Model
@@ -87,13 +89,13 @@ class Evaluator:
         self._override(self._switches, self._truth.ValFalse)
         self._invariants = list(zip(tool.getInvNames(), tool.getInvariants(), strict=True))
         listed = read_config(model.config).properties
-        self._property = listed[0] if len(listed) == 1 else "a temporal property"
+        self._property = listed[0] if len(listed) == 1 else ""
         self._step_properties = [  # TLC names a part of a property by its place in the file
-            (name if name.isidentifier() else self._property, formula)
+            (name if name.isidentifier() else self._property or "an action property", formula)
             for name, formula in zip(tool.getImpliedActNames(), tool.getImpliedActions(), strict=True)
         ]
         self._constrained = bool(tool.hasStateOrActionConstraints())
-        self._liveness = None if tool.livenessIsTrue() else jpype.JClass("tlc2.tool.liveness.LiveCheck1")(tool)
+        self._liveness = None if tool.livenessIsTrue() else Liveness(tool)
 
     def initial(self) -> dict[int, State]:
         """The initial states, by fingerprint."""
@@ -134,32 +136,26 @@ class Evaluator:
         finally:
             self._override(self._switches, self._truth.ValFalse)
 
-    def violated_in(self, state: State) -> str | None:
-        """The first invariant that a state violates. No mutant changes what an invariant says."""
-        return self._first_violated(self._invariants, state)
+    def violated_in(self, state: State, mutant: int | None = None) -> str | None:
+        """The first invariant that a state violates. The mutant, if one is given, also applies inside the invariants."""
+        return self._first_violated(self._invariants, mutant, state)
 
     def violated_by_step(self, state: State, successor: State) -> str | None:
         """The first action property, such as a refinement, that a step violates."""
-        return self._first_violated(self._step_properties, state, successor)
+        return self._first_violated(self._step_properties, None, state, successor)
 
     def violated_by_run(self, states: Sequence[State], mutant: int) -> str | None:
         """The temporal properties, if a fair behaviour that stops or loops within these states violates one."""
         if self._liveness is None:
             return None
         self._choose(mutant)  # fairness is about the actions that the mutant has
-        run = jpype.JClass("tlc2.tool.StateVec")(len(states))
-        for state in states:
-            run.addElement(state)
         try:
-            self._liveness.checkTrace(self._tool, run)
-        except jpype.JClass("tlc2.tool.liveness.LiveException"):
-            return self._property
+            return (self._property or LIVENESS) if self._liveness.is_violated(states) else None
         except jpype.JException as error:
             raise EvaluationError(str(error)) from None
-        return None
 
-    def _first_violated(self, properties: Sequence[tuple[str, Any]], *states: State) -> str | None:
-        self._choose(None)
+    def _first_violated(self, properties: Sequence[tuple[str, Any]], mutant: int | None, *states: State) -> str | None:
+        self._choose(mutant)
         try:
             return next((name for name, formula in properties if not self._tool.isValid(formula, *states)), None)
         except jpype.JException as error:

@@ -24,6 +24,8 @@ from vsync.traces.writer import write_whole
 
 DATA: Final = Path(__file__).parent
 VERSION: Final = 1
+LIVENESS: Final = "liveness"
+"""Stands for the violated property if a model has several temporal ones: TLC does not say which it is."""
 
 
 class Outcome(enum.StrEnum):

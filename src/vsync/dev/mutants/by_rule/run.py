@@ -8,13 +8,15 @@ from typing import Final
 from vsync.dev.mutants.by_rule.code_checks import Check, with_checks
 from vsync.dev.mutants.by_rule.mutant import RuleMutant
 from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result
-from vsync.dev.mutants.by_rule.survey import Survey
+from vsync.dev.mutants.by_rule.survey import Survey, size_of
 from vsync.errors import InputError
 from vsync.locate import tests_directory
 
 Report = Callable[[str], None]
 """Is told what the run has just finished."""
 
+SIZE_MAX: Final = 10_000
+"""Models with more states than this, for each unit of effort, take no part: too little of them would be explored."""
 NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
 
 
@@ -22,7 +24,8 @@ def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
     """Try the mutants in one model after the other; with ``only``, in those models whose names contain it."""
     from vsync.dev.mutants.by_rule.spec_search import search_model  # needs JPype
 
-    names = _matching(list(survey.models), only, "model")
+    small = [name for name, model in survey.models.items() if size_of(model) <= SIZE_MAX * effort]
+    names = _matching(list(survey.models), only, "model") if only else small
     findings, first = dict.fromkeys(mutants, NO_EFFECT), dict.fromkeys(mutants, 0)
     for mutant in mutants:
         if not only and (result := survey.result(mutant)) and result.after in names and result.effort >= effort:

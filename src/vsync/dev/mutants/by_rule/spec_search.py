@@ -35,9 +35,10 @@ COMPARED: Final = 40
 """In how many states a mutant's successors are compared with the original ones, for each unit of effort."""
 WALKS: Final = 4
 """How many runs a mutant makes in a model, for each unit of effort."""
-OTHERS: Final = 4
+OTHERS: Final = 2
 """In a model of another protocol, a mutant gets this fraction of the comparisons and runs."""
-STEPS_MAX: Final = 60
+SPEED_MAX: Final = 100.0
+STEPS_MAX: Final = 200
 """The length of a run, from the state where the mutant first differs."""
 
 
@@ -58,8 +59,10 @@ def search_model(
     if not numbered:
         return False
 
+    states = STATES * effort * (2 if model.random else 1)  # its runs are longer
+
     def search() -> None:
-        graph = Graph(Evaluator(model, (scratch, model.module.parent, *folders), numbered), STATES * effort)
+        graph = Graph(Evaluator(model, (scratch, model.module.parent, *folders), numbered), states)
         for number, mutant in numbered.items():
             on_finding(
                 mutant, _Search(graph, number, Random(mutant.key)).run(effort, own=mutant.protocol == model.checks)
@@ -77,10 +80,20 @@ def search_model(
     return True
 
 
+def _speeds(evaluator: Evaluator, chance: Random) -> list[float]:
+    """A speed for each action during one run. They differ widely, so that some runs have a slow process or no fault."""
+    return [SPEED_MAX ** chance.random() for _ in evaluator.actions]
+
+
+def _race(speeds: Sequence[float], chance: Random) -> list[int]:
+    """The actions in a random order, in which the faster ones tend to come first."""
+    return sorted(range(len(speeds)), key=lambda action: chance.expovariate(speeds[action]))
+
+
 class Graph:
     """A part of a model's state graph, without mutants. States are known by their fingerprints.
 
-    It grows by dives: from a random state that is not expanded yet, along new states, as far as there are any. Unlike a
+    It grows by dives: from a state that is not expanded yet, along new states, as far as there are any. Unlike a
     breadth-first search, this reaches the ends of behaviours early.
     """
 
@@ -95,11 +108,12 @@ class Graph:
         chance, waiting = Random(0), list(self.states)
         with evaluator.watching() as reached:
             while waiting and len(self.successors) < states_max:
-                new = [waiting.pop(chance.randrange(len(waiting)))]
-                while new:
-                    state = new.pop(chance.randrange(len(new)))
-                    waiting += new
-                    new = self._expand(state, reached)
+                state, speeds = waiting.pop(int(len(waiting) * chance.random() ** 3)), _speeds(evaluator, chance)
+                while new := self._expand(state, reached):
+                    by = self.successors[state]
+                    choices = ([each for each in by.get(action, ()) if each in new] for action in _race(speeds, chance))
+                    state = chance.choice(next(filter(None, choices)))
+                    waiting += [each for each in new if each != state]
 
     def after(self, state: int) -> set[int]:
         """The successors of a state; none if it is not expanded."""
@@ -173,15 +187,20 @@ class _Search:
     def _walk(self, path: list[int]) -> str | None:
         """Continue a path at random, and return the property that the run violates, if any."""
         here, visited = path[-1], set(path)
+        speeds = _speeds(self.evaluator, self.chance)
         run = [self.graph.states[state] for state in path]
         for _ in range(STEPS_MAX):
-            successors = self._in_graph(here) if here in self.graph.successors else self._some(here, run[-1], visited)
+            original = self.graph.after(here)
+            successors = self._in_graph(here) if here in self.graph.successors else {}
+            if successors.keys() <= original:  # otherwise the mutant has a step of its own, which is taken
+                successors = self._some(here, run[-1], visited, speeds)
             if not successors and self.evaluator.model.deadlock and not self.errors:
                 return DEADLOCK
-            original = self.graph.after(here)
             fresh = [each for each in successors if each not in visited]
             choices = [each for each in fresh if each not in original] or fresh or sorted(successors.keys() - {here})
-            if not choices:
+            if not choices:  # an invariant about the end of runs asks which of the mutant's actions are enabled
+                if not self.errors and (violated := self.evaluator.violated_in(run[-1], self.mutant)):
+                    return violated
                 break
             here = self.chance.choice(choices)
             run.append(successors[here])
@@ -205,10 +224,10 @@ class _Search:
         actions = sorted({*self.graph.successors[key], *self.affected.get(key, ())})
         return dict(each for action in actions for each in self._by(action, key, self.graph.states[key]).items())
 
-    def _some(self, key: int, state: State, visited: set[int]) -> dict[int, State]:
+    def _some(self, key: int, state: State, visited: set[int], speeds: Sequence[float]) -> dict[int, State]:
         """The successors by actions in random order, up to the first that leads to a new state."""
         found: dict[int, State] = {}
-        for action in self.chance.sample(self.evaluator.actions, len(self.evaluator.actions)):
+        for action in _race(speeds, self.chance):
             found |= self._by(action, key, state)
             if not found.keys() <= visited:
                 break

@@ -11,17 +11,22 @@ from typing import Final
 from vsync.dev.mutants.by_rule import code_checks
 from vsync.dev.mutants.by_rule.code_rules import code_mutants
 from vsync.dev.mutants.by_rule.mutant import RuleMutant, Side
-from vsync.dev.mutants.by_rule.results import Outcome, Result, Store
+from vsync.dev.mutants.by_rule.results import LIVENESS, Outcome, Result, Store
 from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
 from vsync.engines.configurations import read_config
 from vsync.engines.models import DEADLOCK, Model, load_models
 
 EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "only errors"
 KILLERS: Final[dict[Side, tuple[str, ...]]] = {
-    "spec": ("invariant", "refinement", "liveness"),
+    "spec": ("invariant", "action property", "liveness"),
     "code": ("scenario", "seeded run", "state machine", "other test"),
 }
 """The kinds of check that kill mutants. Together with the four names above, these are the statuses of a mutant."""
+
+
+def size_of(model: Model) -> int:
+    """The number of a model's states; if it makes random runs, of the steps in one; 0 if that is not known."""
+    return model.states or (model.random.steps if model.random else 0)
 
 
 class Survey:
@@ -39,7 +44,7 @@ class Survey:
             for model in load_models(self.directory)
             if model.verdict == "holds" and model.config.is_relative_to(self.directory / "models")
         ]
-        return {each.name: each for each in sorted(holding, key=lambda m: (m.states is None, m.states, m.name))}
+        return {each.name: each for each in sorted(holding, key=lambda model: (size_of(model), model.name))}
 
     def mutants(self, side: Side, protocols: Collection[str] = ()) -> list[RuleMutant]:
         """The mutants of these protocols, or of all."""
@@ -69,7 +74,7 @@ class Survey:
             model = self.models[finding.check]
             if finding.by in read_config(model.config).invariants:
                 return "invariant"
-            return "liveness" if model.kind == "liveness" or finding.by == DEADLOCK else "refinement"
+            return "liveness" if model.kind == "liveness" or finding.by in (DEADLOCK, LIVENESS) else "action property"
         if "::" in finding.check:
             return "state machine" if " batch " in finding.check else "other test"
         return "scenario" if finding.check.startswith("scenario ") else "seeded run"
