@@ -48,7 +48,7 @@ Failure = tuple[Outcome, str]
 
 @frozen(kw_only=True)
 class Check:
-    """A check. Those of one ``family`` are alike, so a search takes turns between families."""
+    """A check. Those of one ``family``, such as a file of tests, are alike, so the families take turns."""
 
     name: str
     family: str
@@ -171,10 +171,12 @@ class _Plugin:
             if other_kind or any(part in name for part in LEFT_OUT) or not isinstance(item, pytest.Function):
                 continue
             if "run_state_machine_as_test(" not in inspect.getsource(item.function):
-                yield Check(name=name, family="tests", failure=partial(self._test, item, "mutants"))
+                yield Check(name=name, family=item.path.name, failure=partial(self._test, item, "mutants"))
                 continue
             for batch in range(BATCHES * self.effort):
-                yield Check(name=f"{name} batch {batch}", family=name, failure=partial(self._batch, item, batch))
+                yield Check(
+                    name=f"{name} batch {batch}", family=item.path.name, failure=partial(self._batch, item, batch)
+                )
 
     def _test(self, item: pytest.Item, profile: str) -> Failure | None:
         settings.load_profile(profile)

@@ -2,7 +2,7 @@
 
 First each check runs once on probed code, which notes the mutants that would have changed a value. That map is cached.
 A mutant then gets only the checks that it affects: first those that killed others in the same function, then the
-cheapest of each family in turn, until its CPU time is used up.
+cheapest of each family in turn, until its CPU time is used up. A family gets more of that time with each kill.
 
 Each mutant runs in a fork of this process, which has all modules and tests loaded, and replaces the code of one
 function there. A kill counts only if the same check passes without the mutant.
@@ -54,6 +54,7 @@ class CodeSearch:
         self.checks = checks
         self.reach: dict[str, Reach] = {}
         self._killers: dict[tuple[Path, str], Counter[str]] = defaultdict(Counter)
+        self._family_kills: Counter[tuple[str, str]] = Counter()
         self._passes: dict[str, bool] = {}
         self._functions: dict[Path, list[FunctionType]] = {mutant.path: [] for mutant in mutants}
         files = {str(path): path for path in self._functions}
@@ -85,6 +86,7 @@ class CodeSearch:
         finding = self.run(mutant, checks, SECONDS * effort) if checks else Finding(outcome=Outcome.NO_EFFECT)
         if finding.outcome is Outcome.KILLED:
             self._killers[mutant.path, mutant.definition][finding.check] += 1
+            self._family_kills[mutant.protocol, self._named(finding.check).family] += 1
         return finding
 
     def run(self, mutant: RuleMutant, checks: Sequence[Check], seconds: float) -> Finding:
@@ -108,15 +110,17 @@ class CodeSearch:
         spent: dict[str, float] = defaultdict(float)
         turn = {}
         for check in sorted(affected, key=lambda check: self.reach[check.name].seconds):
-            share = 3 if check.family in ("tests", "scenarios", "seeds") else 1
+            share = 1 + self._family_kills[mutant.protocol, check.family]
             turn[check.name] = spent[check.family] = spent[check.family] + self.reach[check.name].seconds / share
         first = dict(killers.most_common(3))
         return sorted(affected, key=lambda check: (-first.get(check.name, 0), turn[check.name]))
 
+    def _named(self, name: str) -> Check:
+        return next(check for check in self.checks if check.name == name)
+
     def _passes_unmutated(self, name: str) -> bool:
         if name not in self._passes:
-            check = next(check for check in self.checks if check.name == name)
-            found = _forked(lambda: [check.run().outcome])
+            found = _forked(lambda: [self._named(name).run().outcome])
             self._passes[name] = found == [Outcome.SURVIVED]
         return self._passes[name]
 
@@ -140,7 +144,7 @@ class CodeSearch:
         for check in checks:
             yield check.name
             usual = self.reach[check.name].seconds if check.name in self.reach else CHECK_SECONDS_MAX
-            signal.setitimer(signal.ITIMER_PROF, seconds + 5 * usual)  # its signal ends the process
+            signal.setitimer(signal.ITIMER_PROF, seconds / 2 + 5 * usual)  # its signal ends the process
             yield (finding := check.run())
             errors += finding.outcome is Outcome.ERROR
             if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 10 * seconds:

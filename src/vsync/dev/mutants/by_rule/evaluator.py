@@ -137,7 +137,7 @@ class Evaluator:
             self._override(self._switches, self._truth.ValFalse)
 
     def violated_in(self, state: State, mutant: int | None = None) -> str | None:
-        """The first invariant that a state violates. The mutant, if one is given, also applies inside the invariants."""
+        """The first invariant that a state violates. A mutant that is given also applies inside the invariants."""
         return self._first_violated(self._invariants, mutant, state)
 
     def violated_by_step(self, state: State, successor: State) -> str | None:

@@ -16,7 +16,7 @@ from vsync.dev.mutants.by_rule.spec_rules import spec_mutants
 from vsync.engines.configurations import read_config
 from vsync.engines.models import DEADLOCK, Model, load_models
 
-EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "only errors"
+EXPLAINED, UNEXPLAINED, NOT_RUN, ERRORS = "explained", "unexplained", "not yet run", "error or timeout"
 KILLERS: Final[dict[Side, tuple[str, ...]]] = {
     "spec": ("invariant", "action property", "liveness"),
     "code": ("scenario", "seeded run", "state machine", "other test"),
@@ -66,7 +66,7 @@ class Survey:
         if result is None or result.after:
             return NOT_RUN
         finding = result.finding
-        if finding.outcome is Outcome.ERROR:
+        if finding.outcome in (Outcome.ERROR, Outcome.TIMEOUT):
             return ERRORS
         if finding.outcome is not Outcome.KILLED:
             return EXPLAINED if self.store.explanation(mutant) else UNEXPLAINED
