@@ -220,10 +220,14 @@ def minimised(
     file of its own. `explained` are the lines of the explanation. The search starts with the events that concern their
     processes and messages, and with one event of each kind that the guarantee needs.
 
-    A conflict at the end of the logs keeps all installs, leaves and crashes, because they decide who survives.
+    A conflict at the end of the logs keeps all installs, leaves and crashes, because they decide who survives; and
+    a delivery, without which most guarantees are not checked.
     """
     if violation.unless:
-        keys = {key_of(event) for event in record.only(violation.lines) if isinstance(event, AboutMessage)}
+        deliveries = (e for e in record.events if isinstance(e, Delivered) and e.group in (violation.group, ""))
+        named = record.only(violation.lines)
+        named += [] if any(isinstance(e, Delivered) for e in named) else [*islice(deliveries, 1)]
+        keys = {key_of(event) for event in named if isinstance(event, AboutMessage)}
         return [event.line for event in record.events if not isinstance(event, AboutMessage) or key_of(event) in keys]
     breaks = ViolationTest(record, violation.guarantee, violation.group, alone=True)
     start = set(record.around(explained))

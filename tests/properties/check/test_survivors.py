@@ -111,8 +111,13 @@ def test_the_commands_name_both_orders(vsync):
     ]
     assert vsync("check", "t.jsonl", "--json") == 2
     assert json.loads(vsync.out)["files"][0]["judgement"]["holds"] is False
-    assert vsync("explain", "t.jsonl", "--complete", "--minimise", "-o", "small.jsonl") == 1
-    assert names(check_file("small.jsonl").violations) == ["WeakTotalOrder"]
+
+
+@pytest.mark.parametrize(("logs", "header", "guarantee"), [case for case in CASES if case[2]])
+def test_a_minimised_trace_has_the_same_conflict(vsync, logs, header, guarantee):
+    """It says that it is complete."""
+    assert vsync("explain", trace(logs, **header), "--complete", "--minimise", "-o", "small.jsonl") == 1
+    assert names(check_file("small.jsonl").violations) == [guarantee]
 
 
 def test_merged_logs_are_complete_if_each_is(vsync):
