@@ -45,6 +45,7 @@ Span(p, i) ==
              next      |-> IF stop <= Len(log[p]) /\ EntryAt(p, stop).event = "install"
                            THEN EntryAt(p, stop).view ELSE NoView,
              delivered |-> own("deliver", stop),   \* positions in the log
+             safe      |-> own("safe", stop),
              sent      |-> own("multicast", stop)] : stop \in {end}} : TRUE
 
 LoggedAt(p, kind) == {k \in DOMAIN log[p] : EntryAt(p, k).event = kind}
@@ -75,13 +76,13 @@ IsExcluded(s, spans) ==
 (*   open      the open spans of processes that have not crashed            *)
 (*   alive     those of the survivors: no group has excluded them either    *)
 (*   complete  whether the logs record every crash and leave                *)
-(*   lossy     whether the system does not promise Virtual Synchrony        *)
+(*   unpromised   the names of the guarantees that the system does not give *)
 (* `crashed` are the processes whose crashes are not in `log`, because they *)
 (* come after a gap.                                                        *)
 (****************************************************************************)
-End(crashed, complete, lossy) ==
+End(crashed, complete, unpromised) ==
     CHOOSE end \in UNION {UNION {
-        {[spans |-> spans, open |-> open, complete |-> complete, lossy |-> lossy,
+        {[spans |-> spans, open |-> open, complete |-> complete, unpromised |-> unpromised,
           alive |-> {s \in open : s.process \notin excluded}] :
             excluded \in {{s.process : s \in {s \in open : IsExcluded(s, spans)}}}} :
         open \in {{s \in spans :
@@ -95,11 +96,24 @@ Ahead(end, s) == {t \in end.spans : InOneView(s, t) /\ s.process \in Members(t.n
 (* The spans of the survivors that are in the view of s.                    *)
 Beside(end, s) == {t \in end.alive : InOneView(s, t)}
 
-(* What a survivor has yet to deliver in its view, by Virtual Synchrony.    *)
+(* What a survivor has yet to deliver, in its view and in the later ones    *)
+(* that have it: by Virtual Synchrony, what those have who stay with it;    *)
+(* and what is uniform or reported as stable, whoever has it.               *)
 Due(end, s) ==
-    IF end.lossy THEN {}
-    ELSE (UNION {DeliveredIn(t) : t \in Ahead(end, s) \cup Beside(end, s)}
-            \cup UNION {SentIn(t) : t \in Beside(end, s)}) \ DeliveredBy(s.process)
+    LET p == s.process
+        ours == {t \in end.spans : t.group = s.group /\ t.view.id >= s.view.id}
+        stable == UNION {MessagesAt(t.process, t.safe) : t \in ours}
+        ifPromised(name, messages) == IF name \in end.unpromised THEN {} ELSE messages
+        from(t) ==
+            ifPromised("VirtualSynchrony",
+                IF t \in end.alive THEN DeliveredIn(t) \cup SentIn(t)
+                ELSE IF p \in Members(t.next) THEN DeliveredIn(t) ELSE {})
+            \cup ifPromised("UniformAgreement", MessagesAt(t.process,
+                    {k \in t.delivered : EntryAt(t.process, k).primitive = "uniform"}))
+            \cup ifPromised("SafeIndication", stable \cap (DeliveredIn(t) \cup SentIn(t)))
+    IN  UNION {from(t) : t \in {t \in ours :
+                    InOneView(s, t) \/ (t.view.id > s.view.id /\ p \in Members(t.view))}}
+            \ DeliveredBy(p)
 
 Multicasts == UNION {{EntryAt(p, k) : k \in LoggedAt(p, "multicast")} : p \in Process}
 
@@ -120,7 +134,7 @@ VirtualSynchronyAtEnd(end, g) ==
 
 (* Nor has it multicast anything that they went without.                    *)
 AtomicityAtEnd(end, g) ==
-    end.lossy \/
+    "VirtualSynchrony" \in end.unpromised \/
         \A s \in AliveIn(end, g) : \A t \in Ahead(end, s) : SentIn(s) \subseteq DeliveredIn(t)
 
 (* The rule of OfOnePrimitive, for two multicasts.                          *)
@@ -147,15 +161,17 @@ ReliableCausalAtEnd(end, g) ==
     NothingSkippedAtEnd(end, g,
         LAMBDA c, e : EntryAt(c[1], c[2]).message \in EntryAt(e[1], e[2]).past)
 
-(* The order in which p delivers ABCASTs, as pairs: those between its       *)
-(* positions i and j one after the other, and then those that are due.      *)
-OrderOf(p, i, j, due) ==
-    LET asked(x) == x.entry.event = "deliver" /\ x.entry.primitive \in Abcasts
-        later == {m.message : m \in {m \in Multicasts : m.primitive \in Abcasts}} \cap due
+(* The order in which p delivers such primitives, as pairs: those between   *)
+(* its positions i and j one after the other, and then those that are due.  *)
+OrderAmong(primitives, p, i, j, due) ==
+    LET asked(x) == x.entry.event = "deliver" /\ x.entry.primitive \in primitives
+        later == {m.message : m \in {m \in Multicasts : m.primitive \in primitives}} \cap due
     IN  UNION {{c \in {<<s[k].entry.message, s[k + 1].entry.message>> : k \in 1..(Len(s) - 1)} :
                     c[1] # c[2]}
                 \cup (IF s = <<>> \/ due = {} THEN {} ELSE {s[Len(s)].entry.message} \X later) :
                s \in {SelectSeq(SubSeq(log[p], i + 1, j - 1), asked)}}
+
+OrderOf(p, i, j, due) == OrderAmong(Abcasts, p, i, j, due)
 
 (* The survivors of a view, and those ahead of them, can deliver its        *)
 (* ABCASTs in one order.                                                    *)
@@ -191,6 +207,13 @@ ABCASTOrderAtEnd(end) ==
     IN  \A order \in {UNION {IF survives(p) THEN OrderOf(p, 0, Len(log[p]) + 1, DueAt(end, p))
                                             ELSE OrderOf(p, 0, moved(p), {}) : p \in Process}} :
             WithoutCircle(order)
+
+(* The survivors can deliver the uniform ABCASTs that are due in the order  *)
+(* in which any process has delivered them, even one that has crashed.      *)
+StrongTotalOrderAtEnd(end) ==
+    \A order \in {UNION {OrderAmong({"uniform"}, p, 0, Len(log[p]) + 1, DueAt(end, p)) :
+                            p \in Process}} :
+        WithoutCircle(order)
 
 (* No survivor has delivered a message while one of its causes is due.      *)
 NoCauseIsDue(end, Counts(_, _)) ==

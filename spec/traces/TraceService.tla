@@ -20,7 +20,7 @@
 (* RecordedTraces, as Traces: a trace is a record of                        *)
 (*   groups     the groups, as numbers that are not those of processes      *)
 (*   unsent     the messages whose multicasts may be in a gap of a log      *)
-(*   crashed, complete, lossy   the arguments of Survivors!End              *)
+(*   crashed, complete, unpromised   the arguments of Survivors!End         *)
 (*   views      the views, as a sequence                                    *)
 (*   addresses  a sequence of <<group or NoGroup, primitive, destinations>> *)
 (*   events     a sequence of the events, which name views and addresses by *)
@@ -103,6 +103,7 @@ Conflicts(end, g) ==
     LET unless(holds, name) == IF holds THEN {} ELSE {name}
     IN  IF g = NoGroup
         THEN unless(ABCASTOrderAtEnd(end), "ABCASTOrder")
+            \cup unless(StrongTotalOrderAtEnd(end), "StrongTotalOrder")
             \cup unless(CausalAtEnd(end), "Causal")
             \cup unless(CausalAcrossPrimitivesAtEnd(end), "CausalAcrossPrimitives")
         ELSE unless(PrimaryComponentMembershipAtEnd(end, g), "PrimaryComponentMembership")
@@ -194,7 +195,7 @@ HasRead ==
     /\ length = Len(Events)
     /\ phase' = "evaluate"
     /\ history' = Prefix(length, NoGroup)
-    /\ \E end \in {End(Traces[trace].crashed, Traces[trace].complete, Traces[trace].lossy)} :
+    /\ \E end \in {End(Traces[trace].crashed, Traces[trace].complete, Traces[trace].unpromised)} :
        \E found \in {UNION {{g} \X Conflicts(end, g) : g \in scopes}} :
         /\ \A c \in found : PrintT(<<"conflict", trace, c[1], c[2]>>)
         /\ PrintT(<<"conflicts", trace, Cardinality(found)>>)

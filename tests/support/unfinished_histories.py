@@ -2,8 +2,20 @@
 
 import random
 
+import attrs
+
 from support.random_histories import numbered
-from vsync.traces.format import PRIMITIVES, Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
+from vsync.traces.format import (
+    PRIMITIVES,
+    Crashed,
+    Delivered,
+    Installed,
+    Left,
+    Multicasted,
+    ServiceEvent,
+    ToldSafe,
+    View,
+)
 
 
 def unfinished(seed: int, *, groups: str = "gh", changes: bool = True, messages: int = 5) -> list[ServiceEvent]:
@@ -13,7 +25,9 @@ def unfinished(seed: int, *, groups: str = "gh", changes: bool = True, messages:
     events: list[ServiceEvent] = [
         Installed(line=0, process=p, group=g, view=View(id=1, members=members[g])) for g in groups for p in members[g]
     ]
-    primitives = rng.choice([["abcast"], ["cbcast"], ["cbcast", "gbcast"], ["abcast", "cbcast"], PRIMITIVES])
+    primitives = rng.choice(
+        [["abcast"], ["uniform"], ["cbcast"], ["cbcast", "gbcast"], ["abcast", "cbcast"], PRIMITIVES]
+    )
     waiting: list[Delivered] = []
     sent = 0
     for _ in range(rng.randint(3, 3 * messages)):
@@ -25,6 +39,8 @@ def unfinished(seed: int, *, groups: str = "gh", changes: bool = True, messages:
             waiting += [Delivered(**fields, process=p) for p in members[group]]
         elif waiting:
             events.append(waiting.pop(rng.randrange(len(waiting)) if rng.random() < 0.6 else 0))
+            if changes and rng.random() < 0.1:
+                events.append(ToldSafe(**attrs.asdict(events[-1], filter=attrs.filters.exclude("sender"))))
     for group in groups if changes else ():
         stay = tuple(p for p in members[group] if rng.random() < 0.8)
         for p in members[group]:

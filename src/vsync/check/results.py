@@ -41,6 +41,7 @@ MISSING_EVENTS: Final = "no event of this kind is recorded: "
 """How the reason begins if the trace lacks a kind of event that the guarantee needs."""
 _FOLLOWS_AT_END: Final = {
     "ABCASTOrder": ("WeakTotalOrder",),
+    "StrongTotalOrder": ("WeakTotalOrder", "ABCASTOrder"),
     "Atomicity": ("VirtualSynchrony",),
     "ReliableCausal": ("ReliableFIFO",),
     "Causal": ("ReliableFIFO", "ReliableCausal"),

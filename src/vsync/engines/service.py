@@ -53,6 +53,9 @@ BRIEF_EVENTS_MAX: Final = 10_000
 NO_SENDER: Final = 0
 HEAP_MB: Final = 2048
 
+_MAKE_DUE: Final = ("VirtualSynchrony", "UniformAgreement", "SafeIndication")
+"""The guarantees by which a message is due. Spec: Survivors!Due."""
+
 _FALSE = pattern(r'<<"false", (\d+), (\d+), "(\w+)", (\d+)>>')
 _CHECKED = pattern(r'<<"checked", (\d+), (\d+), (\d+)>>')
 _CONFLICT = pattern(r'<<"conflict", (\d+), (\d+), "(\w+)">>')
@@ -286,11 +289,12 @@ def _written_sequence(sequence: _Sequence, processes_max: int) -> str:
     views, addresses = (", ".join(known) for known in (numbers.views, numbers.addresses))
     unsent = sorted({numbers.message(each.event) for each in sequence.events if isinstance(each.event, Unsent)})
     ending = sequence.ending
+    unpromised = ", ".join(f'"{name}"' for name in _MAKE_DUE if name in ending.unpromised)
     crashed = ", ".join(str(numbers.processes[name]) for name in sorted(ending.crashed & numbers.processes.keys()))
     return (
         f"[groups |-> {{{groups}}}, views |-> <<{views}>>, addresses |-> <<{addresses}>>,\n"
         f"   crashed |-> {{{crashed}}}, complete |-> {str(ending.complete).upper()}, "
-        f"lossy |-> {str(ending.lossy).upper()},\n"
+        f"unpromised |-> {{{unpromised}}},\n"
         f"   unsent |-> {{{', '.join(map(str, unsent))}}}, events |-> <<{events}>>]"
     )
 

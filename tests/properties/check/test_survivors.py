@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import tempfile
 from collections import Counter
 from itertools import permutations, product
 from pathlib import Path
@@ -53,7 +54,7 @@ WITH_GAPS = [
     ("p 1:pq !a a !b b | q 1:pq gap b", {}, ""),
 ]
 RULES = {"PrimaryComponentMembership", "VirtualSynchrony", "Atomicity", "ReliableFIFO", "ReliableCausal", "Causal"}
-RULES |= {"WeakTotalOrder", "ABCASTOrder", "GBCASTOrder", "CausalAcrossPrimitives"}
+RULES |= {"WeakTotalOrder", "ABCASTOrder", "StrongTotalOrder", "GBCASTOrder", "CausalAcrossPrimitives"}
 
 
 @pytest.fixture(autouse=True)
@@ -86,6 +87,42 @@ def test_logs_with_a_gap_are_not_complete_whatever_the_caller_says(logs, header,
     result = check_file(trace(logs, **header), complete=True)
     assert (names(result.conflicts), result.accepted) == (guarantee.split(), True)
     assert "said to be complete" in result.notes[0]
+
+
+def of_two_groups(logs: str, **header) -> Path:
+    """Writes logs like "p g1:pq !g:a:uniform g:a safe=g:a x", where each name begins with its group."""
+    events = []
+    for process, *words in map(str.split, logs.split("|")):
+        for word in words:
+            group, _, rest = word.lstrip("!").removeprefix("safe=").partition(":")
+            message, _, primitive = rest.partition(":")
+            if group[1:]:
+                event = {"event": "install", "group": group[0], "view": {"id": int(group[1:]), "members": [*rest]}}
+            else:
+                kind = "multicast" if primitive else "safe" if "=" in word else "deliver"
+                event = {"event": kind, "group": group, "message": message, "primitive": primitive or None}
+            events.append({"event": "crash", "process": process} if word == "x" else event | {"process": process})
+    return written(events, tempfile.mkdtemp(dir="."), **header)
+
+
+UNIFORM_OF_THE_CRASHED = "p g1:pq h1:pq !g:a:uniform g:a h:b x | q g1:pq h1:pq !h:b:uniform h:b"
+STABLE_GBCAST = "p g1:pq !g:a:gbcast g:a safe=g:a x | q g1:pq !g:b:cbcast g:b"
+OF_TWO_GROUPS = [
+    (UNIFORM_OF_THE_CRASHED, {}, "StrongTotalOrder"),
+    (UNIFORM_OF_THE_CRASHED, {"without": ("UniformAgreement",)}, ""),
+    (STABLE_GBCAST, {}, "GBCASTOrder"),
+    (STABLE_GBCAST, {"without": ("SafeIndication",)}, ""),
+    ("p g1:pq h1:pq g2:pq !g:a:abcast g:a h:b | q g1:pq h1:pq !h:b:abcast h:b", {}, "ABCASTOrder"),
+    ("p g1:pq h1:pq g2:pq !g:a:cbcast !h:b:cbcast | q g1:pq h1:pq h:b", {}, "Causal"),
+]
+
+
+@pytest.mark.parametrize("check", [check_file, as_if_long])
+@pytest.mark.parametrize(("logs", "header", "guarantee"), OF_TWO_GROUPS)
+def test_messages_of_crashed_processes_and_of_later_views_can_be_due(check, logs, header, guarantee):
+    """Those of a crashed process are due if they are uniform or stable, and the system promises what that means."""
+    result = check(of_two_groups(logs, **header))
+    assert (names(result.conflicts), result.accepted) == (guarantee.split(), True)
 
 
 def test_complete_logs_have_no_gap_to_infer():
@@ -185,7 +222,7 @@ def unfinished_traces(tmp_path_factory):
 def test_the_prefilter_hides_no_conflict(unfinished_traces):
     """It finds those of each guarantee."""
     seen = set()
-    for path in unfinished_traces:
+    for path in [*unfinished_traces, of_two_groups(STABLE_GBCAST)]:
         whole = check_file(path)
         assert as_if_long(path).in_conflict == whole.in_conflict, path.parent.name
         seen.update(name for _, name in whole.in_conflict)
@@ -196,7 +233,7 @@ def test_the_prefilter_hides_no_conflict(unfinished_traces):
 def test_tlc_finds_the_same_conflicts(unfinished_traces):
     """Each formula of Survivors is false of some trace."""
     paths = [trace(logs, f"{n}.jsonl", **header) for n, (logs, header, _) in enumerate(CASES + WITH_GAPS)]
-    paths += unfinished_traces[:150]
+    paths += [of_two_groups(logs, **header) for logs, header, _ in OF_TWO_GROUPS] + unfinished_traces[:120]
     verdicts = check_files_with_tlc(paths)
     for path, verdict in zip(paths, verdicts, strict=True):
         result = check_file(path)

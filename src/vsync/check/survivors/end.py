@@ -15,7 +15,7 @@ import attrs
 from vsync.check.cycles import CycleFinder
 from vsync.check.results import Ending
 from vsync.traces.compact import Column, Log
-from vsync.traces.format import NO_VIEW, PRIMITIVES, Installed
+from vsync.traces.format import NO_VIEW, PRIMITIVES, UNIFORM, Installed
 from vsync.traces.spans import Span, by_view
 
 
@@ -92,9 +92,11 @@ class End:
         for last in self.last_views:
             last.alive = [span for span in last.open if span.log not in excluded]
         self.due: dict[Span, set[int]] = {}
-        """What survivors have yet to deliver in their views, if anything. Spec: Survivors!Due."""
-        for last in () if ending.lossy else self.last_views:
-            self._note_due(last)
+        """What survivors have yet to deliver in each of their groups, if anything. Spec: Survivors!Due."""
+        alive = {span for last in self.last_views for span in last.alive}
+        for last in self.last_views:
+            if last.alive:
+                self._note_due(last, alive)
 
     def flags(self, *primitives: str) -> bytes:
         """Returns for each message whether it was multicast with one of these primitives."""
@@ -131,16 +133,35 @@ class End:
                     break
                 companions.update(*(each for each in members[number] if name in each))
 
-    def _note_due(self, last: LastView) -> None:
-        peers = [*last.alive, *last.ahead(last.alive)]
-        wanted = Marks([*(s.delivered for s in peers), *(s.sent for s in last.alive)])
+    def _note_due(self, last: LastView, alive: set[Span]) -> None:
+        """Survivors with the same peers share one set of the messages that they need."""
+        number = last.spans[0].view.id
+        later = [span for other, spans in self.views[last.group].items() if other > number for span in spans]
+        stable = {m for span in (*self.views[last.group][number], *later) for m in span.safe}
+        needed: dict[tuple[tuple[Span, bool], ...], Marks] = {}
         for span in last.alive:
-            if due := wanted.lacking_at(span):
-                if len(ahead := last.ahead([span])) < len(peers) - len(last.alive):
-                    own = [*(s.delivered for s in (*last.alive, *ahead)), *(s.sent for s in last.alive)]
-                    due = {m for messages in own for m in due.intersection(messages)}
-                if due:
-                    self.due[span] = due
+            name = span.log.name
+            spans = [*last.spans, *(each for each in later if name in each.view.members)]
+            peers = tuple((s, isinstance(s.end, Installed) and name in s.end.view.members) for s in spans)
+            if peers not in needed:
+                needed[peers] = Marks(self._needed(peers, alive, stable))
+            if due := needed[peers].lacking_at(span):
+                self.due[span] = due
+
+    def _needed(
+        self, peers: Iterable[tuple[Span, bool]], alive: set[Span], stable: set[int]
+    ) -> Iterator[Sequence[int]]:
+        """Yields the messages of these spans that a survivor needs; with each span is whether it is ahead of it."""
+        unpromised = self.ending.unpromised
+        for span, is_ahead in peers:
+            if not self.ending.lossy and (span in alive or is_ahead):
+                yield span.delivered
+            elif "UniformAgreement" not in unpromised:
+                yield [m for m in span.delivered if PRIMITIVES[self.primitives[m]] == UNIFORM]
+            if not self.ending.lossy and span in alive:
+                yield span.sent
+            elif stable and "SafeIndication" not in unpromised:
+                yield [*stable.intersection((*span.delivered, *span.sent))]
 
 
 class Marks:
@@ -149,7 +170,7 @@ class Marks:
     def __init__(self, parts: Iterable[Sequence[int]]) -> None:
         different: list[Sequence[int]] = []
         for part in parts:
-            if part and (not different or part != different[-1]):
+            if part and part not in different[-2:]:
                 different.append(part)
         self._first = first = min(map(min, different), default=0)
         self._marks = marks = bytearray(max(map(max, different), default=-1) + 1 - first)

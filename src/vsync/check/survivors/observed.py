@@ -14,10 +14,11 @@ from vsync.check.results import Ending
 from vsync.check.survivors import find_conflicts
 from vsync.check.survivors.end import End, Line, Name
 from vsync.traces.compact import Log
-from vsync.traces.format import PRIMITIVES, Crashed, Delivered, Installed, Left, Multicasted
-from vsync.traces.groups import MessageKey, Placed, key_of
+from vsync.traces.format import PRIMITIVES, Crashed, Delivered, Installed, Left, Multicasted, ToldSafe
+from vsync.traces.groups import AboutMessage, MessageKey, Placed, key_of
 from vsync.traces.spans import Span
 
+_COLUMNS: Final = {Multicasted.kind: "sent", Delivered.kind: "delivered", ToldSafe.kind: "safe"}
 _NUMBERS: Final = {primitive: number for number, primitive in enumerate(PRIMITIVES)}
 
 
@@ -53,10 +54,11 @@ def _end_of(observed: Sequence[Placed], numbers: dict[MessageKey, int], ending: 
     for position, placed in enumerate(observed, start=1):
         event, spans = placed.event, now[placed.event.process]
         log = logs.get(event.process) or logs.setdefault(event.process, Log(event.process, len(logs)))
-        if isinstance(event, Multicasted | Delivered):
+        if isinstance(event, AboutMessage):
             if (m := numbers.setdefault(key_of(event), len(numbers))) == len(primitives):
-                primitives.append(_NUMBERS[placed.primitive])
-            kind, column = ("sent", log.sent) if isinstance(event, Multicasted) else ("delivered", log.delivered)
+                primitives.append(0)
+            primitives[m] = _NUMBERS[placed.primitive]
+            column = getattr(log, kind := _COLUMNS[event.kind])
             column.messages.append(m)
             column.lines.append(position)
             for group in placed.groups:

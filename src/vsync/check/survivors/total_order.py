@@ -3,7 +3,7 @@
 A message that is due comes after everything that its process has delivered. So two survivors are in conflict not only
 if they deliver two ABCASTs in opposite orders, but also if each has delivered one that is due at the other.
 
-Spec: Survivors (WeakTotalOrderAtEnd, ABCASTOrderAtEnd, GBCASTOrderAtEnd).
+Spec: Survivors (WeakTotalOrderAtEnd, ABCASTOrderAtEnd, StrongTotalOrderAtEnd, GBCASTOrderAtEnd).
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from vsync.check.cycles import only
 from vsync.check.histories import ABCASTS
 from vsync.check.survivors.end import Conflict, End, LastView, Name, Words, mention, one_has_failed
 from vsync.traces.compact import Log
-from vsync.traces.format import DEFAULT_GROUP, GBCAST, Installed
+from vsync.traces.format import DEFAULT_GROUP, GBCAST, UNIFORM, Installed
 
 
 class _Chain(NamedTuple):
@@ -37,6 +37,8 @@ def conflicts(end: End) -> Iterator[Conflict]:
         for last in end.last_views:
             yield from _in_view(end, last, is_abcast)
         yield from _across_groups(end, is_abcast)
+    if 1 in (is_uniform := end.flags(UNIFORM)) and (end.due or not end.is_ordered):
+        yield from _uniform(end, is_uniform)
     for last in end.last_views if end.due and 1 in is_gbcast else ():
         yield from _gbcasts(end, last, is_gbcast)
 
@@ -63,6 +65,14 @@ def _across_groups(end: End, is_abcast: bytes) -> Iterator[Conflict]:
         for log in end.logs
     ]
     yield from _cycle(end, "ABCASTOrder", DEFAULT_GROUP, chains, survivors)
+
+
+def _uniform(end: End, is_uniform: bytes) -> Iterator[Conflict]:
+    survivors: defaultdict[Log, set[int]] = defaultdict(set)
+    for span, due in end.due.items():
+        survivors[span.log].update(due)
+    chains = [_Chain(log, only(is_uniform, log.delivered.messages)) for log in end.logs]
+    yield from _cycle(end, "StrongTotalOrder", DEFAULT_GROUP, chains, survivors)
 
 
 def _cycle(
