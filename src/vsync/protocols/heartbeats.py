@@ -3,7 +3,7 @@
 A detector asks for a heartbeat to each site of its view once per period. This module decides what is actually sent.
 
 - Every datagram shows that its sender is running, so a busy link needs no heartbeat. On an idle link, the heartbeat is
-  a bare acknowledgement, which is not answered. If data is unacknowledged, its oldest fragment is retransmitted.
+  a bare acknowledgement, which is not answered. If data may be lost, its oldest fragment is retransmitted.
 - In a large view, each site exchanges heartbeats only with the oldest site, which vouches for the others.
 - A site that was neither heard nor vouched for recently gets a probe: a packet that its link must acknowledge. Nothing
   therefore depends on the oldest site, or on both sites having the same view.

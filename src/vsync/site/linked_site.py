@@ -60,7 +60,7 @@ from vsync.messages import (
 )
 from vsync.protocols.failure_detector import BEAT
 from vsync.protocols.heartbeats import Heartbeats
-from vsync.protocols.link import QUEUE_MAX, WINDOW, Links
+from vsync.protocols.link import LIGHT_BYTES_MAX, QUEUE_MAX, WINDOW, Links
 from vsync.protocols.site_views import whom
 from vsync.site import Site
 from vsync.types import Address, MessageId, View
@@ -96,6 +96,7 @@ class LinkedSite:
         queue_max: At how many unacknowledged fragments a link is full.
         recording: Whether each action of a link adds a record of itself to the effects.
         wide: Whether the links send datagrams of up to 64 kB, as nodes do, and not of 4 kB.
+        stream: Whether datagrams go over connections. The links then retransmit when ``reconnected`` is called.
     """
 
     def __init__(
@@ -106,9 +107,10 @@ class LinkedSite:
         queue_max: int = QUEUE_MAX,
         recording: bool = True,
         wide: bool = False,
+        stream: bool = False,
     ) -> None:
         self.site = site
-        self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide)
+        self.links = Links(site.who, window=window, queue_max=queue_max, recording=recording, wide=wide, stream=stream)
         self.waiting: dict[Address, deque[tuple[bytes, bool]]] = {}  # for links that are full; whether about views
         self.had: dict[Address, set[MessageId]] = {}  # messages that were passed on to another site, or by it
         self.said: dict[Address, int] = {}  # the number of the last fragment for each peer that is no heartbeat
@@ -150,12 +152,21 @@ class LinkedSite:
             self.heartbeats.period_over()
         return self.outgoing(self.site.timer_fired(timer, now_ms), now_ms)
 
+    def reconnected(self, site: int, now_ms: int) -> list[LinkedEffect]:
+        """Repeat what the previous connection to the site with this number may have lost."""
+        return self._linked(self.links.reconnected(site, now_ms), now_ms)
+
     # -- Looking --------------------------------------------------------------------------------
 
     def has_in_flight(self, to: Address) -> bool:
         """Return whether anything but heartbeats is queued for this site, or sent and not acknowledged."""
         link = self.links.linked.get(to)
         return (link is not None and link.acknowledged < self.said.get(to, 0)) or to in self.waiting
+
+    def has_backlog(self, to: Address) -> bool:
+        """Return whether so much is unacknowledged that a datagram to this site may have to wait behind it."""
+        link = self.links.linked.get(to)
+        return link is not None and sum([len(fragment.part) for fragment in link.queue]) > LIGHT_BYTES_MAX
 
     # -- Helpers --------------------------------------------------------------------------------
 
@@ -224,7 +235,7 @@ class LinkedSite:
                 shown = links.remind(to, now_ms) if to in heartbeats.stalled else []
                 shown += links.send(to, vouch, now_ms)
             else:
-                shown = link.remind(now_ms) if link and link.queue else links.greet(to)
+                shown = links.remind(to, now_ms) or links.greet(to)
             out += self._linked(shown, now_ms)
 
     def _is_over(self, contact: Address) -> bool:

@@ -28,8 +28,8 @@ def fresh(oldest: int, packet: LinkPacket) -> bool:
 class Links:
     """All links of one incarnation of a site, one for each peer.
 
-    The inputs are ``send``, ``datagram_received``, ``timer_fired``, ``remind``, ``greet`` and ``forget``. Each returns
-    the effects that the caller must carry out, in order.
+    The inputs are ``send``, ``datagram_received``, ``timer_fired``, ``remind``, ``reconnected``, ``greet`` and
+    ``forget``. Each returns the effects that the caller must carry out, in order.
 
     Args:
         who: This site, with an incarnation number that was never used before.
@@ -37,6 +37,7 @@ class Links:
         queue_max: How many unacknowledged fragments make a link full.
         recording: Whether each action also returns an ``ActionTaken`` for the trace.
         wide: Whether to send larger fragments, and acknowledge less often.
+        stream: Whether the links run over connections, whose replacement the caller reports with ``reconnected``.
     """
 
     def __init__(
@@ -47,12 +48,14 @@ class Links:
         queue_max: int = QUEUE_MAX,
         recording: bool = True,
         wide: bool = False,
+        stream: bool = False,
     ) -> None:
         self.who = who
         self.window = window
         self.queue_max = queue_max
         self.recording = recording
         self.wide = wide
+        self.stream = stream
         self.linked: dict[Address, LinkMachine] = {}
         self.oldest: dict[int, int] = {}  # for each site, the oldest incarnation that is not ignored
         self.damaged = 0  # how many datagrams were dropped because they could not be decoded
@@ -119,8 +122,12 @@ class Links:
         return []
 
     def remind(self, to: Address, now_ms: int) -> list[LinkEffect]:
-        """Retransmit the oldest fragment that this peer has not acknowledged, if there is one."""
+        """Retransmit the oldest fragment that this peer has not acknowledged, if it may be lost."""
         return self.linked[to].remind(now_ms) if to in self.linked else []
+
+    def reconnected(self, site: int, now_ms: int) -> list[LinkEffect]:
+        """Repeat what the previous connection to the site with this number may have lost."""
+        return [effect for q, link in self.linked.items() if q.site == site for effect in link.reconnected(now_ms)]
 
     def greet(self, to: Address) -> list[LinkEffect]:
         """Send a peer an acknowledgement as a heartbeat, unless that incarnation has ended."""
@@ -162,7 +169,13 @@ class Links:
 
     def _new(self, q: Address) -> LinkMachine:
         return LinkMachine(
-            self.who, q, window=self.window, queue_max=self.queue_max, recording=self.recording, wide=self.wide
+            self.who,
+            q,
+            window=self.window,
+            queue_max=self.queue_max,
+            recording=self.recording,
+            wide=self.wide,
+            stream=self.stream,
         )
 
     def _drop(self, site: int) -> list[Address]:

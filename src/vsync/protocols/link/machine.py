@@ -11,6 +11,10 @@ full, and accepts no message, while ``queue_max`` fragments are unacknowledged.
 A wide link, which is meant for stream transports, has larger fragments. A heavy fragment waits while ``HEAVY_WINDOW``
 fragments are in flight.
 
+Over a *stream*, such as a TCP connection, nothing is lost while the connection lasts, and a retransmission would only
+delay what is behind it. So once the peer has answered, fragments are sent again only when the caller reports a new
+connection.
+
 Spec: Link (``sender``, ``receiver``).
 """
 
@@ -81,8 +85,9 @@ def meant(who: Address, packet: LinkPacket) -> bool:
 class LinkMachine:
     """One end of the link between two incarnations of sites.
 
-    The inputs are ``send``, ``datagram_received``, ``packet_received``, ``timer_fired`` and ``remind``. Each takes a
-    monotonic time in milliseconds, and returns the effects that the caller must carry out, in order.
+    The inputs are ``send``, ``datagram_received``, ``packet_received``, ``timer_fired``, ``remind`` and
+    ``reconnected``. Each takes a monotonic time in milliseconds, and returns
+    the effects that the caller must carry out, in order.
 
     Args:
         who: The site at this end.
@@ -91,6 +96,7 @@ class LinkMachine:
         queue_max: How many unacknowledged fragments make the link full.
         recording: Whether each action also returns an ``ActionTaken`` for the trace.
         wide: Whether to send larger fragments, and acknowledge less often.
+        stream: Whether datagrams are lost only before a call of ``reconnected``, or before the peer has started.
     """
 
     def __init__(
@@ -102,6 +108,7 @@ class LinkMachine:
         queue_max: int = QUEUE_MAX,
         recording: bool = True,
         wide: bool = False,
+        stream: bool = False,
     ) -> None:
         assert who.kind is Kind.SITE
         assert peer.kind is Kind.SITE
@@ -133,6 +140,7 @@ class LinkMachine:
         self.told = 0  # the number last acknowledged to the peer
         self.repeats = 0  # consecutive duplicate acknowledgements
         self.recover = 0  # the last fragment sent when a loss was noticed; earlier ones may be lost too
+        self.doubtful = 0 if stream else NUMBER_MAX  # the last fragment that may be lost, once the peer has answered
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -194,7 +202,9 @@ class LinkMachine:
         del self.timers[kind]
         effects: list[LinkEffect] = []
         if self.deadlines.get(kind, now_ms + 1) <= now_ms:
-            if kind == RETRANSMIT:
+            if kind == RETRANSMIT and not self.may_be_lost():
+                del self.deadlines[RETRANSMIT]
+            elif kind == RETRANSMIT:
                 self.round_trip.back_off()
                 self.recover = self.sent
                 effects += self.retransmit(self.peer, self.acknowledged + 1)
@@ -203,11 +213,17 @@ class LinkMachine:
         return effects + self._send_due()
 
     def remind(self, now_ms: int) -> list[LinkEffect]:
-        """Retransmit the oldest unacknowledged fragment, if there is one, without waiting for the timeout."""
-        if self.acknowledged == self.sent:
+        """Retransmit the oldest unacknowledged fragment, if it may be lost, without waiting for the timeout."""
+        if self.acknowledged == self.sent or not self.may_be_lost():
             return []
         self._advance_clock(now_ms)
         return self.retransmit(self.peer, self.acknowledged + 1) + self._send_due()
+
+    def reconnected(self, now_ms: int) -> list[LinkEffect]:
+        """Repeat all that the previous connection may have lost: the fragments in flight, or an acknowledgement."""
+        self._advance_clock(now_ms)
+        effects = [each for n in range(self.acknowledged, self.sent) for each in self.retransmit(self.peer, n + 1)]
+        return (effects or (self.acknowledge if self.owing else self.greet)(self.peer)) + self._send_due()
 
     # -- Decisions ------------------------------------------------------------------------------
 
@@ -221,6 +237,10 @@ class LinkMachine:
         if in_flight >= len(self.queue) or in_flight >= self.window:
             return False
         return in_flight < HEAVY_WINDOW or len(self.queue[in_flight].part) <= LIGHT_BYTES_MAX
+
+    def may_be_lost(self) -> bool:
+        """Whether it can help to retransmit the oldest unacknowledged fragment. The specification always allows it."""
+        return not self.acknowledged or self.acknowledged < self.doubtful
 
     def check(self, packet: LinkPacket) -> None:
         """Raise ``RemoteProtocolError`` for a packet that no correct peer sends."""
@@ -273,6 +293,8 @@ class LinkMachine:
         """Send a fragment again, with an acknowledgement."""
         assert self.acknowledged < n <= self.sent
         self.timed = None
+        if not self.acknowledged:
+            self.doubtful = max(self.doubtful, self.sent)
         self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
         return [self._datagram(n)]
 
@@ -342,7 +364,7 @@ class LinkMachine:
         if self.acknowledged == self.sent:
             return []
         self.deadlines[RETRANSMIT] = self.now_ms + self.round_trip.timeout_ms
-        if self.acknowledged < self.recover:
+        if self.acknowledged < self.recover and self.may_be_lost():
             return self.retransmit(self.peer, self.acknowledged + 1)
         return []
 
@@ -352,7 +374,7 @@ class LinkMachine:
             self.repeats = 0
             return []
         self.repeats += 1
-        if self.repeats == REPEATS_MAX and self.recover <= self.acknowledged:
+        if self.repeats == REPEATS_MAX and self.recover <= self.acknowledged and self.may_be_lost():
             self.recover = self.sent
             return self.retransmit(self.peer, self.acknowledged + 1)
         return []
