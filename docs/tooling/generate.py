@@ -33,7 +33,7 @@ from vsync.dev.mutants.matrix import markdown_table
 from vsync.dev.tools.table1 import table1
 from vsync.engines.models import load_models
 from vsync.locate import spec_directory
-from vsync.node.metrics import COUNTERS, GAUGES
+from vsync.node.metrics import COUNTERS, GAUGES, HISTOGRAMS
 from vsync.public import APPLICATIONS, PROTOCOLS, public_names
 from vsync.symbol_table import FieldType, SymbolTable
 from vsync.types import WireStruct
@@ -45,6 +45,7 @@ API_PAGES = {
     "vsync.testing.callbacks": "callbacks",
     "vsync.testing": "testing",
     "vsync.tools": "tools",
+    "vsync.blocking": "tools",
     "vsync.check": "traces",
     "vsync.traces": "traces",
     "vsync.sim": "traces",
@@ -189,7 +190,8 @@ def metrics() -> str:
     """The metrics of a node."""
     gauges = [(f"`vsync_{name}`", "gauge", text) for name, text in GAUGES.items()]
     counters = [(f"`vsync_{name}_total`", "counter", text) for name, text in COUNTERS.items()]
-    return table(["Metric", "Type", "Meaning"], gauges + counters)
+    histograms = [(f"`vsync_{name}`", "histogram", text) for name, text in HISTOGRAMS.items()]
+    return table(["Metric", "Type", "Meaning"], gauges + counters + histograms)
 
 
 def guarantees() -> str:

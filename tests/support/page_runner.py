@@ -15,11 +15,15 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from support.pages import Block, Page
 from support.paths import ROOT
 from vsync.cli.parser import load_command
 from vsync.locate import examples_directory
 from vsync.node.local import free_addresses
+from vsync.node.metrics import http_response
+from vsync.node.settings import settings_of
 
 COMMAND_SECONDS_MAX = 120
 
@@ -62,6 +66,20 @@ class Shell:
         """Kill the shell and all that it has started."""
         with self._bash, contextlib.suppress(ProcessLookupError):
             os.killpg(self._bash.pid, signal.SIGKILL)
+
+
+def check_manifest(text: str) -> None:
+    """Check that each pod of a StatefulSet is a node of one cluster, and that its probes ask for what it serves."""
+    (stateful,) = [each["spec"] for each in yaml.safe_load_all(text) if each["kind"] == "StatefulSet"]
+    daemon, name = stateful["template"]["spec"]["containers"][0], stateful["serviceName"]
+    load_command(daemon["command"][1]).parser.parse(daemon["command"][2:])
+    for pod in range(stateful["replicas"]):
+        environment = {each["name"]: each.get("value", "").replace("$(POD)", f"{name}-{pod}") for each in daemon["env"]}
+        settings = settings_of({}, environment)
+        assert (settings.number, len(settings.cluster)) == (pod + 1, stateful["replicas"])
+    for probe in (daemon["readinessProbe"]["httpGet"], daemon["livenessProbe"]["httpGet"]):
+        assert settings.metrics == f":{probe['port']}"
+        assert http_response(lambda: {"waits_for": ""}, {}, f"GET {probe['path']} HTTP/1.1".encode())[0] == "200 OK"
 
 
 class PageRunner:
@@ -118,6 +136,8 @@ class PageRunner:
             unit.read_string(block.text)
             _, command, *arguments = shlex.split(unit["Service"]["ExecStart"])
             load_command(command).parser.parse(arguments)
+        elif block.language == "yaml":
+            check_manifest(block.text)
         else:
             raise AssertionError(f"this block is not tested; see docs/contributing/manual.md:\n{block.text}")
 

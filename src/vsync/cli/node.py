@@ -16,7 +16,9 @@ from typing import Any, Final
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
+from vsync.node import systemd
 from vsync.node.daemon import Daemon
+from vsync.node.forks import on_signals
 from vsync.node.settings import Settings, settings_of
 
 _VALUES: Final = {
@@ -28,7 +30,7 @@ _VALUES: Final = {
     "keys": ("FILES", "the key of the cluster, or several separated by commas"),
     "directory": ("DIR", "the data directory, for the node's persistent state"),
     "trace": ("FILE", "record views, multicasts and deliveries in this file"),
-    "metrics": ("HOST:PORT", "serve /metrics and /ready at this address"),
+    "metrics": ("HOST:PORT", "serve /metrics, /ready and /live at this address"),
 }
 _SWITCHES: Final = {
     "steps": "also record protocol steps in the trace",
@@ -83,15 +85,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 async def _serve(settings: Settings) -> dict[str, Any]:
     stop = asyncio.Event()
     async with Daemon(settings) as daemon:
-        for number in (signal.SIGINT, signal.SIGTERM):
-            asyncio.get_running_loop().add_signal_handler(number, stop.set)
-        supervisor = daemon.site.supervisor
-        supervisor.log.info("serves", socket=settings.socket)
-        while not stop.is_set():
-            if supervisor.failure:
-                raise InputError(supervisor.failure)
-            with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(stop.wait(), 1)
+        with on_signals(stop.set, signal.SIGINT, signal.SIGTERM):
+            daemon.site.supervisor.log.info("serves", socket=settings.socket)
+            reporting = asyncio.create_task(systemd.keep_reporting(daemon.site.supervisor.waits_for))
+            while not stop.is_set():
+                if failure := daemon.site.supervisor.failure:
+                    raise InputError(failure)
+                with contextlib.suppress(TimeoutError):
+                    await asyncio.wait_for(stop.wait(), 1)
+        reporting.cancel()
         return daemon.site.status()
 
 

@@ -19,7 +19,7 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.events import LOBBY
 from vsync.node.network import Network
-from vsync.node.settings import PREFIX, split_list
+from vsync.node.settings import PREFIX, expanded, split_list
 from vsync.node.status import status_of
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
@@ -38,7 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def network_of(arguments: argparse.Namespace) -> Iterator[Network]:
     """Yield the network with the keys of `--key` or the environment. An error of the block repeats `--key`."""
     try:
-        yield Network(arguments.key or split_list(os.environ.get(PREFIX + "KEYS", "")))
+        yield Network([expanded(str(key)) for key in arguments.key or split_list(os.environ.get(PREFIX + "KEYS", ""))])
     except InputError as error:
         raise InputError(with_keys(str(error), arguments)) from None
 

@@ -16,6 +16,7 @@ from typing import Final, Self
 from vsync.errors import RemoteProtocolError, VsyncError
 from vsync.node import calls
 from vsync.node.embedded import Embedded
+from vsync.node.frames import framed
 from vsync.node.network import Network
 from vsync.node.process_proxy import ProcessProxy
 from vsync.node.settings import Settings
@@ -27,6 +28,8 @@ WAITING_BYTES_MAX: Final = 1 << 23
 """A connection is not read while about this many bytes of its calls are queued."""
 CALL_BYTES: Final = 256
 POLL_SECONDS: Final = 0.01
+ABOUT_SECONDS: Final = 0.5
+ABOUT_BYTES_MAX: Final = 1 << 26
 UNSENT_BYTES_MAX: Final = 2 * WINDOW * PIECE_BYTES
 """The send buffer of a process that streams states. It exceeds the window, so a transfer causes no backpressure."""
 
@@ -47,7 +50,8 @@ class Daemon:
 
     def __init__(self, settings: Settings, network: Network | None = None, local: Network | None = None) -> None:
         self.site = Embedded(settings, network)
-        self._local = local or UnixNetwork()
+        self._local = local or UnixNetwork(settings.processes_max)
+        self._about = AboutCache(self.site)
         self._clients: dict[ClientConnection, None] = {}
         self._stop_listening: Callable[[], object] | None = None
 
@@ -77,7 +81,7 @@ class Daemon:
             client.connection.close()
 
     def _accept(self) -> UnixConnection:
-        client = ClientConnection(self.site)
+        client = ClientConnection(self.site, self._about)
         self._clients[client] = None
         client.connection.closed.add_done_callback(lambda _: self._clients.pop(client))
         return client.connection
@@ -89,11 +93,30 @@ class Daemon:
                 client.tick()
 
 
+class AboutCache:
+    """The encoded ``About`` of a daemon. Every process asks for it once a second, and it can be long."""
+
+    def __init__(self, site: Embedded) -> None:
+        self._site = site
+        self._key: object = None
+        self._data = b""
+
+    def framed(self) -> bytes:
+        """Return the frame. Its counters may be a little old, but not its view, groups, processes and readiness."""
+        driver, period = self._site.supervisor.driver, asyncio.get_running_loop().time() // ABOUT_SECONDS
+        key = driver and driver.is_active and (driver, driver.site.directory_revision(), len(driver.clients), period)
+        if not key or key != self._key:
+            self._key, self._data = key, framed(self._site.about())
+        return self._data
+
+
 class ClientConnection:
     """The daemon's end of one connection, and the ``NoticeListener`` of its process."""
 
-    def __init__(self, site: Embedded) -> None:
+    def __init__(self, site: Embedded, about: AboutCache) -> None:
         self.site = site
+        self._about = about
+        self._owed_states = self._unread_about_bytes = 0
         self.connection = UnixConnection(self._received, calls.Call)
         self.connection.closing_frame = calls.Excluded
         self.connection.closed.add_done_callback(self._closed)
@@ -112,6 +135,9 @@ class ClientConnection:
             return
         if type(notice) is calls.Ready:
             self.connection.send_soon(self.site.about())
+        elif type(notice) is calls.Save and not (notice.joiners and self._proxy and self._proxy.version > 1):
+            self._owed_states += 1
+            self.connection.allow_states()
         self.connection.send_soon(notice)
 
     def congested(self) -> Collection[Address]:
@@ -137,7 +163,7 @@ class ClientConnection:
         if (seconds := max(self._full_seconds, self._idle_seconds - 1)) >= self.site.settings.unread_seconds_max:
             proxy.fail_unless_needed(f"it has not read or answered for {seconds} s, and others had to wait")
         if self._is_paused and not proxy.has_ended:
-            self.notify(self.site.about())  # while reading is paused, only a write reveals that it has died
+            self._send_about()  # while reading is paused, only a write reveals that it has died
 
     def _may_hang(self, proxy: ProcessProxy) -> bool:
         """Return whether this is a member that owes a report, or that the kernel shows as stopped."""
@@ -148,14 +174,13 @@ class ClientConnection:
         if self._starting is None:
             if not isinstance(call, calls.Open) or not 1 <= call.version <= calls.VERSION:
                 raise RemoteProtocolError(f"the first call must be open, with a version up to {calls.VERSION}: {call}")
-            self.connection.allow_states()
             if call.version > 1:
                 self._sends_reports = True
                 self.connection.allow_unsent(UNSENT_BYTES_MAX)
-            self.notify(self.site.about())
+            self._send_about()
             self._starting = self.site.supervisor.start(self._start(call.version))
         elif type(call) is calls.Status:
-            self.notify(self.site.about())
+            self._send_about()
         elif type(call) is calls.Reading:
             self._reading, self._idle_seconds, self._sends_reports = call, 0, True
             if self._proxy and (call.behind or not self.connection.writable.is_set()):
@@ -167,10 +192,23 @@ class ClientConnection:
         else:
             self._take(self._proxy, call)
 
+    def _send_about(self) -> None:
+        """A short call gets a long answer here, so a process that keeps asking without reading is excluded."""
+        data = self._about.framed()
+        self._unread_about_bytes = min(self._unread_about_bytes, self.connection.unwritten()) + len(data)
+        if self._unread_about_bytes > ABOUT_BYTES_MAX:
+            reason = f"it has left {ABOUT_BYTES_MAX} bytes of answers to status unread"
+            self.connection.close(reason)
+        else:
+            self.connection.send_framed(data)
+
     def _take(self, proxy: ProcessProxy, call: calls.Call) -> None:
         proxy.submit(call)
         if type(call) is calls.State or type(call) is calls.Give:
             self._idle_seconds = 0
+        if type(call) is calls.State and self._owed_states:
+            self._owed_states -= 1
+            self.connection.allow_states(self._owed_states > 0)
         self._waiting_bytes += _size_of(call)
         if self._waiting_bytes > WAITING_BYTES_MAX and not self._is_paused:
             self._apply_backpressure(proxy)

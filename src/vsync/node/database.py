@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from vsync.errors import InputError
+from vsync.node.forks import leak_on_fork
 
 DAMAGED: Final = "keep the file, and read docs/operations/backups.md before you start without it"
 
@@ -25,8 +27,12 @@ class Database:
 
     def __init__(self, path: Path, format: str, version: int, *tables: str) -> None:
         self.path = path
+        self._owner = os.getpid()
+        leak_on_fork(self)
         with self._failures(), contextlib.ExitStack() as opened:
             path.parent.mkdir(parents=True, exist_ok=True)
+            with contextlib.suppress(FileExistsError):  # SQLite gives its other files the mode of this one
+                os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
             self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
             opened.callback(self.close)
             for pragma in ("locking_mode = EXCLUSIVE", "journal_mode = WAL", "synchronous = FULL", "fullfsync = ON"):
@@ -45,22 +51,27 @@ class Database:
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
         """Commit the block's changes durably and atomically, or raise ``StorageError``."""
+        if os.getpid() != self._owner:
+            raise StorageError(f"{self.path} belongs to the parent process: open a node of its own in a forked child")
         with self._failures(), self._connection:
             self._connection.execute("BEGIN IMMEDIATE")
             yield self._connection
 
     def close(self) -> None:
         """Release the file. Errors are ignored, since everything is committed."""
-        with contextlib.suppress(sqlite3.Error):
-            self._connection.close()
+        if os.getpid() == self._owner:
+            with contextlib.suppress(sqlite3.Error):
+                self._connection.close()
 
     @contextlib.contextmanager
     def _failures(self) -> Iterator[None]:
         try:
             yield
-        except (sqlite3.Error, OSError) as error:
+        except (sqlite3.Error, OSError, OverflowError) as error:
             if getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_BUSY:
                 advice = "another process has it open; give each process its own data directory"
+            elif isinstance(error, OverflowError) or getattr(error, "sqlite_errorcode", 0) == sqlite3.SQLITE_TOOBIG:
+                advice = "the file is intact, but one record may have at most 1 GB; save the state in smaller chunks"
             elif isinstance(error, sqlite3.OperationalError | OSError):
                 advice = "check the path, its permissions, and the free space"
             else:

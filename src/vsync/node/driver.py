@@ -39,9 +39,10 @@ from vsync.effects import (
 )
 from vsync.errors import RemoteProtocolError
 from vsync.node.calls import Call, NoticeListener
-from vsync.node.frames import Datagrams, Frame
 from vsync.node.log import Log
+from vsync.node.metrics import Histogram
 from vsync.node.recorder import SiteRecorder
+from vsync.node.settings import Settings
 from vsync.node.waiters import Waiters
 from vsync.protocols.cbcast_lists import ACKNOWLEDGE, ACKNOWLEDGE_MS, UNSTABLE_MAX
 from vsync.protocols.failure_detector import Pace
@@ -49,6 +50,7 @@ from vsync.site import Site
 from vsync.site.batching import BATCH_TIMER
 from vsync.site.linked_site import LinkedEffect, LinkedSite
 from vsync.types import Address, SiteView
+from vsync.wire.link_format import HEADER_BYTES
 
 EXCLUDED: Final = "the other nodes have excluded this one: it was partitioned, or too slow"
 
@@ -92,9 +94,10 @@ class Host(Protocol):
 
     log: Log
     counts: Counter[str]
+    latencies: dict[str, Histogram]
+    settings: Settings
 
-    @property
-    def send(self) -> Callable[[int, Frame], None]: ...
+    def send_datagram(self, number: int, data: bytes, *, overtakes: bool) -> None: ...
 
     def open_bulk(self, effect: OpenBulk) -> None: ...
 
@@ -113,8 +116,10 @@ class Driver:
     def __init__(
         self, who: Address, bootstrap_view: SiteView | None, host: Host, recorder: SiteRecorder | None
     ) -> None:
-        self.site = Site(who, bootstrap_view, recording=bool(recorder and recorder.clock), pace=Pace())
-        self.linked = LinkedSite(self.site, recording=False, wide=True)
+        failure_ms = round(host.settings.failure_seconds * 1000)
+        pace = Pace(floor_ms=failure_ms, cap_ms=max(Pace().cap_ms, 2 * failure_ms))
+        self.site = Site(who, bootstrap_view, recording=bool(recorder and recorder.clock), pace=pace)
+        self.linked = LinkedSite(self.site, recording=False, wide=True, stream=True)
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
@@ -162,6 +167,14 @@ class Driver:
     def datagrams_received(self, datagrams: list[bytes]) -> None:
         """Pass datagrams from another site to this one."""
         self.step(self._receive, datagrams)
+
+    def bytes_received(self, source: Address) -> None:
+        """Count a part of a datagram as a sign of life, since the whole may take long on a slow link."""
+        self.step(lambda: self.do(self.site.heard(source, self._now_ms)))
+
+    def reconnected(self, number: int) -> None:
+        """Repeat what the previous connection to a node may have lost."""
+        self.step(lambda: self._carry_out(self.linked.reconnected(number, self._now_ms)))
 
     def attend(self, client: Client, *, at_once: bool = False) -> None:
         """Let a client make its calls in the next step, and in later ones until it has none left."""
@@ -272,7 +285,8 @@ class Driver:
         if self._store():
             self.host.counts["datagrams"] += len(datagrams)
             for datagram in datagrams:
-                self.host.send(datagram.to.site, Datagrams([datagram.data]))
+                overtakes = len(datagram.data) == HEADER_BYTES and self.linked.has_backlog(datagram.to)
+                self.host.send_datagram(datagram.to.site, datagram.data, overtakes=overtakes)
 
     def _store(self) -> bool:
         """Write the trace, and store the site's votes if they have changed; return whether that has succeeded."""

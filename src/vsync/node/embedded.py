@@ -14,8 +14,8 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.node import calls
 from vsync.node.events import NOT_OPEN, Refused
-from vsync.node.metrics import HttpResponder, http_response
-from vsync.node.network import Network
+from vsync.node.metrics import HTTP_CONNECTIONS_MAX, HttpResponder, http_response
+from vsync.node.network import CONNECTIONS_MAX, Network
 from vsync.node.process_proxy import ProcessProxy
 from vsync.node.settings import Settings
 from vsync.node.status import StatusReporter
@@ -30,7 +30,8 @@ class Embedded:
 
     def __init__(self, settings: Settings, network: Network | None = None) -> None:
         self.settings = settings
-        self.supervisor = SiteSupervisor(settings, network or Network(settings.keys), self.status)
+        network = network or Network(settings.keys, CONNECTIONS_MAX + len(settings.cluster))
+        self.supervisor = SiteSupervisor(settings, network, self.status)
         self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
 
@@ -53,13 +54,15 @@ class Embedded:
             opened.callback(supervisor.close)
             supervisor.load_state()
             if settings.metrics:
-                opened.callback(
-                    await Network().listen(settings.metrics, lambda: HttpResponder(partial(http_response, self.status)))
-                )
+                respond = partial(http_response, self.status, supervisor.latencies)
+                http = Network(connections_max=HTTP_CONNECTIONS_MAX)
+                opened.callback(await http.listen(settings.metrics, lambda: HttpResponder(respond)))
             opened.callback(
                 await supervisor.network.listen(settings.listen or settings.address, supervisor.peers.accept)
             )
             self._opened = opened.pop_all()
+        for file in supervisor.network.keys.readable_by_all():
+            supervisor.log.warning("every user of this host can read the key", file=file, remedy="chmod o-r")
         supervisor.open(on_failure=self.abort)
         supervisor.start(self._tick_every_second())
 
@@ -94,8 +97,11 @@ class Embedded:
 
     async def _tick_every_second(self) -> None:
         """Drive the timeouts. They count seconds in which this loop ran, so a node that was paused blames nobody."""
+        loop = asyncio.get_running_loop()
         while True:
+            due = loop.time() + 1
             await asyncio.sleep(1)
+            self.supervisor.latencies["loop_lag_seconds"].observe(loop.time() - due)
             self.supervisor.tick()
             self._reporter.tick()
             for client in self.supervisor.clients():

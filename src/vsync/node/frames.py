@@ -36,6 +36,10 @@ _DATAGRAM_OVERHEAD: Final = _DATAGRAM.size - LENGTH_BYTES
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
 
 
+class FrameTooLong(RemoteProtocolError):
+    """The length of a frame is beyond the limit of its connection."""
+
+
 class _Frame(msgspec.Struct, frozen=True, tag=str.lower):
     pass
 
@@ -225,7 +229,7 @@ def frame_at(
         return None, start
     end = body + _COUNT.unpack_from(data, start)[0]
     if end - start > bytes_max:
-        raise RemoteProtocolError("the data is not a vsync frame: check that both ends have a key, or neither")
+        raise FrameTooLong(f"a frame is longer than the limit of {bytes_max} bytes")
     if len(data) < end:
         return None, start
     try:

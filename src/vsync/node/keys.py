@@ -1,7 +1,8 @@
 """The cluster key: one file that all nodes have, and with which they speak TLS 1.3 to each other.
 
 The file holds a private key and its certificate, in PEM. Each end of a connection proves that it has a key which the
-other knows. A node presents its first key and accepts all of them, so keys can be rotated node by node.
+other knows. A node presents its first key and accepts all of them, and a file may hold several. Nodes notice when a
+file changes, so keys can be rotated without a restart.
 
 Paper: Birman and Joseph 1987, section 3.9, trusts the network instead.
 """
@@ -9,13 +10,20 @@ Paper: Birman and Joseph 1987, section 3.9, trusts the network instead.
 from __future__ import annotations
 
 import datetime
+import hashlib
 import os
+import re
 import secrets
 import ssl
+import stat
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Final
 
 from vsync.errors import InputError
+
+KEYS_BYTES_MAX: Final = 1 << 16
+_CERTIFICATE: Final = re.compile(rb"-----BEGIN CERTIFICATE-----([^-]*)-----END")
 
 
 def write_key(path: Path) -> None:
@@ -33,6 +41,40 @@ def write_key(path: Path) -> None:
     except OSError:
         path.unlink()
         raise
+
+
+class Keys:
+    """The keys in these files. Raises ``InputError`` if one cannot be loaded.
+
+    ``listening`` and ``dialling`` are the TLS contexts for new connections, or None without keys. ``fingerprints``
+    identify the accepted keys, beginning with the one that is presented.
+    """
+
+    def __init__(self, files: Sequence[str]) -> None:
+        self.files = tuple(files)
+        self.listening: ssl.SSLContext | None = None
+        self.dialling: ssl.SSLContext | None = None
+        self.fingerprints: list[str] = []
+        self._contents: list[bytes] | None = None
+        self.reload()
+
+    def reload(self) -> bool:
+        """Load the files if they have changed, and return whether they have.
+
+        Raises ``InputError``, once for each change, if they cannot be loaded. The earlier keys then stay in use.
+        """
+        before, self._contents = self._contents, [*map(_content_of, self.files)]
+        if before == self._contents:
+            return False
+        contexts = context_of(self.files, listening=True), context_of(self.files, listening=False)
+        self.listening, self.dialling = contexts
+        certificates = [found for content in self._contents for found in _CERTIFICATE.findall(content)]
+        self.fingerprints = [hashlib.sha256(b"".join(each.split())).hexdigest()[:8] for each in certificates]
+        return True
+
+    def readable_by_all(self) -> list[str]:
+        """Return the files that every user of this host may read."""
+        return [file for file in self.files if os.name == "posix" and os.stat(file).st_mode & stat.S_IROTH]
 
 
 def context_of(keys: Sequence[str], *, listening: bool) -> ssl.SSLContext | None:
@@ -55,6 +97,14 @@ def context_of(keys: Sequence[str], *, listening: bool) -> ssl.SSLContext | None
             )
             raise InputError(f"cannot load the key {key}: {reason}") from None
     return context
+
+
+def _content_of(file: str) -> bytes:
+    try:
+        with open(file, "rb") as opened:
+            return opened.read(KEYS_BYTES_MAX)
+    except OSError:  # loading it reports why
+        return b""
 
 
 def _new_key() -> bytes:

@@ -91,6 +91,7 @@ class Leases:
                 self._grant_waiting()
             case LeaseGrant(granter, LeaseRequest(system, site, view, asked_ms)):
                 if (system, site) == (self._system, self._site.who):
+                    self._driver.host.latencies["lease_seconds"].observe(self._loop.time() - asked_ms / 1000)
                     self.machine.receive_grant(granter, view, asked_ms)
                     self._update_activity()
             case LeaseReturn(system, site) if system == self._system:

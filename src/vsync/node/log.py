@@ -2,17 +2,40 @@
 
 Records go to the logger ``vsync``. Their text is ``event key=value ...``, with values in JSON. A handler finds the same
 data in the record's attributes ``event`` and ``fields``.
+
+A node logs each event at most ``LINES_MAX`` times in ``PERIOD_SECONDS``. The next such line says how many were
+``suppressed``.
 """
 
 from __future__ import annotations
 
+import asyncio
 import json
 import logging
 from functools import partialmethod
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from attrs import define
 
 from vsync.actions import as_json
 
+LINES_MAX: Final = 100
+PERIOD_SECONDS: Final = 10
+
 _LOGGER = logging.getLogger("vsync")
+
+
+@define
+class _Period:
+    """How often an event has been logged since a time."""
+
+    began: float
+    lines: int = 0
+
+
+_PERIODS: Final[WeakKeyDictionary[asyncio.AbstractEventLoop, dict[tuple[str, str], _Period]]] = WeakKeyDictionary()
+"""By node and event. Each loop has a clock of its own, which may be virtual."""
 
 
 class Log:
@@ -22,10 +45,24 @@ class Log:
         self.node = node
 
     def write(self, level: int, event: str, **given: object) -> None:
-        """Write one line."""
-        fields = as_json({"node": self.node, **given})
+        """Write one line, unless this event is too frequent."""
+        if (suppressed := self._count(event)) is None:
+            return
+        fields = as_json({"node": self.node, **given, **({"suppressed": suppressed} if suppressed else {})})
         text = " ".join(f"{key}={json.dumps(value, separators=(',', ':'))}" for key, value in fields.items())
         _LOGGER.log(level, "%s %s", event, text, extra={"event": event, "fields": fields})
+
+    def _count(self, event: str) -> int | None:
+        """Return None if this line is suppressed, and otherwise how many were since the last one."""
+        try:
+            loop = asyncio.get_running_loop()
+        except RuntimeError:
+            return 0
+        period, suppressed = _PERIODS.setdefault(loop, {}).setdefault((self.node, event), _Period(loop.time())), 0
+        if loop.time() >= period.began + PERIOD_SECONDS:
+            period.began, period.lines, suppressed = loop.time(), 0, max(0, period.lines - LINES_MAX)
+        period.lines += 1
+        return suppressed if period.lines <= LINES_MAX else None
 
     info = partialmethod(write, logging.INFO)
     warning = partialmethod(write, logging.WARNING)

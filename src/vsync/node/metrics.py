@@ -1,11 +1,15 @@
-"""The HTTP endpoints of a node: ``/metrics`` in the OpenMetrics text format, and ``/ready``."""
+"""The HTTP endpoints of a node: ``/metrics`` in the OpenMetrics text format, ``/ready`` and ``/live``."""
 
 from __future__ import annotations
 
 import asyncio
+import re
+from bisect import bisect_left
 from collections.abc import Callable, Mapping
+from itertools import accumulate
 from typing import Any, Final, cast
 
+HTTP_CONNECTIONS_MAX: Final = 64
 REQUEST_SECONDS_MAX: Final = 5
 REQUEST_BYTES_MAX: Final = 1 << 14
 
@@ -35,9 +39,34 @@ COUNTERS: Final = {
 }
 """The same for each counter. Counters begin at 0 when the node starts."""
 
+HISTOGRAMS: Final = {
+    "multicast_seconds": "From sending an ordered multicast to its delivery at the sender; up to ten samples a second.",
+    "lease_seconds": "From asking another node for a lease to its grant, which is usually one round trip.",
+    "loop_lag_seconds": "How late the event loop ran a timer; one sample a second.",
+    "disk_seconds": "Writing the votes of this node to its data directory, with the sync.",
+}
+"""The same for each histogram of latencies."""
+BUCKETS: Final = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
+"""The upper bounds of the buckets, in seconds. A last bucket has the rest."""
 
-def open_metrics(status: Mapping[str, Any]) -> str:
-    """Format the figures of a node's status as OpenMetrics text."""
+_REQUEST: Final = re.compile(rb"(?:GET|HEAD) (/[a-z]*)/?[ ?]")
+
+
+class Histogram:
+    """How many latencies have fallen into each of the ``BUCKETS``, and their sum."""
+
+    def __init__(self) -> None:
+        self.counts = [0] * (len(BUCKETS) + 1)
+        self.sum = 0.0
+
+    def observe(self, seconds: float) -> None:
+        """Count one latency."""
+        self.counts[bisect_left(BUCKETS, seconds)] += 1
+        self.sum += max(seconds, 0)
+
+
+def open_metrics(status: Mapping[str, Any], latencies: Mapping[str, Histogram]) -> str:
+    """Format the figures of a node's status, and its latencies, as OpenMetrics text."""
     figures, lines = {**status, **status["queues"]}, []
     for name, text in GAUGES.items():
         value = int(figures[name]) if isinstance(figures[name], int) else len(figures[name])
@@ -45,15 +74,25 @@ def open_metrics(status: Mapping[str, Any]) -> str:
     for name, text in COUNTERS.items():
         value = status["counts"][name]
         lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} counter", f"vsync_{name}_total {value}"]
+    for name, text in HISTOGRAMS.items():
+        totals = list(accumulate(latencies[name].counts))
+        lines += [f"# HELP vsync_{name} {text}", f"# TYPE vsync_{name} histogram"]
+        lines += [f'vsync_{name}_bucket{{le="{le}"}} {n}' for le, n in zip((*BUCKETS, "+Inf"), totals, strict=True)]
+        lines += [f"vsync_{name}_count {totals[-1]}", f"vsync_{name}_sum {latencies[name].sum:.6f}"]
     return "\n".join([*lines, "# EOF\n"])
 
 
-def http_response(status: Callable[[], dict[str, Any]], request: bytes) -> tuple[str, str, str]:
-    """Return the status code, the content type and the body for a request for ``/metrics`` or ``/ready``."""
-    if request.startswith((b"GET /metrics ", b"GET /metrics?")):
-        return "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(status())
-    if not request.startswith(b"GET /ready "):
-        return "404 Not Found", "text/plain", "not found: use GET /metrics or GET /ready\n"
+def http_response(
+    status: Callable[[], dict[str, Any]], latencies: Mapping[str, Histogram], request: bytes
+) -> tuple[str, str, str]:
+    """Return the status code, the content type and the body for a request."""
+    path = found[1] if (found := _REQUEST.match(request)) else b""
+    if path == b"/metrics":
+        return "200 OK", "application/openmetrics-text; version=1.0.0", open_metrics(status(), latencies)
+    if path == b"/live":
+        return "200 OK", "text/plain", "live\n"
+    if path != b"/ready":
+        return "404 Not Found", "text/plain", "not found: use GET /metrics, /ready or /live\n"
     if waits_for := status()["waits_for"]:
         return "503 Service Unavailable", "text/plain", f"not ready: it waits for {waits_for}\n"
     return "200 OK", "text/plain", "ready\n"
@@ -76,5 +115,5 @@ class HttpResponder(asyncio.Protocol):
             return
         code, kind, text = self.respond(self.request)
         head = f"HTTP/1.0 {code}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {len(text.encode())}\r\n\r\n"
-        self.transport.write((head + text).encode())
+        self.transport.write((head if self.request.startswith(b"HEAD ") else head + text).encode())
         self.transport.close()

@@ -7,19 +7,27 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import ipaddress
 import os
 import secrets
 import socket
+import ssl
 import sys
 import time
 from collections.abc import Callable, Sequence
 from typing import Final, cast
 
+from vsync.compat import keep_old_names
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.node.frames import BYTES_MAX, Frame, Ping, decoded, frame_at, framed
-from vsync.node.keys import context_of
-from vsync.node.settings import split
+from vsync.node import sockets
+from vsync.node.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, frame_at, framed
+from vsync.node.keys import Keys
+from vsync.node.log import Log
+from vsync.node.resolver import Endpoint, Resolver
+from vsync.node.settings import is_loopback, split
 
+CONNECTIONS_MAX: Final = 256
+"""A node accepts so many connections of operators and state transfers, besides one from each other node."""
 DIAL_SECONDS: Final = 3.0
 PROBE_SECONDS: Final = 1.25  # TCP sends a lost SYN again after a second
 UNSENT_BYTES_MAX: Final = 1 << 20
@@ -53,11 +61,15 @@ class Connection(asyncio.BufferedProtocol):
     """One end of a connection. ``on_frame`` gets each frame, and closes it by raising ``RemoteProtocolError``.
 
     The future ``closed`` gets the reason for the close. ``writable`` is set while the send buffer is below its limit.
-    ``silent`` is a counter for the owner, and is reset whenever data arrives.
+    ``silent`` is a counter for the owner, and is reset whenever data arrives. ``on_progress`` is called
+    when data arrives that leaves a frame incomplete.
     """
+
+    advice_on_length = "the data is not a vsync frame; check that both ends have a key, or neither"
 
     def __init__(self, on_frame: Callable[[Connection, Frame], None], clock: Clock | None = None) -> None:
         self.on_frame = on_frame
+        self.on_progress: Callable[[Connection], None] | None = None
         self.clock = clock
         self.decode = decoded
         self.bytes_max = BYTES_MAX
@@ -116,6 +128,8 @@ class Connection(asyncio.BufferedProtocol):
             del self._buffer[: self._dispatch(self._buffer)]
         elif (end := self._dispatch(data)) < len(data):
             self._buffer += data[end:]
+        if self._buffer and self.on_progress:
+            self.on_progress(self)
 
     def _dispatch(self, data: bytes | bytearray | memoryview) -> int:
         """Pass the complete frames to ``on_frame``, and return where they end."""
@@ -128,6 +142,8 @@ class Connection(asyncio.BufferedProtocol):
                 if self.clock and type(frame) is Ping:
                     self.clock.tick(frame.clock)
                 self.on_frame(self, frame)
+        except FrameTooLong as error:
+            self.close(f"{error}: {self.advice_on_length}")
         except RemoteProtocolError as error:
             self.close(str(error))
         return end
@@ -144,41 +160,57 @@ class Connection(asyncio.BufferedProtocol):
 
 
 class Network:
-    """The real network, for a node with these keys."""
+    """The real network, for a node with these keys. It accepts up to ``connections_max`` connections at an address."""
 
-    def __init__(self, keys: Sequence[str] = ()) -> None:
+    def __init__(self, keys: Sequence[str] = (), connections_max: int = CONNECTIONS_MAX) -> None:
         self.clock: Clock | None = None  # for all connections, if the node records its steps
-        self._listening = context_of(keys, listening=True)
-        self._dialling = context_of(keys, listening=False)
+        self.keys = Keys(keys)
+        self.connections_max = connections_max
+        self._resolver = Resolver()
 
     async def listen(self, address: str, accept: Callable[[], asyncio.BaseProtocol]) -> Callable[[], object]:
         """Accept connections until the returned function is called. Raise ``InputError`` if that is impossible."""
+        host, port = split(address, host_is_optional=True)
         try:
-            server = await asyncio.get_running_loop().create_server(accept, *split(address), ssl=self._listening)
-        except (OSError, UnicodeError) as error:
+            endpoints = await self._resolver.resolve(host, port) if host else _all_interfaces(port)
+            listening = sockets.bind(endpoints)
+        except socket.gaierror:
+            raise InputError(
+                f"cannot listen at {address}: the name does not resolve. "
+                f'Correct it, or if it is registered only after the node has started, set listen to ":{port}"'
+            ) from None
+        except OSError as error:
             raise InputError(
                 f"cannot listen at {address}: {describe_error(error)}. "
                 "Use a free port and an address of this host, and check that the node is not running already"
             ) from None
-        return server.close
+        log, bound = Log(address), [end.getsockname()[0] for end in listening]
+        if not is_loopback(address) and all(ipaddress.ip_address(each).is_loopback for each in bound):
+            log.warning("listening on loopback only", resolves_to=bound, remedy=f'for other hosts, listen at ":{port}"')
+        return sockets.Acceptor(listening, accept, log, self.connections_max, tls=lambda: self.keys.listening).close
 
     async def dial(self, address: str, connection: Connection) -> None:
         """Connect to a node. Raise ``ConnectionRefusedError`` if nobody listens there, or another ``OSError``."""
-        async with asyncio.timeout(DIAL_SECONDS):
-            await asyncio.get_running_loop().create_connection(lambda: connection, *split(address), ssl=self._dialling)
+        end = await sockets.connect(await self._resolver.resolve(*split(address)), DIAL_SECONDS)
+        tls = self.keys.dialling
+        try:
+            async with asyncio.timeout(DIAL_SECONDS):
+                loop = asyncio.get_running_loop()
+                await loop.create_connection(lambda: connection, sock=end, ssl=tls, server_hostname="" if tls else None)
+        except (ConnectionResetError, ssl.SSLError):
+            raise HandshakeFailed from None
 
     async def probe(self, address: str, connection: Connection) -> None:
         """Open a bare TCP connection, which lasts while a process listens there, even one that is not running.
 
         Raises ``OSError`` if the host cannot be reached, or nobody listens.
         """
-        async with asyncio.timeout(PROBE_SECONDS):
-            transport, _ = await asyncio.get_running_loop().create_connection(lambda: connection, *split(address))
-        end = transport.get_extra_info("socket")
+        end = await sockets.connect(await self._resolver.resolve(*split(address)), PROBE_SECONDS)
         end.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         for name, value in KEEPALIVE.items():
             if hasattr(socket, name):
                 end.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+        await asyncio.get_running_loop().create_connection(lambda: connection, sock=end)
 
     def microseconds(self) -> int:
         """Return the wall clock of this host."""
@@ -189,12 +221,29 @@ class Network:
         return secrets.token_hex(16)
 
 
+class HandshakeFailed(ConnectionResetError):
+    """The other end has accepted a connection, but has not completed the TLS handshake."""
+
+
 def describe_error(error: Exception) -> str:
-    """Return the reason for a failed connection, for an operator."""
-    if type(error).__module__ == "ssl" or isinstance(error, ConnectionResetError):
-        return "the TLS handshake failed: it has another key, or none"
-    if isinstance(error, TimeoutError):
-        return "it does not answer"
-    if isinstance(error, OSError) and error.errno:
-        return os.strerror(error.errno).lower() if error.errno > 0 else "the name does not resolve"
-    return str(error)
+    """Return the reason for a failed connection, for an operator. Classes are the same on all systems, numbers not."""
+    match error:
+        case HandshakeFailed():
+            return "the TLS handshake failed: it has another key or none, or it is down behind a proxy"
+        case TimeoutError():
+            return "it does not answer"
+        case socket.gaierror():
+            return "the name does not resolve"
+        case ConnectionRefusedError():
+            return "connection refused"
+        case OSError(errno=int(number)) if number > 0 and sys.platform != "win32":
+            return os.strerror(number).lower()
+        case _:
+            return getattr(error, "strerror", None) or str(error)
+
+
+def _all_interfaces(port: int) -> list[Endpoint]:
+    return [(socket.AF_INET, ("0.0.0.0", port)), (socket.AF_INET6, ("::", port))]
+
+
+keep_old_names(__name__)

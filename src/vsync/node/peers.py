@@ -1,10 +1,11 @@
 """Peers: the connections of a node with the other nodes of its cluster.
 
-A node keeps dialling every other one, and sends only on the connections that it has dialled. Links do not rely on a
-connection: datagrams are dropped while there is none, or while it is full. A silent connection is replaced, because TCP
-would take minutes to notice the failure, or to resume after a partition.
+A node keeps dialling every other one, and sends on the connections that it has dialled. Datagrams are dropped while
+there is none, and the links repeat them on the next. A silent connection is replaced, because TCP would take minutes to
+notice the failure, or to resume after a partition.
 
-Only lease frames go the other way, on accepted connections, so that they never wait behind datagrams.
+The accepted connections carry only what must not wait behind large messages: lease frames, and a second copy of
+heartbeats and acknowledgements while the dialled connection has a backlog.
 
 Spec: Network, with the guarantee "lossy".
 """
@@ -27,6 +28,9 @@ FIRST_REDIAL_SECONDS: Final = 0.002
 """The first retries come quickly, because a dying process may still listen just after closing its connections."""
 OVERDUE: Final = 2
 SILENT_SECONDS_MAX: Final = 4
+"""A connection is replaced after this much silence, or after twice ``failure_seconds`` if that is longer."""
+PROGRESS_SECONDS: Final = 0.05
+"""How often parts of frames are reported as signs of life."""
 REJECTED_SECONDS: Final = SILENT_SECONDS_MAX + 2
 """A node rejects a restarted peer until the old connection has timed out. A longer rejection is a misconfiguration."""
 
@@ -39,6 +43,10 @@ class Listener(Protocol):
     def connection_refused(self, number: int) -> None: ...
 
     def datagrams_received(self, hello: Hello, datagrams: list[bytes]) -> None: ...
+
+    def bytes_received(self, hello: Hello) -> None: ...
+
+    def reconnected(self, number: int) -> None: ...
 
     def serve(self, connection: Connection, frame: Frame) -> None: ...
 
@@ -63,6 +71,8 @@ class Peers:
         self.refused: set[int] = set()
         self.errors: dict[int, str] = {}
         self.statuses: dict[int, dict[str, Any]] = {}  # the last answers to ``Status``
+        self._extra_seconds = max(0, 2 * settings.failure_seconds - SILENT_SECONDS_MAX)
+        self._progressed_at: dict[int, float] = {}
         self._rejected_since: dict[int, float] = {}
         self._dialled: dict[int, Connection] = {}
         self._accepted: dict[Connection, Hello | None] = {}
@@ -104,8 +114,16 @@ class Peers:
         if (connection := self._dialled.get(number)) and connection.writable.is_set():
             connection.send(frame)
 
-    def send_back(self, number: int, frame: LeaseFrame) -> None:
-        """Send a lease frame on the connection that a node has dialled, if it supports leases; otherwise drop it."""
+    def send_datagram(self, number: int, data: bytes, *, overtakes: bool) -> None:
+        """Send a datagram, also on the other connection if it ``overtakes``. The link's window bounds the buffer."""
+        frame = Datagrams([data])
+        if connection := self._dialled.get(number):
+            connection.send(frame)
+        if overtakes and number in self.heard and self.heard[number].system == self.hello.system:
+            self.send_back(number, frame)
+
+    def send_back(self, number: int, frame: LeaseFrame | Datagrams) -> None:
+        """Send a frame on the connection that a node has dialled, if it supports leases; otherwise drop it."""
         for connection, hello in self._accepted.items():
             if (
                 hello
@@ -119,7 +137,7 @@ class Peers:
         """Send keepalives, and close silent connections. Called once a second."""
         for connection in (*self._dialled.values(), *self._accepted):
             connection.silent += 1
-            if connection.silent > SILENT_SECONDS_MAX:
+            if connection.silent > SILENT_SECONDS_MAX + self._extra_seconds:
                 connection.close("it does not answer")
             elif connection.writable.is_set():
                 connection.send(Ping())
@@ -149,13 +167,17 @@ class Peers:
                 self._check(frame)
                 if frame.number != number:
                     raise RemoteProtocolError(f"the node there has the address {self.others[frame.number]}")
-                has_worked = True
                 self.errors.pop(number, None)
                 self._rejected_since.pop(number, None)
+                if not has_worked:
+                    has_worked = True
+                    self.listener.reconnected(number)
             elif isinstance(frame, Status) and frame.fields:
                 self.statuses[number] = frame.fields
             elif isinstance(frame, LeaseFrame) and has_worked:
                 self.listener.lease_frame_received(frame)
+            elif isinstance(frame, Datagrams) and has_worked and number in self.heard:
+                self.listener.datagrams_received(self.heard[number], frame.datagrams)
             if self.hello.unreached:
                 self.listener.reconsider()
 
@@ -184,9 +206,12 @@ class Peers:
     def _rejection(self, number: int) -> str:
         """Return why a node has closed a new connection without an answer, as far as that is known yet."""
         now = asyncio.get_running_loop().time()
-        if now - self._rejected_since.setdefault(number, now) < REJECTED_SECONDS:
+        if now - self._rejected_since.setdefault(number, now) < REJECTED_SECONDS + self._extra_seconds:
             return "it closed the connection"
-        return "it keeps closing the connection: it has another key, or is connected to another node with this address"
+        return (
+            "it keeps closing the connection: it is down behind a proxy, has another key, "
+            "or is connected to another node with this address"
+        )
 
     def _report_error(self, number: int, reason: str) -> None:
         if self.errors.get(number) != reason:
@@ -198,6 +223,7 @@ class Peers:
     def accept(self) -> Connection:
         """Return the protocol for an incoming connection."""
         connection = Connection(self._received, self.network.clock)
+        connection.on_progress = self._progressed
         self._accepted[connection] = None
         connection.closed.add_done_callback(lambda _: self._ended(connection))
         return connection
@@ -217,6 +243,12 @@ class Peers:
         elif self.hello.unreached:
             self.listener.reconsider()
 
+    def _progressed(self, connection: Connection) -> None:
+        now = asyncio.get_running_loop().time()
+        if (hello := self._accepted.get(connection)) and now >= self._progressed_at.get(hello.number, 0):
+            self._progressed_at[hello.number] = now + PROGRESS_SECONDS
+            self.listener.bytes_received(hello)
+
     def _accept_hello(self, connection: Connection, hello: Hello) -> bool:
         """Answer a node's first frame, and return whether it is accepted. An incompatible node closes by itself."""
         try:
@@ -224,9 +256,12 @@ class Peers:
         except RemoteProtocolError:
             connection.send(self.hello)
             return False
-        if hello.number in self.heard:  # its old connection is dead and will time out, or two nodes share an address
-            connection.close()
+        if hello.number in self.heard and hello.attempt != self.heard[hello.number].attempt:
+            connection.close()  # it has restarted and its old connection will time out, or two nodes share an address
             return False
+        for old in [old for old, its in self._accepted.items() if its and its.number == hello.number]:
+            self._accepted[old] = None  # the node has given up that connection, but the news was lost
+            old.close()
         connection.send(self.hello)
         return True
 

@@ -8,6 +8,7 @@ Spec: SiteViews (Remembers, Stopped).
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 from typing import Final
 
@@ -16,6 +17,7 @@ from msgspec.structs import replace
 
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.database import DAMAGED, Database, StorageError
+from vsync.node.metrics import Histogram
 from vsync.node.settings import Settings
 from vsync.protocols.site_views import Votes
 
@@ -38,7 +40,8 @@ class StoredState(msgspec.Struct, frozen=True):
 class PersistentState:
     """``stored`` mirrors the disk, and stays empty without a data directory. Methods raise ``StorageError``."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, latencies: Histogram | None = None) -> None:
+        self._latencies = latencies or Histogram()
         self.stored = StoredState(settings.digest, settings.number)
         self._directory = settings.directory
         self._database: Database | None = None
@@ -89,6 +92,8 @@ class PersistentState:
 
     def _store(self, stored: StoredState) -> None:
         if self._database and stored != self.stored:
+            began = time.perf_counter()
             with self._database.transaction() as sql:
                 sql.execute("REPLACE INTO kept VALUES (1, ?)", (encoded(stored),))
+            self._latencies.observe(time.perf_counter() - began)
             self.stored = stored

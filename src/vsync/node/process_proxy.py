@@ -8,6 +8,7 @@ Paper: Birman and Joseph 1987, sections 3.1 to 3.4 and 4.
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
 from collections.abc import Collection
 from itertools import count
@@ -23,10 +24,12 @@ from vsync.node.memberships import Memberships
 from vsync.node.notices import Notices
 from vsync.node.site_services import SiteServices
 from vsync.symbol_table import SymbolTable
-from vsync.types import Address, Group
+from vsync.types import Address, Group, MessageId
 
 UNCHECKED_BYTES_MAX: Final = 1 << 18
 """The site checks whether the process is keeping up after at most this many delivered bytes."""
+SAMPLE_SECONDS: Final = 0.1
+"""The latency of at most one multicast is measured in this time."""
 
 
 class ProcessProxy:
@@ -51,6 +54,9 @@ class ProcessProxy:
         self._flushing: dict[int, int] = {}  # call ids by ticket
         self._monitors: dict[int, int] = {}
         self._changing: int | None = None  # the ticket of a call that may still be refused; later calls wait for it
+        self._loop = asyncio.get_running_loop()
+        self._timed: MessageId | None = None  # the multicast whose latency is being measured
+        self._timed_at = -SAMPLE_SECONDS
         driver.do(self.site.start(self.address))
         driver.clients[self.address] = self
         listener.notify(calls.Ready(self.address, services.system))
@@ -124,11 +130,18 @@ class ProcessProxy:
             if self._unchecked_bytes > self._check_after_bytes:
                 self._unchecked_bytes = 0
                 self.services.flow.check_soon()
-        elif type(effect) is not effects.RecordMulticast and not self.memberships.handle(effect):
+            if m.id == self._timed:
+                self._timed = None
+                self.driver.host.latencies["multicast_seconds"].observe(self._loop.time() - self._timed_at)
+        elif type(effect) is effects.RecordMulticast:
+            if self._timed is None and (now := self._loop.time()) >= self._timed_at + SAMPLE_SECONDS:
+                self._start_timing(effect.message, now)
+        elif not self.memberships.handle(effect):
             self._handle_other(effect)
 
     def groups_changed(self) -> None:
         """Read the site's directory, before the effects of the change are handled."""
+        self._timed = None  # the process may have left
         self.memberships.note_groups()
 
     def activity_changed(self) -> None:
@@ -177,6 +190,12 @@ class ProcessProxy:
         self.listener.notify(calls.Excluded(reason))
 
     # -- Helpers --------------------------------------------------------------------------------
+
+    def _start_timing(self, m: Any, now: float) -> None:
+        """Measure the latency of this multicast, if it has to be ordered and comes back to this process."""
+        self._timed_at = now
+        if m.kind != "cbcast" and not set(m.to).isdisjoint(self.destinations()):
+            self._timed = m.id
 
     def _handle_immediately(self, call: calls.Call) -> bool:
         """Make a call that needs neither a lease nor ordering with other calls, and return whether it is one."""

@@ -6,13 +6,13 @@ Paper: Birman and Joseph 1987, section 2.2 (an excluded process goes through rec
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import signal
 from collections.abc import Awaitable, Callable
 from typing import TypeVar, Unpack
 
 from vsync.errors import InputError
 from vsync.node.events import Excluded
+from vsync.node.forks import on_signals
 from vsync.node.log import Log
 from vsync.node.node import Node
 from vsync.node.settings import SettingsArguments
@@ -41,11 +41,15 @@ def run(main: Main[T], **settings: Unpack[SettingsArguments]) -> T | None:
     """
 
     async def until_cancelled() -> T:
-        task = asyncio.current_task()
+        task, node = asyncio.current_task(), Node(**settings)
         assert task is not None
-        with contextlib.suppress(NotImplementedError, RuntimeError):  # on Windows, or in another thread
-            asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
-        return await served(main, Node(**settings))
+
+        def stop() -> None:
+            Log(node.settings.address or node.settings.socket).warning("stopping", signal="SIGTERM")
+            task.cancel()
+
+        with on_signals(stop, signal.SIGTERM):
+            return await served(main, node)
 
     try:
         return asyncio.run(until_cancelled())

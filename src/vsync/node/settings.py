@@ -5,8 +5,9 @@ from __future__ import annotations
 import hashlib
 import ipaddress
 import os
+import re
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Final, TypedDict
 
@@ -16,6 +17,11 @@ from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
 _LISTS: Final = ("cluster", "machines", "keys")
+_ADDRESSES: Final = ("address", "cluster", "listen", "metrics")
+_PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
+_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals")
+_TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
+_SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
 
 
 class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -30,22 +36,24 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         machines: A name for the host of each node, in the order of ``cluster``. Defaults to the hosts in the addresses.
         socket: The Unix socket of a daemon. An application that uses a daemon needs no other setting.
         directory: The data directory, where the node stores its views, votes and watermarks.
-        listen: The address to listen on, if it differs from ``address``.
-        keys: Key files created by ``vsync key``. The node presents the first and accepts all. Required unless all
-            addresses are loopback.
+        listen: The address to listen on, if it differs from ``address``. ``:7001`` means all interfaces.
+        keys: Key files created by ``vsync key``. The node presents the first and accepts all, and reloads them when
+            they change. Required unless all addresses are loopback.
         insecure: Run without a key even though the addresses are not loopback.
         new: This node has never run, so a majority of such nodes may bootstrap the cluster. Use it for the first start
             only: on a restart it can cause split brain.
         trace: A file in which to record views, multicasts and deliveries for ``vsync check``.
         steps: Also record each step of the protocols in the trace, including message bodies.
         journal: A file in which to record all that the application receives, for ``vsync.testing.replay``.
-        metrics: The address at which to serve ``/metrics`` and ``/ready`` over HTTP.
+        metrics: The address at which to serve ``/metrics``, ``/ready`` and ``/live`` over HTTP.
         unread_bytes_max: How many bytes of events may be unread in a group before its senders have to wait. An event
             counts as 256 bytes plus its body.
         unread_seconds_max: How long a process may keep others waiting without reading before it is excluded.
+        failure_seconds: How long another node has to be silent before it is suspected, from 0.3 to 60.
         lease_seconds: The length of the node's lease from the majority, from 0.1 to 60.
         trust_refusals: Whether a refused connection proves that a node has stopped. By default it does only if all
             addresses are loopback.
+        processes_max: How many processes a daemon serves at once. It refuses further ones.
 
     Raises:
         InputError: A required setting is missing, or the settings contradict each other.
@@ -66,8 +74,10 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     metrics: str = ""
     unread_bytes_max: Annotated[int, msgspec.Meta(ge=1)] = 1 << 25
     unread_seconds_max: Annotated[float, msgspec.Meta(gt=0)] = 30
+    failure_seconds: Annotated[float, msgspec.Meta(ge=0.3, le=60)] = 1.0
     lease_seconds: Annotated[float, msgspec.Meta(ge=0.1, le=60)] = 0.8
     trust_refusals: bool | None = None
+    processes_max: Annotated[int, msgspec.Meta(ge=1)] = 4096
 
     def __post_init__(self) -> None:
         if self.address or not self.socket:
@@ -103,7 +113,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
                 "cluster.key` and set keys at each node, or set insecure if you trust the network"
             )
         if self.metrics:
-            split(self.metrics)
+            split(self.metrics, host_is_optional=True)
 
     @property
     def nodes(self) -> dict[int, str]:
@@ -159,8 +169,10 @@ class SettingsArguments(TypedDict, total=False):
     metrics: str | None
     unread_bytes_max: int | None
     unread_seconds_max: float | None
+    failure_seconds: float | None
     lease_seconds: float | None
     trust_refusals: bool | None
+    processes_max: int | None
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
@@ -169,10 +181,13 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
     values = {name: value for name in names if (value := environment.get(PREFIX + name.upper()))}
     chosen: dict[str, Any] = values | {name: _plain(value) for name, value in given.items() if value is not None}
     if "config" in chosen:
-        chosen = _read(Path(chosen.pop("config"))) | chosen
+        chosen = _read(Path(expanded(chosen.pop("config")))) | chosen
     for name in _LISTS:
         if isinstance(chosen.get(name), str):
-            chosen[name] = split_list(chosen[name])
+            chosen[name] = chosen[name].replace(",", " ").split() if name == "cluster" else split_list(chosen[name])
+    _rewrite(chosen, _ADDRESSES, _without_scheme)
+    _rewrite(chosen, _PATHS, expanded)
+    _rewrite(chosen, _SWITCHES, lambda text: _TRUTH.get(text.strip().lower(), text.strip()))
     try:
         return msgspec.convert(chosen, Settings, strict=False)
     except msgspec.ValidationError as error:
@@ -184,21 +199,53 @@ def split_list(text: str) -> list[str]:
     return [each.strip() for each in text.split(",") if each.strip()]
 
 
-def split(address: str) -> tuple[str, int]:
-    """Return the host and the port of an address, or raise ``InputError``."""
-    host, _, port = address.strip().lower().rpartition(":")
-    if not host or not port.isdecimal() or not 0 < int(port) < 1 << 16:
+def expanded(path: str) -> str:
+    """Replace a leading ``~`` by the home directory, unless a file or folder has that very name.
+
+    Earlier releases took the path literally, and their data directories must still open.
+    """
+    return path if os.path.exists(path) else os.path.expanduser(path)
+
+
+def split(address: str, *, host_is_optional: bool = False) -> tuple[str, int]:
+    """Return the host and the port of an address, or raise ``InputError``. An optional host may be empty."""
+    host, colon, port = _without_scheme(address).lower().rpartition(":")
+    if not (host or (colon and host_is_optional)) or not port.isdecimal() or not 0 < int(port) < 1 << 16:
         raise InputError(f"invalid address {address!r}: write it like 127.0.0.1:7001 or [::1]:7001")
-    return host.strip("[]"), int(port)
+    if not _is_host(host := host.strip("[]")):
+        raise InputError(f"invalid host name {host!r} in {address!r}: write it like node1.example.org:7001")
+    return host, int(port)
 
 
 def is_loopback(address: str) -> bool:
     """Return whether only this host can reach the address."""
-    host, _ = split(address)
+    host, _ = split(address, host_is_optional=True)
     try:
         return host == "localhost" or ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
+
+
+def _is_host(host: str) -> bool:
+    """Whether a resolver accepts the name: it has no empty or overlong label, and no space or slash."""
+    try:
+        host.encode("idna")
+    except UnicodeError:
+        return False
+    return not re.search(r"[\s/\0]", host)
+
+
+def _without_scheme(address: str) -> str:
+    return found[1] if (found := _SCHEME.fullmatch(address.strip())) else address.strip()
+
+
+def _rewrite(values: dict[str, Any], names: Sequence[str], change: Callable[[str], object]) -> None:
+    """Apply ``change`` to the text of these settings, also in lists. Values of other types are reported later."""
+    for name in values.keys() & names:
+        if isinstance(value := values[name], list):
+            values[name] = [change(each) if isinstance(each, str) else each for each in value]
+        elif isinstance(value, str):
+            values[name] = change(value)
 
 
 def _plain(value: Any) -> Any:

@@ -54,6 +54,7 @@ class StatusReporter:
             "address": supervisor.settings.address,
             "cluster": list(nodes.values()),
             "machine": supervisor.settings.machine_of(nodes[supervisor.settings.number]),
+            "keys": list(supervisor.network.keys.fingerprints),
             "processes": [str(client.address) for client in clients],
             "ready": not waits_for,
             "waits_for": waits_for,

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 
 from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
-from vsync.errors import RemoteProtocolError
+from vsync.errors import InputError, RemoteProtocolError
 from vsync.messages import JoinRequest, ViewProposal
 from vsync.node import bulk, readiness
 from vsync.node.database import StorageError
@@ -40,6 +40,7 @@ from vsync.node.frames import (
 )
 from vsync.node.leases import has_ended, lease_ms_of
 from vsync.node.log import Log
+from vsync.node.metrics import HISTOGRAMS, Histogram
 from vsync.node.network import Clock, Connection, Network
 from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.persistent_state import PersistentState
@@ -50,6 +51,7 @@ from vsync.node.site_services import SiteServices
 from vsync.node.watermarks import Watermarks
 from vsync.protocols.lease import promise_ms
 from vsync.site import Site
+from vsync.types import Address
 from vsync.wire.codec import decode
 
 JOIN_TIMEOUT_SECONDS: Final = 5
@@ -66,10 +68,11 @@ class SiteSupervisor:
         self.status = status
         self.log = Log(settings.address)
         self.counts: Counter[str] = Counter()
+        self.latencies = {name: Histogram() for name in HISTOGRAMS}
         self.discovery = self._new_attempt(new=settings.new)
         self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
-        self.send = self.peers.send
-        self.storage = PersistentState(settings)
+        self.send_datagram = self.peers.send_datagram
+        self.storage = PersistentState(settings, self.latencies["disk_seconds"])
         self.watermarks = Watermarks(self.storage, self.peers)
         self.driver: Driver | None = None
         self.services: SiteServices | None = None
@@ -156,6 +159,7 @@ class SiteSupervisor:
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
+        self._reload_keys()
         self.peers.tick()
         if self.services:
             self.services.tick()
@@ -231,6 +235,16 @@ class SiteSupervisor:
         if self.driver and hello.system == self.discovery.system:
             self.driver.datagrams_received(datagrams)
 
+    def bytes_received(self, hello: Hello) -> None:
+        """Tell the site that a part of a frame has come from another one."""
+        if self.driver and hello.system == self.discovery.system and hello.incarnation:
+            self.driver.bytes_received(Address.of_site(hello.number, hello.incarnation))
+
+    def reconnected(self, number: int) -> None:
+        """Tell the site that there is a new connection to a node."""
+        if self.driver:
+            self.driver.reconnected(number)
+
     def serve(self, connection: Connection, frame: Frame) -> None:
         """Serve a request, an operator's command or a state transfer that arrives on a connection."""
         if isinstance(frame, Status):
@@ -283,6 +297,18 @@ class SiteSupervisor:
                 self.failure = str(error)
                 self.log.error("stopping the node", reason=self.failure)
                 self._on_failure()
+
+    def _reload_keys(self) -> None:
+        """Use the keys that are in the files now. If one was removed, every peer has to authenticate again."""
+        keys = self.network.keys
+        before = set(keys.fingerprints)
+        try:
+            if keys.reload():
+                self.log.info("keys reloaded", keys=keys.fingerprints)
+        except InputError as error:
+            self.log.warning("keeping the old keys", reason=error)
+        if before.difference(keys.fingerprints):
+            self.peers.close()
 
     def _store_attempt(self) -> None:
         with self._storing():

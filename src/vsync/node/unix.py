@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import os
 import socket
 import struct
 import sys
@@ -12,28 +13,32 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
+from vsync.node import sockets
 from vsync.node.bodies import decoder_of
-from vsync.node.frames import framed
-from vsync.node.network import Connection, Network, describe_error
+from vsync.node.calls import Excluded
+from vsync.node.frames import BYTES_MAX, framed
+from vsync.node.log import Log
+from vsync.node.network import CONNECTIONS_MAX, Connection, Network, describe_error
 
 MODE: Final = 0o660
 """The daemon's user and group may connect."""
-BACKLOG: Final = 1024
 
 
 class UnixConnection(Connection):
     """A connection that receives the type ``frames``. ``closing_frame`` makes a last frame from the close reason."""
+
+    advice_on_length = "only a state that was asked for may be longer, and a multicast may have 1 MiB"
 
     def __init__(self, on_frame: Callable[[Any, Any], None], frames: Any) -> None:
         super().__init__(on_frame)
         self.decode = decoder_of(frames)
         self.closing_frame: Callable[[str], object] | None = None
         self._unsent: list[bytes] = []
-        self._sent_bytes = 0
+        self._queued_bytes = self._sent_bytes = 0
 
-    def allow_states(self) -> None:
-        """Accept frames of any length from now on."""
-        self.bytes_max = 1 << 33
+    def allow_states(self, is_allowed: bool = True) -> None:
+        """Accept frames of any length from now on, or stop doing so."""
+        self.bytes_max = 1 << 33 if is_allowed else BYTES_MAX
 
     def allow_unsent(self, size: int) -> None:
         """Stay ``writable`` until this many bytes are buffered."""
@@ -53,9 +58,18 @@ class UnixConnection(Connection):
 
     def send_soon(self, frame: object) -> None:
         """Queue a frame, to be sent in one write at the end of this event-loop iteration."""
+        self.send_framed(framed(frame))
+
+    def send_framed(self, data: bytes) -> None:
+        """The same for a frame that is encoded already."""
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self.send_now)
-        self._unsent.append(framed(frame))
+        self._unsent.append(data)
+        self._queued_bytes += len(data)
+
+    def unwritten(self) -> int:
+        """Return how many queued bytes the kernel has not accepted yet."""
+        return self._queued_bytes - self.written()
 
     def send_now(self) -> None:
         """Send the queued frames."""
@@ -84,8 +98,8 @@ class UnixConnection(Connection):
 class UnixNetwork(Network):
     """The network whose addresses are the paths of sockets."""
 
-    def __init__(self) -> None:
-        super().__init__()
+    def __init__(self, connections_max: int = CONNECTIONS_MAX) -> None:
+        super().__init__(connections_max=connections_max)
         if not hasattr(socket, "AF_UNIX"):
             raise InputError("this system has no Unix sockets, so it cannot use a daemon: leave out the setting socket")
 
@@ -93,24 +107,35 @@ class UnixNetwork(Network):
         """Listen at a path. A stale socket of a killed daemon is replaced, but no other file."""
         path = Path(address)
         with contextlib.ExitStack() as opened:
-            listening = opened.enter_context(socket.socket(socket.AF_UNIX))
+            listening = opened.enter_context(sockets.new_socket(socket.AF_UNIX))
             try:
                 if _is_stale(path):
                     path.unlink()
                 listening.bind(address)
-                opened.callback(path.unlink, missing_ok=True)
+                opened.callback(_remove, path, os.getpid())
                 path.chmod(MODE)
-                server = await asyncio.get_running_loop().create_unix_server(accept, sock=listening, backlog=BACKLOG)
+                listening.listen(sockets.BACKLOG)
             except OSError as error:
                 raise InputError(
                     f"cannot listen at {address}: {describe_error(error)}. "
                     "Use a short, unused path in a writable folder, and check that no daemon is running there"
                 ) from None
-            opened.callback(server.close)
+            full = Excluded(f"the daemon serves {self.connections_max} processes already: raise its processes_max")
+            acceptor = sockets.Acceptor([listening], accept, Log(address), self.connections_max, refusal=framed(full))
+            opened.callback(acceptor.close)
             return opened.pop_all().close
 
     async def dial(self, address: str, connection: Connection) -> None:
-        await asyncio.get_running_loop().create_unix_connection(lambda: connection, address)
+        with contextlib.ExitStack() as opened:
+            end = opened.enter_context(sockets.new_socket(socket.AF_UNIX))
+            end.connect(address)  # it never waits: with a full backlog, it fails
+            opened.pop_all()
+        await asyncio.get_running_loop().create_unix_connection(lambda: connection, sock=end)
+
+
+def _remove(path: Path, owner: int) -> None:
+    if os.getpid() == owner:  # and not a forked child
+        path.unlink(missing_ok=True)
 
 
 def _is_stale(path: Path) -> bool:

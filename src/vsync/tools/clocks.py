@@ -54,7 +54,7 @@ class Clock:
         self.error = math.inf
         self._every = every
         self._local = local or loop.time
-        self._offset = 0 if local or type(loop).time is not asyncio.BaseEventLoop.time else time.time() - loop.time()
+        self._offset = 0 if local or getattr(loop, "is_virtual", False) else time.time() - loop.time()
         self._latest = -math.inf
         service.entry(lambda request: None if request.rank else self._local() + self._offset, name=TIME)
         service._member.background.append(self._keep_correcting)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import re
+from collections import defaultdict
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import get_args
@@ -17,7 +18,7 @@ from vsync.campaign.premises import VIEW_SECONDS
 from vsync.cli import main
 from vsync.locate import spec_file
 from vsync.node import calls
-from vsync.node.metrics import open_metrics
+from vsync.node.metrics import Histogram, open_metrics
 from vsync.sim.scenario import FACTS, STEPS
 from vsync.symbol_table import SYSTEM_FIELDS
 from vsync.testing import simulate
@@ -61,7 +62,9 @@ def test_monitoring_has_each_status_field_and_only_real_metrics() -> None:
 
     status, text = simulate(status_of, nodes=1).results[1], page("operations/monitoring.md").text
     assert [name for name in status if f"`{name}`" not in text] == []
-    assert set(re.findall(r"vsync_\w+", text)) <= set(re.findall(r"vsync_\w+", open_metrics(status)))
+    assert set(re.findall(r"vsync_\w+", text)) <= set(
+        re.findall(r"vsync_\w+", open_metrics(status, defaultdict(Histogram)))
+    )
 
 
 def test_each_part_of_the_paper_has_a_name_and_a_test() -> None:

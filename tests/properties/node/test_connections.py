@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import socket
 import struct
+import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import msgspec
@@ -12,10 +15,11 @@ import pytest
 
 import vsync
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Member, cluster_test, until
+from vsync import tools
 from vsync.cli import main
 from vsync.errors import InputError
 from vsync.node import frames, peers
-from vsync.node.keys import write_key
+from vsync.node.keys import Keys, write_key
 from vsync.node.local import free_addresses
 from vsync.node.network import Connection, Network
 from vsync.node.status import status_of
@@ -68,6 +72,78 @@ async def test_a_node_without_the_key_learns_nothing_and_keys_rotate_node_by_nod
             members[number] = Member(*await live.start(number, keys=keys))
             await until(lambda: all(each.size == 3 for each in members.values()))
     assert all(each.log == ["secret"] for each in members.values())
+
+
+@cluster_test(2, worlds=REAL)
+async def test_keys_rotate_without_a_restart(live: Live) -> None:
+    """A file that cannot be loaded changes nothing. A key that is removed also loses the connections that it has."""
+    old, new, files = live.folder / "old.key", live.folder / "new.key", [live.folder / "1.key", live.folder / "2.key"]
+    for key in (old, new):
+        write_key(key)
+
+    def install(number: int, *keys: Path) -> None:
+        files[number - 1].write_bytes(b"".join(key.read_bytes() for key in keys))
+        if number in live.nodes:
+            live.supervisor(number)._reload_keys()
+
+    for number in (1, 2):
+        install(number, old)
+        await live.start(number, keys=[files[number - 1]], failure_seconds=30)
+    async with live.nodes[1].join("g") as group, live.nodes[2].join("g"):
+        with contextlib.closing(Connection(print)) as operator:
+            await Network([str(old)]).dial(live.addresses[0], operator)
+            for keys in ([], [old, new], [new, old], [new]):
+                for number in (1, 2):
+                    assert not operator.closed.done() or keys == [new]
+                    install(number, *keys)
+                    live.supervisor(3 - number).peers._dialled[number].close()
+                    await group.abcast("secret")
+                    await group.flush()
+                    await until(lambda: all(live.supervisor(n).peers._dialled for n in (1, 2)))
+                    operator.send(frames.Ping())
+            await asyncio.wait_for(operator.ended(), 2)
+    assert (await status_of(live.addresses[0], Network([str(new)])))["keys"] == Keys([str(new)]).fingerprints
+    with pytest.raises(InputError, match="key"):
+        await status_of(live.addresses[0], Network([str(old)]))
+    files[0].write_bytes(new.read_bytes() + old.read_bytes())
+    await until(lambda: len(live.nodes[1].status()["keys"]) == 2)
+    assert live.nodes[1].status()["view"] == 1
+
+
+@cluster_test(1, worlds=("virtual daemons",))
+async def test_a_client_skips_notices_of_a_later_release(live: Live) -> None:
+    """A known notice that is malformed still ends the process."""
+    (node,) = await live.start()
+    process = await node.ready()
+    (client,) = live.daemons[1]._clients
+    client.connection.send_soon({"type": "of a later release", "more": 1})
+    await node.flush()
+    assert await node.ready() == process
+    client.connection.send_soon({"type": "view"})
+    with pytest.raises(vsync.Excluded, match="invalid frame"):
+        await node.receive()
+
+
+@pytest.mark.sockets
+def test_a_node_runs_under_uvloop_and_outside_the_main_thread(tmp_path: Path, monkeypatch, caplog) -> None:
+    """The clock still counts from 1970. A key that everybody can read is reported."""
+    uvloop = pytest.importorskip("uvloop", reason="uvloop does not run on this system")
+    monkeypatch.setattr(asyncio.events, "new_event_loop", uvloop.new_event_loop)
+    write_key(key := tmp_path / "key")
+    key.chmod(0o644)
+    one, two = free_addresses(2)
+
+    async def application(node: vsync.Node) -> float:
+        assert isinstance(asyncio.get_running_loop(), uvloop.Loop)
+        service = tools.Service(node, "s")
+        clock = tools.Clock(service)
+        async with service:
+            return await clock.now()
+
+    with ThreadPoolExecutor() as threads:
+        runs = [threads.submit(vsync.run, application, address=a, cluster=[one, two], keys=[key]) for a in (one, two)]
+        assert [run.result(60) for run in runs] == 2 * [pytest.approx(time.time(), abs=60)]
+    assert "every user of this host can read the key" in {each.event for each in caplog.records}
 
 
 @cluster_test(worlds=EMBEDDED)

@@ -6,40 +6,49 @@ import asyncio
 import contextlib
 import errno
 import logging
+import os
 import re
+import socket
+import subprocess
+import sys
+import tempfile
 from pathlib import Path
 
 import pytest
+from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 import vsync
 from vsync.cli import main
 from vsync.node import append_file
 from vsync.node.local import free_addresses
-from vsync.node.metrics import COUNTERS, GAUGES
+from vsync.node.metrics import COUNTERS, GAUGES, HISTOGRAMS
 from vsync.node.settings import split
 from vsync.testing import simulate
 
 
 @pytest.mark.sockets
-def test_status_and_metrics(capsys: pytest.CaptureFixture[str]) -> None:
+def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     """The exit code and /ready say whether the node is ready, and each metric has its help and type."""
     one, two, metrics = free_addresses(3)
 
-    async def get(path: str) -> str:
+    async def get(path: str, method: str = "GET") -> str:
         reader, writer = await asyncio.open_connection(*split(metrics))
-        writer.write(f"GET {path} HTTP/1.1\r\n\r\n".encode())
+        writer.write(f"{method} {path} HTTP/1.1\r\n\r\n".encode())
         with contextlib.closing(writer):
             return (await reader.read()).decode()
 
     async def look() -> str:
-        async with vsync.Node(address=one, cluster=[one, two], metrics=metrics) as node:
+        async with vsync.Node(address=one, cluster=[one, two], metrics=metrics, directory=tmp_path) as node:
             assert await asyncio.to_thread(main, ["status", one]) == 1
             assert " 503 " in await get("/ready")
+            assert " 200 " in await get("/live")
+            assert " 404 " in await get("/readiness")
             async with vsync.Node(address=two, cluster=[one, two]), node.join("g") as group:
                 await group.abcast(1)
                 await group.flush()
                 assert await asyncio.to_thread(main, ["status", one]) == 0
-                assert " 200 " in await get("/ready")
+                assert " 200 " in await get("/ready?verbose")
+                assert re.fullmatch(r"(?s)HTTP/1.0 200 .*\r\n\r\n", await get("/ready", "HEAD"))
                 return await get("/metrics")
 
     scraped = asyncio.run(look())
@@ -50,9 +59,38 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str]) -> None:
     assert "connection refused" in output.err
     assert "\nvsync_deliveries_total 1\n" in scraped
     assert scraped.endswith("# EOF\n")
-    samples = [name.removesuffix("_total") for name in re.findall(r"(?m)^(vsync_\w+) \d+$", scraped)]
-    assert len(samples) == len(GAUGES) + len(COUNTERS)
-    assert re.findall(r"(?m)^# HELP (\w+) \w.*\n# TYPE \1 ", scraped) == samples
+    families = {family.name: family for family in text_string_to_metric_families(scraped.partition("\r\n\r\n")[2])}
+    assert list(families) == [f"vsync_{name}" for name in (*GAUGES, *COUNTERS, *HISTOGRAMS)]
+    assert all(family.documentation and family.samples for family in families.values())
+    counts = {each.name: each.value for family in families.values() for each in family.samples}
+    assert counts["vsync_multicast_seconds_count"] == 1
+    assert min(counts["vsync_lease_seconds_count"], counts["vsync_disk_seconds_count"]) > 0
+
+
+@pytest.mark.sockets
+@pytest.mark.slow
+def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None:
+    """Its unit has started only when it has joined its cluster."""
+    one, two = free_addresses(2)
+    with tempfile.TemporaryDirectory() as folder, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind(path := f"{folder}/notify")
+        manager.settimeout(60)
+
+        async def join() -> str:
+            async with vsync.Node(address=two, cluster=[one, two]):
+                while (text := (await asyncio.to_thread(manager.recv, 4096)).decode()).startswith("STATUS=waiting"):
+                    pass
+                return text
+
+        options = ["--socket", f"{folder}/s", "--address", one, "--cluster", f"{one},{two}"]
+        command, environment = [sys.executable, "-m", "vsync", "node", *options], os.environ | {"NOTIFY_SOCKET": path}
+        with subprocess.Popen(command, env=environment, stderr=subprocess.DEVNULL) as daemon:
+            try:
+                assert manager.recv(4096).decode().startswith(f"STATUS=waiting for {two} to bootstrap")
+                assert asyncio.run(join()) == "READY=1\nSTATUS=ready"
+            finally:
+                daemon.terminate()
+        assert daemon.returncode == 0
 
 
 def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyPatch, caplog) -> None:

@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from typing import Final
+from typing import Any, Final, get_args
 
+import msgspec
 from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node import calls
+from vsync.node.bodies import decoder_of
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.log import Log
 from vsync.node.network import Network, describe_error
@@ -30,6 +32,26 @@ SILENT_SECONDS: Final = 2
 """A daemon is asked for its status once a second. After this long without an answer, it counts as not ready."""
 RENEW_SECONDS: Final = 0.1
 """How often a process asks about its daemon's lease while it watches it."""
+
+
+class UnknownNotice(msgspec.Struct):
+    """A notice that a later release has added. Clients skip it."""
+
+    type: str
+
+
+_NOTICE_TYPES: Final = {notice.__struct_config__.tag for notice in get_args(calls.Notice)}
+_decoded: Final = decoder_of(calls.Notice)
+
+
+def notice_in(data: bytes) -> Any:
+    """Decode a notice, known or unknown. Raise ``msgspec.DecodeError`` if it is malformed."""
+    try:
+        return _decoded(data)
+    except msgspec.ValidationError:
+        if (notice := decoder_of(UnknownNotice)(data)).type in _NOTICE_TYPES:
+            raise
+        return notice
 
 
 class Attached:
@@ -122,6 +144,7 @@ class SocketLine:
         self.about: calls.About | None = None
         self.ended = ""
         self.connection = UnixConnection(self._received, calls.Notice)
+        self.connection.decode = notice_in
         self.connection.closed.add_done_callback(lambda closed: self.fail(closed.result() or DISCONNECTED))
         self._listener: calls.NoticeListener | None = None
         self._early: list[calls.Notice] = []
@@ -197,7 +220,9 @@ class SocketLine:
             if self._listener:
                 self._listener.notify(calls.Excluded(reason))
 
-    def _received(self, connection: object, notice: calls.Notice) -> None:
+    def _received(self, connection: object, notice: calls.Notice | UnknownNotice) -> None:
+        if isinstance(notice, UnknownNotice):
+            return
         if type(notice) is calls.About:
             self.about, self._about_at = notice, self._loop.time()
         elif type(notice) is calls.Excluded:
