@@ -94,6 +94,7 @@ nav:
       - guides/state-transfer.md
       - guides/tools.md
       - guides/rpc.md
+      - guides/blocking.md
       - guides/coordinator-cohort.md
       - guides/replicated-data.md
       - guides/recovery.md
@@ -115,6 +116,7 @@ nav:
   - Operations:
       - operations/deploy.md
       - operations/daemon.md
+      - operations/kubernetes.md
       - operations/tls.md
       - operations/monitoring.md
       - operations/restart.md

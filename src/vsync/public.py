@@ -29,6 +29,7 @@ APPLICATIONS: Final = {
         "EngineError EngineStopped EngineTimeout InputError LocalProtocolError RemoteProtocolError VsyncError"
     ),
     "vsync.tools": ALL,
+    "vsync.blocking": ALL,
     "vsync.testing": ALL,
     "vsync.testing.callbacks": ALL,
     "vsync.testing.callbacks.cars": "AloofCars Cars HastyCars",

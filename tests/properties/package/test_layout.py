@@ -17,7 +17,7 @@ LAYERS = [
     *("types", "actions", "symbol_table", "messages", "effects", "requests", "wire"),
     *("protocols", "site"),
     *("traces", "check", "show"),
-    *("node", "tools"),
+    *("node", "tools", "blocking"),
     *("sim", "testing"),
     *("engines", "prove"),
     "conform",

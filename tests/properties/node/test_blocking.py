@@ -1,0 +1,208 @@
+"""The blocking client: threads, timeouts and daemons that go away, and the manual's Flask application under faults."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPException
+from pathlib import Path
+from urllib.request import urlopen
+
+import pytest
+
+import vsync
+from support.pages import ROOT, Page
+from vsync import blocking, tools
+from vsync.node.client import attached
+from vsync.node.daemon import Daemon
+from vsync.node.local import free_addresses
+
+pytestmark = pytest.mark.sockets
+
+
+class Counter:
+    value = 0
+
+    def update(self, amount: int) -> int:
+        self.value += amount
+        return self.value
+
+    def read(self, query: None) -> int:
+        return self.value
+
+
+@contextlib.contextmanager
+def serving(socket: str):
+    """Run a daemon with a service in a thread."""
+    (address,), started, stop = free_addresses(1), threading.Event(), threading.Event()
+
+    async def serve() -> None:
+        settings = vsync.Settings(address=address, cluster=(address,), socket=socket)
+        async with Daemon(settings), vsync.Node(socket=socket) as node:
+            service = tools.Service(node, "s")
+            tools.Replicated(service, "n", Counter, updates="abcast")
+            service.entry(lambda request: request.body, name="echo")
+            async with service:
+                started.set()
+                await asyncio.to_thread(stop.wait)
+
+    with ThreadPoolExecutor(1) as thread:
+        served = thread.submit(asyncio.run, serve())
+        try:
+            assert started.wait(30)
+            yield
+        finally:
+            stop.set()
+        served.result()
+
+
+@pytest.fixture
+def socket():
+    with tempfile.TemporaryDirectory() as short:
+        yield f"{short}/s"
+
+
+def test_threads_share_one_node(socket: str) -> None:
+    """Each update counts once, and errors reach the thread that has called."""
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(8) as threads:
+        client = blocking.Client(node, "s")
+        counter = blocking.Item(client, "n")
+        assert sorted(threads.map(counter.update, 80 * [1])) == list(range(1, 81))
+        client.send("update n", 20)
+        assert counter.read(linearizable=True) == 100
+        assert (client.call("echo", [1], returns=tuple[int]), list(client.ask("echo", 2).bodies)) == ((1,), [2])
+        assert len(node.status()["processes"]) == 2
+        with pytest.raises(vsync.Refused, match="unknown entry"):
+            client.call("missing")
+        with pytest.raises(vsync.Refused, match="node's own thread"):
+            node.run(lambda _: client.call("echo", 1))
+    assert "vsync node" not in [thread.name for thread in threading.enumerate()]
+
+
+def test_a_call_fails_without_a_daemon_and_the_next_one_connects(socket: str, monkeypatch) -> None:
+    """Before the first daemon, and between two."""
+    monkeypatch.setattr(attached, "OPEN_SECONDS", 0.1)
+    with blocking.Node(socket=socket, timeout=2) as node:
+        client = blocking.Client(node, "s")
+        with pytest.raises(vsync.InputError, match="no daemon at"):
+            client.call("echo", 1)
+        monkeypatch.undo()
+        with serving(socket):
+            assert client.call("echo", 2) == 2
+        node._timeout = 0.1
+        with pytest.raises((TimeoutError, vsync.Excluded)):
+            client.call("echo", 3)
+        node._timeout = 30
+        with serving(socket):
+            with contextlib.suppress(vsync.Excluded):  # it is told once that its last requests may be lost
+                client.call("echo", 4)
+            assert client.call("echo", 5) == 5
+
+
+def test_a_timeout_cancels_the_work_and_closing_ends_it(socket: str) -> None:
+    """No thread is left waiting."""
+    began, cancelled = threading.Event(), threading.Event()
+
+    async def hang(_: vsync.Node) -> None:
+        began.set()
+        try:
+            await asyncio.sleep(60)
+        finally:
+            cancelled.set()
+
+    with serving(socket), blocking.Node(socket=socket) as node, ThreadPoolExecutor(1) as thread:
+        node.status()
+        node._timeout = 0.2
+        with pytest.raises(TimeoutError, match="outcome is unknown"):
+            node.run(hang)
+        assert cancelled.wait(30)
+        node._timeout = 30
+        began.clear()
+        call = thread.submit(node.run, hang)
+        assert began.wait(30)
+        node.close()
+        assert isinstance(call.exception(30), vsync.Excluded)
+
+
+@pytest.mark.slow
+def test_flask_under_gunicorn_keeps_a_counter_while_workers_and_daemons_are_killed(tmp_path: Path, socket: str) -> None:
+    """The master has used the node before it forks. No acknowledged update is lost, and none counts twice."""
+    for block in Page(ROOT / "docs/guides/blocking.md").blocks:
+        if block.title:
+            (tmp_path / block.title).write_text(block.text + "node.status()\n" * (block.title == "web.py"))
+    *cluster, web = free_addresses(4)
+    acknowledged, unknown, done = [], [], threading.Event()
+
+    with contextlib.ExitStack() as running, ThreadPoolExecutor(4) as threads:
+
+        def start(number: int, *words: str) -> subprocess.Popen:
+            settings = {"VSYNC_SOCKET": f"{socket}{number}", "VSYNC_FAILURE_SECONDS": "10"}
+            log = running.enter_context(open(tmp_path / "log", "ab"))
+            options = {"cwd": tmp_path, "env": os.environ | settings, "stdout": log, "stderr": log}
+            process = running.enter_context(
+                subprocess.Popen([sys.executable, *words], start_new_session=True, **options)
+            )
+            running.callback(lambda: process.poll() is None and os.killpg(process.pid, signal.SIGKILL))
+            return process
+
+        def start_daemon(number: int) -> subprocess.Popen:
+            return start(number, "-m", "vsync", "node", "--address", cluster[number], "--cluster", ",".join(cluster))
+
+        def logged(pattern: str) -> list[str]:
+            return re.findall(pattern, (tmp_path / "log").read_text())
+
+        def wait_for(is_so) -> None:
+            deadline = time.monotonic() + 90
+            while not is_so():
+                assert time.monotonic() < deadline, (tmp_path / "log").read_text()[-3000:]
+                time.sleep(0.05)
+
+        def visit() -> None:
+            while not done.wait(0.02):
+                try:
+                    with urlopen(f"http://{web}/visits", b"", 60) as response:
+                        acknowledged.append(int(response.read()))
+                except (OSError, HTTPException, ValueError):
+                    unknown.append(1)
+
+        def wait_for_progress() -> None:
+            target = len(acknowledged) + 30
+            wait_for(lambda: len(acknowledged) >= target)
+
+        daemons = [start_daemon(number) for number in range(3)]
+        wait_for(lambda: len(logged("serves")) == 3)
+        for number in range(3):
+            start(number, "counter.py")
+        wait_for(lambda: len(logged("serving")) == 3)
+        start(0, "-m", "gunicorn", "--preload", "--workers", "4", "--threads", "2", "--bind", web, "web:app")
+        wait_for(lambda: len(logged("Booting worker")) == 4)
+        visitors = [threads.submit(visit) for _ in range(4)]
+        try:
+            wait_for_progress()
+            for worker in logged(r"Booting worker with pid: (\d+)")[:2]:
+                os.kill(int(worker), signal.SIGKILL)
+            wait_for_progress()
+            daemons[0].kill()
+            daemons[0].wait()
+            start_daemon(0)
+            wait_for(lambda: len(logged("serving")) == 4)
+            wait_for_progress()
+        finally:
+            done.set()
+        for visitor in visitors:
+            visitor.result()
+        with blocking.Node(socket=f"{socket}1") as node:
+            total = blocking.Item(blocking.Client(node, "site"), "visits").read(linearizable=True)
+    assert len(set(acknowledged)) == len(acknowledged)
+    assert max(acknowledged) <= total <= len(acknowledged) + len(unknown)
+    assert len(logged("Booting worker")) == 6
+    assert not logged("Traceback")
