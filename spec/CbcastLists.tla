@@ -137,6 +137,15 @@ NamesPending(p, m) ==
     \E x \in m.time.after : \E y \in received[p] :
         y.id = x.id /\ p \in y.to /\ ~ HasDelivered(time[p], y.id)
 
+(* m has the number of an unstable message that p holds without it. Even if *)
+(* that message is not for p, the Flush of p must carry the number: p may   *)
+(* have piggybacked m to one destination, which gets it after its own       *)
+(* Flush (MCProveBystander_ForgetsNumber).                                  *)
+NamesNumber(p, m) ==
+    \E x \in m.time.after : \E y \in received[p] :
+        /\ y.id = x.id /\ x.number > 0 /\ ~ Stable(p, y)
+        /\ \A z \in received[p] : z.id = x.id => z.time.number = 0
+
 (* p does not wait for what it has delivered.                               *)
 Pending(p, C, delivered) ==
     {x \in {[y EXCEPT !.to = IF HasDelivered(delivered, y.id) THEN @ \ {p} ELSE @] :
@@ -301,11 +310,11 @@ ReceiveStability(p, q) ==
 Acknowledgements(p) == Acknowledge(p) \/ \E q \in Process : TellStability(p, q)
 
 (* p forgets a stable message: no flush needs to carry it, and nobody needs *)
-(* to wait for it. But p keeps a message that names an undelivered one,     *)
-(* because that may be its only source for the number of that one (Abcast). *)
+(* to wait for it. But p keeps a message that may be its only source for    *)
+(* the number of another (Abcast).                                          *)
 Forget(p) ==
     /\ p \notin crashed
-    /\ \E stable \in {{m \in received[p] : Stable(p, m) /\ ~ NamesPending(p, m)}} :
+    /\ \E stable \in {{m \in received[p] : Stable(p, m) /\ ~ NamesPending(p, m) /\ ~ NamesNumber(p, m)}} :
         /\ stable # {}
         /\ received' = [received EXCEPT ![p] = @ \ stable]
         /\ context'  = [context EXCEPT ![p] =

@@ -253,9 +253,15 @@ class CbcastListsMachine(FlushMachine):
         named = [self.received[x.id] for x in m.stamp.after if x.id in self.received]
         return any(self.who in y.to and not self.has_delivered(y.id) for y in named)
 
+    def names_number(self, m: Message) -> bool:
+        """Whether m has the number of an unstable message that is held without it.  Spec: CbcastLists!NamesNumber."""
+        named = [self.received[x.id] for x in m.stamp.after if x.number and x.id in self.received]
+        return any(not y.stamp.number and not self.stable(y) for y in named)
+
     def forgettable(self) -> set[MessageId]:
         """The messages that need not be held any longer.  Spec: CbcastLists!Forget."""
-        return {m.id for m in self.received.values() if self.stable(m) and not self.names_pending(m)}
+        stable = filter(self.stable, self.received.values())
+        return {m.id for m in stable if not self.names_pending(m) and not self.names_number(m)}
 
     def pending(self, context: Iterable[Predecessor]) -> Predecessors:
         """The context, without this member where it has delivered the message.  Spec: CbcastLists!Pending."""

@@ -142,6 +142,8 @@ class IndexedMulticast(GbcastMachine):
                 index.maybe_stable.add(m.id)
             elif (q := self.unacknowledged_by(m)) is not None:
                 index.awaiting_ack_from[q].add(m.id)
+            elif m.id in index.naming_numbers and self.names_number(m):
+                index.maybe_stable.add(m.id)
             elif self.who in m.to or not self.names_pending(m):
                 index.stable.add(m.id)
             else:
