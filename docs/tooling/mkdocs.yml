@@ -88,6 +88,7 @@ nav:
       - concepts/comparison.md
       - concepts/specification.md
       - concepts/verification.md
+      - concepts/proofs.md
       - concepts/glossary.md
   - Guides:
       - guides/groups.md

@@ -1,102 +1,105 @@
 --------------------------- MODULE MCProveSiteViews ---------------------------
 (****************************************************************************)
-(* The link between SiteViews and what is proved of it for any size: on a   *)
-(* small instance, each step of SiteViews is a step of PRSiteViews, the     *)
-(* system that `vsync dev prove site_views` is about.  Below: what each of  *)
-(* its relations is, in the terms of SiteViews.  What a site forgets when   *)
-(* it continues, and what it has answered, is noted in a few variables.     *)
+(* The tie between SiteViews and what is proved of it for any size: on      *)
+(* small instances, each step of SiteViews is a step of PRSiteViews, the    *)
+(* system that `vsync dev prove site_views` is about. This module defines   *)
+(* each relation of that system in terms of SiteViews. What a site forgets  *)
+(* when it continues, and what it has answered, is kept in `shown`.         *)
 (****************************************************************************)
-EXTENDS MCSiteViews
+EXTENDS MCSiteViews_Memory
 
-VARIABLES
-    installed,         \* <<s, v>>: s has installed v
-    left,              \* <<s, v, b>>: in v, s has promised a later ballot than b
-    acceptedEver,      \* <<s, v, b, w>>: in v, s has accepted w under b
-    answered,          \* <<s, v, b, a, w>>: in v, s has answered <<a, w>> to b
-    free,              \* <<v, b>>: what was proposed under b to follow v was free
-    committed,         \* <<v, b, w>>: w was committed under b to follow v
-    shown              \* what the other relations of the proof are now
-
-noted == <<installed, left, acceptedEver, answered, free, committed, shown>>
+VARIABLE
+    shown              \* the relations of the proof
 
 (* The oldest site wants to exclude the youngest, and is suspected by the   *)
 (* next: so a takeover may find its proposal.                               *)
 Contested == {<<s1, s3>>, <<s2, s1>>}
 
-Ballots == 0..7
-Lists == {list \in UNION {[1..n -> Site] : n \in 1..3} : Distinct(list)}
-InAge == {list \in Lists : \A i, j \in DOMAIN list :
-            i < j => Rank(Shown(FirstView), list[i]) < Rank(Shown(FirstView), list[j])}
-SomeViews == {NoSiteView, FirstView} \cup {SiteView(k, list, 0, <<>>) : k \in 2..3, list \in InAge}
+(* Two sites, and a third that asks the older one to let it join.           *)
+Two      == <<s1, s2>>
+ThirdAt1 == {<<s1, Join(s3)>>}
 
-Standing == {s \in Site : known'[s] # <<>>}
+WithView == {s \in Site : known'[s] # <<>>}
+Vote(s)  == <<s, Last(known'[s]), accepted'[s].ballot, accepted'[s].view>>
 
-(* The answers that s gives in a step: to another, in a response; or as it  *)
-(* takes over, to itself.                                                   *)
+(* The answers of s: those in flight; the one to itself, as it takes over;  *)
+(* and that of a witness to a coordinator that has crashed meanwhile.       *)
 Answers(s) ==
     UNION {{<<s, Last(packet.views), packet.ballot, packet.proposal.ballot, packet.proposal.view>> :
                 packet \in {one \in Range(net'[s][q]) : one.type = "response"}} : q \in Site}
     \cup
-    (IF /\ known[s] # <<>>
-        /\ known'[s] = known[s]
-        /\ promised'[s] # promised[s]
-        /\ Owner(Current(s), promised'[s]) = s
-     THEN {<<s, Current(s), promised'[s], accepted[s].ballot, accepted[s].view>>}
+    (IF /\ s \in WithView
+        /\ promised'[s] > accepted'[s].ballot
+        /\ promised'[s] # promised[s] \/ known'[s] # known[s]
+        /\ s \in crashed \/ (promised'[s] > FirstBallot /\ Owner(Last(known'[s]), promised'[s]) = s)
+     THEN {<<s, Last(known'[s]), promised'[s], accepted'[s].ballot, accepted'[s].view>>}
      ELSE {})
 
-Note ==
-    /\ installed' = installed \cup {<<s, Last(known'[s])>> : s \in Standing}
-    /\ left' = left \cup
-        UNION {{<<s, Last(known'[s]), b>> : b \in 0..(promised'[s] - 1)} : s \in Standing}
-    /\ acceptedEver' = acceptedEver \cup
-        {<<s, Last(known'[s]), accepted'[s].ballot, accepted'[s].view>> : s \in Standing}
-    /\ answered' = answered \cup UNION {Answers(s) : s \in Site}
-    /\ free' = free \cup
-        {<<Last(known'[s]), accepted'[s].ballot>> : s \in {t \in Standing : accepted'[t].free}}
-    /\ committed' = committed \cup
-        {<<Current(s), accepted[s].ballot, accepted[s].view>> :
-            s \in {t \in Site : net[t][t] = <<>> /\ net'[t][t] # <<>>}}
+ShownFirst ==
+    [installed |-> Range(Founders) \X {FirstView},
+     current   |-> Range(Founders) \X {FirstView},
+     left      |-> Range(Founders) \X {FirstView} \X {0},
+     accepted  |-> Range(Founders) \X {FirstView} \X {0} \X {NoSiteView},
+     answered  |-> {}, proposed |-> {}, free |-> {}, committed |-> {}]
+
+ShownNext ==
+    LET current == {<<s, Last(known'[s])>> : s \in WithView}
+        leaders == {s \in WithView : accepted'[s].ballot > 0 /\ Owner(Last(known'[s]), accepted'[s].ballot) = s}
+    IN  [installed |-> shown.installed \cup current,
+         current   |-> current,
+         left      |-> shown.left \cup
+            UNION {{<<s, Last(known'[s]), b>> : b \in 0..(promised'[s] - 1)} : s \in WithView},
+         accepted  |-> shown.accepted \cup {Vote(s) : s \in WithView} \cup {<<c[1], c[2], 0, NoSiteView>> : c \in current},
+         answered  |-> shown.answered \cup UNION {Answers(s) : s \in Site},
+         proposed  |-> shown.proposed \cup {Tail(Vote(s)) : s \in leaders},
+         free      |-> shown.free \cup
+            {<<Last(known'[s]), accepted'[s].ballot>> : s \in {t \in leaders : accepted'[t].free}},
+         committed |-> shown.committed \cup
+            {Tail(Vote(s)) : s \in {t \in Site : net[t][t] = <<>> /\ net'[t][t] # <<>>}}]
+
+tied == <<memoryVars, shown>>
+
+TiedInit == Init /\ lost = {} /\ shown = ShownFirst
+
+(* Without witnesses, and with them.                                        *)
+TiedSpec       == TiedInit /\ [][Next /\ UNCHANGED lost /\ shown' = ShownNext]_tied
+TiedMemorySpec == TiedInit /\ [][MemoryNext /\ shown' = ShownNext]_tied
 
 Before(a, b)     == a < b
+NumberOf(v)      == IF v = NoSiteView THEN 1 ELSE v.id
 Follows(v, w)    == v # NoSiteView /\ w.id = v.id + 1
-SameNumber(v, w) == v.id = w.id
+HasSite(v, s)    == s \in Sites(v)
 Owns(v, b, s)    == v # NoSiteView /\ b > 0 /\ Owner(v, b) = s
-IsMajority(q, v) == v # NoSiteView /\ Majority(q, Sites(v))
+IsMajority(q, v) == Majority(q, Sites(v))
 Among(s, q)      == s \in q
-IsFounder(s)     == s \in Range(Founders)
-CurrentOf        == {<<s, Current(s)>> : s \in {t \in Site : known[t] # <<>>}}
-ProposedEver     ==
-    {<<a[2], a[3], a[4]>> : a \in {e \in acceptedEver : e[3] > 0 /\ Owner(e[2], e[3]) = e[1]}}
 
-(* All of them, in one variable: so TLC evaluates each once per step.       *)
-ShownNow ==
-    [current |-> CurrentOf,
-     accepted |-> acceptedEver,
-     proposed |-> ProposedEver]
+(* The sorts are the views and the ballots that have occurred.              *)
+ViewsSoFar   == {NoSiteView, FirstView} \cup {p[3] : p \in shown.proposed}
+BallotsSoFar == 0..(Max({l[3] : l \in shown.left}) + 1)
 
-NotedInit ==
-    /\ Init
-    /\ installed = {<<s, FirstView>> : s \in Range(Founders)}
-    /\ left = {<<s, FirstView, 0>> : s \in Range(Founders)}
-    /\ acceptedEver = {<<s, FirstView, 0, NoSiteView>> : s \in Range(Founders)}
-    /\ answered = {}
-    /\ free = {}
-    /\ committed = {}
-    /\ shown = ShownNow
-NotedSpec == NotedInit /\ [][Next /\ Note /\ shown' = ShownNow']_<<mcVars, noted>>
+Proved(Views, Ballots) == INSTANCE PRSiteViews WITH
+    ProcessSort <- Site, SiteViewSort <- Views, BallotSort <- Ballots, QuorumSort <- SUBSET Site,
+    ViewSort <- {NumberOf(v) : v \in Views}, view_one <- 1, before <- Before, view_number <- NumberOf,
+    no_ballot <- 0, no_view <- NoSiteView, first_view <- FirstView, ballot_before <- Before, follows <- Follows,
+    has_site <- HasSite, owner <- Owns, majority <- IsMajority, among <- Among, remembers <- Remembers,
+    installed <- shown.installed, current <- shown.current, left <- shown.left, accepted <- shown.accepted,
+    answered <- shown.answered, proposed <- shown.proposed, free <- shown.free, committed <- shown.committed
 
-Proved == INSTANCE PRSiteViews WITH
-    SiteSort <- Site, ViewSort <- SomeViews, BallotSort <- Ballots, QuorumSort <- SUBSET Site, no_ballot <- 0, no_view <- NoSiteView, first_view <- FirstView, before <- Before, follows <- Follows, same <- SameNumber, owner <- Owns, majority <- IsMajority, among <- Among, founder <- IsFounder,
-    current <- shown.current, accepted <- shown.accepted, proposed <- shown.proposed
+(* Refinement: the initial state and each step are those of the proof. Its  *)
+(* axioms are checked whenever a sort grows.                                *)
+ProvedInit == \E V \in {ViewsSoFar}, B \in {BallotsSoFar} : Proved(V, B)!Init /\ Proved(V, B)!Axioms
+ProvedStep ==
+    \E V \in {ViewsSoFar'}, B \in {BallotsSoFar'} :
+        /\ Proved(V, B)!Next
+        /\ (V = ViewsSoFar /\ B = BallotsSoFar) \/ Proved(V, B)!Axioms
+ProvedProp == ProvedInit /\ [][IF UNCHANGED <<shown, crashed, decided>> THEN TRUE ELSE ProvedStep]_tied
 
-ASSUME Proved!Axioms
+(* A site that has joined is in a view that has excluded a crashed one.     *)
+SometimesJoinerSurvivesInv ==
+    ~ \E s \in Site \ Range(Founders) : known[s] # <<>> /\ crashed \cap (Range(Founders) \ Sites(Current(s))) # {}
 
-(* Refinement: what it does is what the proof is about.  (This is           *)
-(* Proved!Spec; but TLC first checks whether anything has changed.)         *)
-AllowedInProof == UNCHANGED Proved!variables \/ Proved!Next
-ProvedProp == Proved!Init /\ [][AllowedInProof]_Proved!variables
-
-(* Planted bug: a site answers a takeover with nothing, whatever it has     *)
-(* accepted.                                                                *)
+(* Planted bugs: a site answers a takeover with nothing, whatever it has    *)
+(* accepted; a site does not store its vote.                                *)
 AnswersNothing(views, b, proposal) == SitePacket("response", views, b, NoProposal, {})
+StoresNoVote(s) == NoProposal
 =============================================================================

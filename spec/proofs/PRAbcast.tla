@@ -1,391 +1,675 @@
 ------------------------------ MODULE PRAbcast -------------------------------
 (****************************************************************************)
-(* The transition system of src/vsync/prove/total_order.py, which proves    *)
-(* the same order of ABCASTs everywhere (WeakTotalOrder and                 *)
-(* StrongTotalOrder) within a view of Abcast, through the flush that ends   *)
-(* it: common destinations that continue together deliver two ABCASTs in    *)
-(* the same order, and all common destinations do so with uniform ones;     *)
-(* for any number of processes, messages and destination lists. It leaves   *)
-(* out: net, and who knows which proposals (the sender orders when all are  *)
-(* made). It assumes that after a flush all continuing members know the     *)
-(* same messages, as `flush` proves, and the same numbers; causal order,    *)
-(* as `causal_order` proves; and finitely many messages, so that those      *)
-(* that wait have a first and a last. Written by `vsync dev prove --write`  *)
-(* from that module; MCProveAbcast shows that Abcast refines it.            *)
+(* The transition system `total_order` of src/vsync/prove, which proves     *)
+(* total order (VSProperties!WeakTotalOrder): there is one order of the     *)
+(* ABCASTs of all views, in which each process has delivered those of the   *)
+(* views that it has left; and no two processes, even crashed or excluded   *)
+(* ones, deliver two uniform ABCASTs in different orders; what one of them  *)
+(* delivers, all do that continue. It is a projection of PRMulticasts. It   *)
+(* leaves out: the packets that note and release a uniform message (it may  *)
+(* be delivered once it is released). Written by `vsync dev prove           *)
+(* --write`.                                                                *)
 (****************************************************************************)
 CONSTANTS
     ProcessSort,
+    ViewSort,
     MessageSort,
     NumberSort,
-    CbcastSort,
-    zero,             \* the number from which all clocks start
-    before(_, _),     \* the first number is smaller
-    tie_before(_, _)  \* with the same number, the first message comes first
+    view_one,             \* the number of the first view
+    zero,                 \* the number from which all clocks start
+    before(_, _),         \* the first of the two view numbers is smaller
+    number_before(_, _),  \* the first number is smaller
+    tie_before(_, _),     \* with equal numbers or clocks, the first message comes first
+    member(_, _),         \* the process is a member of the view
+    senior(_, _),         \* the process is a member of some earlier view
+    listed(_, _, _),      \* the view, as the first process is told of it, has the second
+    to(_, _),             \* the process is a destination of the message
+    ordered(_),           \* the message is an ABCAST
+    uniform(_),           \* the message is a uniform ABCAST
+    past(_, _),           \* the second message is in the causal past of the first
+    after(_, _, _),       \* the first message has to wait for the second at the process
+    along(_, _),          \* the packet of the first message has the second: itself, or piggybacked
+    along_numbered(_, _), \* that packet has a copy of the second message with its number
+    tells(_, _),          \* that packet has the number of the second message, in a copy or in `after`
+    view(_),              \* the view in which the message is multicast
+    sender(_),            \* the process that multicasts it
+    stamp(_),             \* the clock of its sender then
+    number(_),            \* the number that its sender gives it
+    proposal(_, _)        \* the number that the process proposes for it
 
 VARIABLES
-    crashed,   \* the process has crashed
-    sent,      \* it has multicast the message
-    uniform,   \* the message is a uniform one
-    to,        \* the process is a destination of the message
-    stamped,   \* the clock of the sender when it multicast the message
-    seen,      \* the message is in the causal past of the process
-    past,      \* the second message is in the causal past of the first
-    carries,   \* the second message is a cause of the first, and had its number when the first began
-    told,      \* the message is in the causal past of the CBCAST
-    meant,     \* the process is a destination of the CBCAST
-    upto,      \* the clock of the sender of the CBCAST showed this number or a greater one
-    received,  \* it has received the message
-    clock,     \* its clock shows this number or a greater one
-    proposed,  \* it has proposed this number for the message
-    number,    \* the sender has given this number to the message
-    known,     \* it knows the number of the message
-    noted,     \* it has told the sender of a uniform message that it knows the number and has delivered the causes
-    released,  \* all destinations of a uniform message have noted its number
-    delivered, \* it has delivered the message
-    first,     \* it has delivered the first of these messages, and then the second
-    staying,   \* it is a continuing member, and the flush is complete
-    kept,      \* the continuing members know the number of the message
-    last       \* the second message is the last without a known number among the first and its causes
+    crashed,        \* the process has crashed
+    known,          \* it has been told of this view, or of a later one
+    at,             \* this is its current view
+    left,           \* it has installed a later view
+    sent,           \* the message has been multicast
+    received,       \* the process holds the message
+    carried,        \* its Flush for this view carried the message
+    flushes,        \* it has had Flush for this view from the second process, which may be itself
+    confirmed,      \* it has sent Ready for this view
+    readies,        \* it has had Ready for this view from the second process, which may be itself
+    delivered,      \* it has delivered the message
+    got,            \* it holds the message, or has held it
+    had,            \* it got the message before it was told of this view
+    complete,       \* all members that continue into this view have sent Ready
+    staying,        \* it is a member of this view, and continues into a complete later one
+    settled,        \* it had got the message when the flush of its view was complete
+    first,          \* it has delivered the first message, and later the second
+    seen,           \* the message is in the causal past of the process
+    context,        \* the next multicast of the first process has to wait for the message at the second
+    able,           \* the message and its causes for the process are settled there
+    clock,          \* its clock shows this number, or a greater one
+    proposed,       \* it has proposed a number for the message
+    numbered,       \* the sender has given the message its number
+    copy,           \* the process holds a copy of the message with its number
+    knows,          \* it knows the number of the message, from a copy or from the `after` of another
+    learned,        \* it knows the number, or has known it
+    carried_copy,   \* its Flush for this view carried a copy of the message with its number
+    carried_number, \* its Flush for this view carried the number of the message
+    noted,          \* it has noted the number of the uniform message
+    released,       \* the sender has released the uniform message
+    early,          \* the process has delivered the ABCAST by its number, outside a flush
+    kept,           \* the number of the message survives the flush of its view
+    prior           \* the first ABCAST comes before the second in the final order of their view
 
-variables == <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, noted, released, delivered, first, staying, kept, last>>
+variables == <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
 
 (* The axioms about the constant relations.                                 *)
 Axioms ==
+    /\ \* view numbers are in order
+       ((\A i \in ViewSort : ~ (before(i, i))) /\ (\A i \in ViewSort, j \in ViewSort, k \in ViewSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in ViewSort, j \in ViewSort : (before(i, j) \/ before(j, i) \/ i = j)))
+    /\ \* one view number is the first
+       (\A k \in ViewSort : (k = view_one \/ before(view_one, k)))
     /\ \* numbers are in order
-       ((\A i \in NumberSort : ~ (before(i, i))) /\ (\A i \in NumberSort, j \in NumberSort, k \in NumberSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in NumberSort, j \in NumberSort : (before(i, j) \/ before(j, i) \/ i = j)))
+       ((\A i \in NumberSort : ~ (number_before(i, i))) /\ (\A i \in NumberSort, j \in NumberSort, k \in NumberSort : ((number_before(i, j) /\ number_before(j, k)) => number_before(i, k))) /\ (\A i \in NumberSort, j \in NumberSort : (number_before(i, j) \/ number_before(j, i) \/ i = j)))
     /\ \* zero is the smallest number
-       (\A n \in NumberSort : (n = zero \/ before(zero, n)))
-    /\ \* messages of the same number are in order
+       (\A n \in NumberSort : ~ (number_before(n, zero)))
+    /\ \* messages with equal numbers are in order
        ((\A i \in MessageSort : ~ (tie_before(i, i))) /\ (\A i \in MessageSort, j \in MessageSort, k \in MessageSort : ((tie_before(i, j) /\ tie_before(j, k)) => tie_before(i, k))) /\ (\A i \in MessageSort, j \in MessageSort : (tie_before(i, j) \/ tie_before(j, i) \/ i = j)))
+
+(* all processes are told of the same members for a view (proved by site_views) *)
+SameViewsInv ==
+    (\A p \in ProcessSort, k \in ViewSort, q \in ProcessSort : (listed(p, k, q) <=> member(k, q)))
+
+(* a member of a view is senior in all later ones (proved by site_views) *)
+SeniorityInv ==
+    (\A j \in ViewSort, k \in ViewSort, p \in ProcessSort : (((member(j, p) \/ senior(j, p)) /\ before(j, k)) => senior(k, p)))
+
+(* a process that a view has excluded is in no later view (proved by site_views) *)
+NobodyReturnsInv ==
+    (\A j \in ViewSort, k \in ViewSort, p \in ProcessSort : ((senior(j, p) /\ before(j, k) /\ member(k, p)) => member(j, p)))
+
+(* nobody is senior in the first view (proved by site_views) *)
+NobodyBeforeInv ==
+    (\A p \in ProcessSort : ~ (senior(view_one, p)))
+
+(* a process is told of views in order while it is a member, and installs them in order (proved by flush) *)
+ToldInOrderInv ==
+    ((\A p \in ProcessSort, j \in ViewSort, k \in ViewSort : ((<<p, k>> \in known /\ before(j, k)) => <<p, j>> \in known)) /\ (\A p \in ProcessSort, k \in ViewSort : ((<<p, k>> \in known /\ senior(k, p)) => member(k, p))) /\ (\A p \in ProcessSort, k \in ViewSort : (<<p, k>> \in at => (member(k, p) /\ <<p, k>> \in known))) /\ (\A p \in ProcessSort, j \in ViewSort, k \in ViewSort : (<<p, k>> \in at => (<<p, j>> \in left <=> before(j, k)))) /\ (\A p \in ProcessSort, j \in ViewSort, k \in ViewSort : ((<<p, k>> \in left /\ before(j, k)) => <<p, j>> \in left)))
+
+(* a message is multicast by a member of its view to members of it, and only then can a process get it (proved by flush) *)
+SentInViewInv ==
+    ((\A m \in MessageSort : (m \in sent => (member(view(m), sender(m)) /\ <<sender(m), view(m)>> \in known))) /\ (\A m \in MessageSort, p \in ProcessSort : ((m \in sent /\ to(m, p)) => member(view(m), p))) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in got => m \in sent)))
+
+(* only a destination delivers a message, after it has got it and installed its view (proved by flush) *)
+DeliveredInViewInv ==
+    (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in delivered => (to(m, p) /\ <<p, m>> \in got /\ (<<p, view(m)>> \in at \/ <<p, view(m)>> \in left))))
+
+(* the messages that a process holds, has sent or had before a view are among those that it has got (proved by flush) *)
+MessagesTracedInv ==
+    ((\A p \in ProcessSort, x \in MessageSort : (<<p, x>> \in received => (<<p, x>> \in got /\ ~ (<<p, view(x)>> \in left)))) /\ (\A p \in ProcessSort, k \in ViewSort, x \in MessageSort : (<<p, k, x>> \in had => <<p, x>> \in got)) /\ (\A p \in ProcessSort, k \in ViewSort, x \in MessageSort : ((<<p, x>> \in got /\ ~ (<<p, k>> \in known)) => <<p, k, x>> \in had)) /\ (\A m \in MessageSort, x \in MessageSort : ((m \in sent /\ along(m, x)) => (<<sender(m), x>> \in got /\ view(x) = view(m)))) /\ (\A p \in ProcessSort, k \in ViewSort, x \in MessageSort : (<<p, k, x>> \in carried => (<<p, x>> \in got /\ <<p, p, k>> \in flushes /\ before(view(x), k)))))
+
+(* a process keeps the messages that it has got until they are stable or it leaves their view (proved by flush) *)
+MessagesRetainedInv ==
+    (\A p \in ProcessSort, x \in MessageSort : (<<p, x>> \in got => (<<p, x>> \in received \/ <<p, view(x)>> \in left \/ (\A d \in ProcessSort : (to(x, d) => <<d, x>> \in delivered)))))
+
+(* continuing members exchange Flush when told of a view, and send Ready when they have it from all (proved by flush) *)
+MarksInv ==
+    ((\A p \in ProcessSort, q \in ProcessSort, k \in ViewSort : (<<p, q, k>> \in flushes => (<<q, k>> \in known /\ (member(k, q) /\ senior(k, q)) /\ (member(k, p) /\ senior(k, p))))) /\ (\A p \in ProcessSort, k \in ViewSort : (<<p, k>> \in confirmed => (<<p, k>> \in known /\ (member(k, p) /\ senior(k, p))))) /\ (\A p \in ProcessSort, q \in ProcessSort, k \in ViewSort : ((<<p, k>> \in confirmed /\ (member(k, q) /\ senior(k, q))) => <<p, q, k>> \in flushes)) /\ (\A p \in ProcessSort, q \in ProcessSort, k \in ViewSort : (<<p, q, k>> \in readies => <<q, k>> \in confirmed)))
+
+(* a view is complete if and only if all continuing members have sent Ready (proved by flush) *)
+CompleteInv ==
+    (\A k \in ViewSort : ((\A q \in ProcessSort : ((member(k, q) /\ senior(k, q)) => <<q, k>> \in confirmed)) <=> k \in complete))
+
+(* a member of a view that is also a member of a later, complete one is staying (proved by flush) *)
+StayingIfCompleteInv ==
+    (\A p \in ProcessSort, j \in ViewSort, k \in ViewSort : ((k \in complete /\ before(j, k) /\ member(j, p) /\ member(k, p)) => <<p, j>> \in staying))
+
+(* a staying member has been told of a later view (proved by flush) *)
+StayingIsBlockedInv ==
+    (\A p \in ProcessSort, j \in ViewSort : (<<p, j>> \in staying => (\E k \in ViewSort : (before(j, k) /\ <<p, k>> \in known))))
+
+(* a staying member gets no further message for itself of that view (proved by flush) *)
+NothingNewInv ==
+    ((\A p \in ProcessSort, x \in MessageSort : ((<<p, view(x)>> \in staying /\ to(x, p) /\ <<p, x>> \in got) => <<p, x>> \in settled)) /\ (\A p \in ProcessSort, x \in MessageSort : (<<p, x>> \in settled => (<<p, view(x)>> \in staying /\ <<p, x>> \in got))))
+
+(* a member leaves a view only when it is staying (proved by flush) *)
+LeftWhenStayingInv ==
+    (\A p \in ProcessSort, j \in ViewSort : ((<<p, j>> \in left /\ member(j, p)) => <<p, j>> \in staying))
+
+(* a causal past includes that of each message in it, has no cycle, and has no message of a later view (proved by causal_order) *)
+PastInv ==
+    ((\A m \in MessageSort, x \in MessageSort : ((m \in sent /\ past(m, x)) => (x \in sent /\ x # m /\ ~ (before(view(m), view(x)))))) /\ (\A m \in MessageSort, x \in MessageSort, y \in MessageSort : ((m \in sent /\ past(m, x) /\ past(x, y)) => past(m, y))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in seen /\ past(m, x)) => <<p, x>> \in seen)))
+
+(* processes and messages wait only for causes of their view, and only at the destinations of these (proved by causal_order) *)
+WaitsForItsPastInv ==
+    ((\A p \in ProcessSort, y \in MessageSort, q \in ProcessSort : (<<p, y, q>> \in context => (<<p, y>> \in seen /\ to(y, q) /\ <<p, view(y)>> \in at))) /\ (\A m \in MessageSort, y \in MessageSort, q \in ProcessSort : ((m \in sent /\ after(m, y, q)) => ((past(m, y) /\ view(y) = view(m)) /\ to(y, q)))))
+
+(* a process delivers a message once, and neither before a cause of it nor before a message of an earlier view (proved by causal_order) *)
+InOrderInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : (<<p, m, x>> \in first => (<<p, m>> \in delivered /\ <<p, x>> \in delivered /\ m # x /\ ~ (past(m, x)) /\ ~ (before(view(x), view(m))))))
+
+(* a process that has delivered what a message waits for has delivered all its causes for the process (proved by causal_order) *)
+WaitsSufficeInv ==
+    (\A p \in ProcessSort, m \in MessageSort : ((m \in sent /\ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))) => (\A x \in MessageSort : (((past(m, x) /\ view(x) = view(m)) /\ to(x, p)) => <<p, x>> \in delivered))))
+
+(* a member is able to deliver only messages for it that are settled, with their causes for it (proved by virtual_synchrony) *)
+AbleInv ==
+    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in able => (to(m, p) /\ <<p, m>> \in settled))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in able /\ (past(m, x) /\ view(x) = view(m)) /\ to(x, p)) => <<p, x>> \in able)))
+
+(* a staying member is able to deliver a message for it that it has got with all its causes for it (proved by virtual_synchrony) *)
+AbleIfAllGotInv ==
+    (\A p \in ProcessSort, m \in MessageSort : ((<<p, view(m)>> \in staying /\ to(m, p) /\ <<p, m>> \in got /\ (\A x \in MessageSort : (((past(m, x) /\ view(x) = view(m)) /\ to(x, p)) => <<p, x>> \in got))) => <<p, m>> \in able))
+
+(* an undelivered message that a member is able to deliver is, or has as a cause, one that waits for nothing (proved by virtual_synchrony) *)
+SomethingIsNextInv ==
+    (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in able /\ ~ (<<p, m>> \in delivered)) => (\E x \in MessageSort : ((x = m \/ (past(m, x) /\ view(x) = view(m))) /\ <<p, x>> \in able /\ ~ (<<p, x>> \in delivered) /\ (\A x1 \in MessageSort : (((past(x, x1) /\ view(x1) = view(x)) /\ to(x1, p)) => <<p, x1>> \in delivered))))))
+
+(* a member that has left a view has delivered all of it that it was able to (proved by virtual_synchrony) *)
+DrainedInv ==
+    (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in able /\ <<p, view(m)>> \in left) => <<p, m>> \in delivered))
+
+(* what a staying member has delivered in its view, each destination delivers before it leaves that view (proved by virtual_synchrony) *)
+StayingIsFollowedInv ==
+    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ <<p, view(m)>> \in staying /\ <<p, view(m)>> \in at /\ to(m, q) /\ <<q, view(m)>> \in left) => <<q, m>> \in delivered))
+
+(* two processes that have left a view have delivered the same messages of it, among those addressed to both (proved by virtual_synchrony) *)
+VirtualSynchronyInv ==
+    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ <<p, view(m)>> \in left /\ to(m, q) /\ <<q, view(m)>> \in left) => <<q, m>> \in delivered))
+
+(* the number of an ABCAST is at least its stamp and the proposal of each destination, and its sender knows it (proved by numbering) *)
+NumbersInv ==
+    (\A m \in MessageSort : (m \in numbered => (m \in sent /\ ordered(m) /\ (\A q \in ProcessSort : (to(m, q) => (<<q, m>> \in proposed /\ ~ (number_before(number(m), proposal(q, m)))))) /\ ~ (number_before(number(m), stamp(m))) /\ <<sender(m), number(m)>> \in clock /\ <<sender(m), m>> \in learned)))
+
+(* a number is known or sent only after the sender of its message has given it (proved by numbering) *)
+OnlyGivenNumbersInv ==
+    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in copy => (<<p, m>> \in knows /\ <<p, m>> \in received))) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in knows => <<p, m>> \in learned)) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in learned => m \in numbered)) /\ (\A m \in MessageSort, x \in MessageSort : ((m \in sent /\ tells(m, x)) => x \in numbered)) /\ (\A m \in MessageSort, x \in MessageSort : ((m \in sent /\ along_numbered(m, x)) => (tells(m, x) /\ along(m, x)))) /\ (\A p \in ProcessSort, k \in ViewSort, x \in MessageSort : (<<p, k, x>> \in carried_number => x \in numbered)) /\ (\A p \in ProcessSort, k \in ViewSort, x \in MessageSort : (<<p, k, x>> \in carried_copy => (<<p, k, x>> \in carried_number /\ <<p, k, x>> \in carried))))
+
+(* a clock has reached the stamps of all seen messages, so an ABCAST has a greater stamp than its causes (proved by numbering) *)
+StampsInv ==
+    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in seen => <<p, stamp(m)>> \in clock)) /\ (\A m \in MessageSort, x \in MessageSort : ((m \in sent /\ past(m, x)) => (~ (number_before(stamp(m), stamp(x))) /\ (ordered(m) => number_before(stamp(x), stamp(m)))))))
+
+(* an ABCAST is delivered by its number, which the clock has then reached, or by a staying member (proved by numbering) *)
+EarlyInv ==
+    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in early => (<<p, m>> \in delivered /\ <<p, m>> \in learned /\ <<p, number(m)>> \in clock))) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ ordered(m)) => (<<p, m>> \in early \/ <<p, view(m)>> \in staying))))
+
+(* the ABCASTs that precede one with a number have numbers, too, and earlier places (proved by numbering) *)
+NumbersAgreeInv ==
+    (\A m \in MessageSort, x \in MessageSort : ((m \in numbered /\ (past(m, x) /\ view(x) = view(m)) /\ ordered(x)) => (x \in numbered /\ (number_before(number(x), number(m)) \/ (number(x) = number(m) /\ tie_before(x, m))))))
+
+(* before an ABCAST that it delivers by number, a process delivers only such ABCASTs with earlier places (proved by numbering) *)
+EarlyFirstInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m, x>> \in first /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ <<p, x>> \in early) => (<<p, m>> \in early /\ (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x))))))
+
+(* a process that has delivered an ABCAST by number has done so with all for it that have earlier places (proved by numbering) *)
+NoGapInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in early /\ x \in numbered /\ to(x, p) /\ view(x) = view(m) /\ ~ (<<p, x>> \in early)) => (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x)))))
+
+(* a staying member knows only numbers that are kept (proved by same_numbers) *)
+KnownIsKeptInv ==
+    (\A p \in ProcessSort, x \in MessageSort : ((<<p, view(x)>> \in staying /\ <<p, x>> \in learned) => x \in kept))
+
+(* of a message that it has yet to deliver, a staying member knows the number if and only if that is kept (proved by same_numbers) *)
+SameNumbersInv ==
+    (\A p \in ProcessSort, x \in MessageSort : ((<<p, view(x)>> \in staying /\ <<p, view(x)>> \in at /\ to(x, p) /\ ~ (<<p, x>> \in delivered)) => (<<p, x>> \in knows <=> x \in kept)))
+
+(* if a kept ABCAST is for a staying member, so are all earlier ABCASTs of its view that are not kept (proved by same_numbers) *)
+OnlyOwnCausesUnnumberedInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, view(m)>> \in staying /\ m \in kept /\ to(m, p) /\ (past(m, x) /\ view(x) = view(m)) /\ ordered(x) /\ ~ (x \in kept)) => to(x, p)))
+
+Assumed ==
+    /\ SameViewsInv
+    /\ SeniorityInv
+    /\ NobodyReturnsInv
+    /\ NobodyBeforeInv
+    /\ ToldInOrderInv
+    /\ SentInViewInv
+    /\ DeliveredInViewInv
+    /\ MessagesTracedInv
+    /\ MessagesRetainedInv
+    /\ MarksInv
+    /\ CompleteInv
+    /\ StayingIfCompleteInv
+    /\ StayingIsBlockedInv
+    /\ NothingNewInv
+    /\ LeftWhenStayingInv
+    /\ PastInv
+    /\ WaitsForItsPastInv
+    /\ InOrderInv
+    /\ WaitsSufficeInv
+    /\ AbleInv
+    /\ AbleIfAllGotInv
+    /\ SomethingIsNextInv
+    /\ DrainedInv
+    /\ StayingIsFollowedInv
+    /\ VirtualSynchronyInv
+    /\ NumbersInv
+    /\ OnlyGivenNumbersInv
+    /\ StampsInv
+    /\ EarlyInv
+    /\ NumbersAgreeInv
+    /\ EarlyFirstInv
+    /\ NoGapInv
+    /\ KnownIsKeptInv
+    /\ SameNumbersInv
+    /\ OnlyOwnCausesUnnumberedInv
 
 Init ==
     /\ crashed = {}
+    /\ known = {e \in ProcessSort \X {view_one} : member(view_one, e[1])}
+    /\ at = {e \in ProcessSort \X {view_one} : member(view_one, e[1])}
+    /\ left = {}
     /\ sent = {}
-    /\ uniform = {}
-    /\ to = {}
-    /\ stamped = {}
-    /\ seen = {}
-    /\ past = {}
-    /\ carries = {}
-    /\ told = {}
-    /\ meant = {}
-    /\ upto = {}
     /\ received = {}
-    /\ clock = {<<p, n>> \in ProcessSort \X {zero} : TRUE}
+    /\ carried = {}
+    /\ flushes = {}
+    /\ confirmed = {}
+    /\ readies = {}
+    /\ delivered = {}
+    /\ got = {}
+    /\ had = {}
+    /\ complete = {e \in ViewSort : (\A p \in ProcessSort : ~ (member(e, p) /\ senior(e, p)))}
+    /\ staying = {}
+    /\ settled = {}
+    /\ first = {}
+    /\ seen = {}
+    /\ context = {}
+    /\ able = {}
+    /\ clock = {e \in ProcessSort \X {zero} : TRUE}
     /\ proposed = {}
-    /\ number = {}
-    /\ known = {}
+    /\ numbered = {}
+    /\ copy = {}
+    /\ knows = {}
+    /\ learned = {}
+    /\ carried_copy = {}
+    /\ carried_number = {}
     /\ noted = {}
     /\ released = {}
-    /\ delivered = {}
-    /\ first = {}
-    /\ staying = {}
+    /\ early = {}
     /\ kept = {}
-    /\ last = {}
+    /\ prior = {}
 
-(* first phase: p multicasts m to these processes; if it is one of them, it proposes n itself *)
-MulticastInOrder ==
-    /\ UNCHANGED <<crashed, told, meant, upto, number, known, noted, released, delivered, first, staying, kept>>
-    /\ \E p \in ProcessSort :
-        /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E m \in MessageSort :
-            /\ (\A q \in ProcessSort : ~ (<<q, m>> \in sent))
-            /\ (\A x \in MessageSort : (<<p, x>> \in sent => tie_before(x, m)))
-            /\ sent' = sent \cup {<<p, m>>}
-            /\ past' = past \cup {<<m0, m1>> \in {m} \X MessageSort : <<p, m1>> \in seen}
-            /\ carries' = carries \cup {<<m0, m1>> \in {m} \X MessageSort : (<<p, m1>> \in seen /\ (\E n \in NumberSort : <<m1, n>> \in number))}
-            /\ last' = last \cup {<<m, m>>}
-            /\ seen' = seen \cup {<<p, m>>}
-            /\ received' = received \cup {<<p, m>>}
-            /\ \E n \in NumberSort :
-                /\ ~ (<<p, n>> \in clock)
-                /\ stamped' = stamped \cup {<<m, n>>}
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
-                /\ \E dest \in SUBSET ProcessSort :
-                    /\ (\A x \in MessageSort, q \in ProcessSort : ((<<p, x>> \in sent /\ ~ (\E n1 \in NumberSort : <<x, n1>> \in number) /\ q \in dest) => <<x, q>> \in to))
-                    /\ to' = to \cup {<<m0, p1>> \in {m} \X ProcessSort : p1 \in dest}
-                    /\ proposed' = proposed \cup {<<p0, m1, n2>> \in {p} \X {m} \X {n} : p \in dest}
-                    /\ \E kind \in SUBSET MessageSort :
-                        /\ uniform' = uniform \cup {m0 \in {m} : m \in kind}
+(* the sender of m multicasts it, as a CBCAST or as an ABCAST *)
+Begin ==
+    /\ UNCHANGED <<crashed, known, at, left, carried, flushes, confirmed, readies, complete, staying, settled, able, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E m \in MessageSort :
+        /\ ~ (sender(m) \in crashed)
+        /\ ~ (m \in sent)
+        /\ (<<sender(m), view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<sender(m), i>> \in known))))
+        /\ (\A q \in ProcessSort : (to(m, q) => member(view(m), q)))
+        /\ along(m, m)
+        /\ (\A x \in MessageSort : ((along(m, x) /\ x # m) => (<<sender(m), x>> \in received /\ view(x) = view(m))))
+        /\ ((\A x \in MessageSort : ((<<sender(m), x>> \in received /\ view(x) = view(m) /\ ~ (\A d \in ProcessSort : (to(x, d) => <<d, x>> \in delivered))) => along(m, x))) \/ (\A x \in MessageSort : ((along(m, x) => x = m) /\ ((<<sender(m), x>> \in received /\ view(x) = view(m) /\ ~ (\A d \in ProcessSort : (to(x, d) => <<d, x>> \in delivered))) => (\A d \in ProcessSort : (to(m, d) => to(x, d)))))))
+        /\ (\A x \in MessageSort : (past(m, x) <=> <<sender(m), x>> \in seen))
+        /\ (\A x \in MessageSort, q \in ProcessSort : (after(m, x, q) <=> <<sender(m), x, q>> \in context))
+        /\ ((~ (ordered(m)) /\ to(m, sender(m))) => (\A x \in MessageSort : ~ (<<sender(m), x, sender(m)>> \in context)))
+        /\ (\A x \in MessageSort : (along_numbered(m, x) <=> (along(m, x) /\ <<sender(m), x>> \in copy)))
+        /\ (\A x \in MessageSort : (along_numbered(m, x) => tells(m, x)))
+        /\ (\A x \in MessageSort : (tells(m, x) => (<<sender(m), x>> \in learned /\ view(x) = view(m))))
+        /\ (\A x \in MessageSort : (((x \in sent /\ sender(x) = sender(m) /\ view(x) = view(m)) /\ ordered(x) /\ ~ (x \in numbered)) => (\A d \in ProcessSort : (to(m, d) => to(x, d)))))
+        /\ (\A x \in MessageSort : ((x \in sent /\ sender(x) = sender(m) /\ view(x) = view(m)) => tie_before(x, m)))
+        /\ (\A n \in NumberSort : (<<sender(m), n>> \in clock => ~ (number_before(stamp(m), n))))
+        /\ (ordered(m) => ~ (<<sender(m), stamp(m)>> \in clock))
+        /\ ((ordered(m) /\ to(m, sender(m))) => proposal(sender(m), m) = stamp(m))
+        /\ sent' = sent \cup {m}
+        /\ received' = received \cup {<<sender(m), m>>}
+        /\ got' = got \cup {<<sender(m), m>>}
+        /\ had' = had \cup {e \in {sender(m)} \X ViewSort \X {m} : ~ (<<sender(m), e[2]>> \in known)}
+        /\ seen' = seen \cup {<<sender(m), m>>}
+        /\ delivered' = delivered \cup {e \in {sender(m)} \X {m} : (~ (ordered(m)) /\ to(m, sender(m)))}
+        /\ first' = first \cup {e \in {sender(m)} \X MessageSort \X {m} : (~ (ordered(m)) /\ to(m, sender(m)) /\ <<sender(m), e[2]>> \in delivered)}
+        /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : ((e[1] # sender(m) /\ <<e[1], e[2], e[3]>> \in context) \/ (e[1] = sender(m) /\ ((<<sender(m), e[2], e[3]>> \in context /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3]) /\ (e[3] # sender(m) \/ ordered(m))))))}
+        /\ clock' = clock \cup {e \in {sender(m)} \X NumberSort : ~ (number_before(stamp(m), e[2]))}
+        /\ proposed' = proposed \cup {e \in {sender(m)} \X {m} : (ordered(m) /\ to(m, sender(m)))}
 
-(* p multicasts a CBCAST to these processes, with its clock *)
-MulticastAtOnce ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, received, clock, proposed, number, known, noted, released, delivered, first, staying, kept, last>>
-    /\ \E p \in ProcessSort :
-        /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E c \in CbcastSort :
-            /\ (\A n \in NumberSort : ~ (<<c, n>> \in upto))
-            /\ told' = told \cup {<<c0, m>> \in {c} \X MessageSort : <<p, m>> \in seen}
-            /\ upto' = upto \cup {<<c0, n>> \in {c} \X NumberSort : <<p, n>> \in clock}
-            /\ \E dest \in SUBSET ProcessSort :
-                /\ (\A x \in MessageSort, q \in ProcessSort : ((<<p, x>> \in sent /\ ~ (\E n \in NumberSort : <<x, n>> \in number) /\ q \in dest) => <<x, q>> \in to))
-                /\ meant' = meant \cup {<<c0, p1>> \in {c} \X ProcessSort : p1 \in dest}
-
-(* p receives messages, some with their numbers: from their senders, along with others, or in a flush *)
+(* p receives m from its sender, with the messages that it piggybacks *)
 Receive ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, clock, proposed, number, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, carried, flushes, confirmed, readies, delivered, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E came \in SUBSET MessageSort :
-            /\ (\A m \in MessageSort : (m \in came => (\E q \in ProcessSort : <<q, m>> \in sent)))
-            /\ received' = received \cup {<<p0, m>> \in {p} \X MessageSort : m \in came}
-            /\ \E numbered \in SUBSET MessageSort :
-                /\ (\A m \in MessageSort : (m \in numbered => (\E n \in NumberSort : <<m, n>> \in number)))
-                /\ known' = known \cup {<<p0, m>> \in {p} \X MessageSort : m \in numbered}
+        /\ \E m \in MessageSort :
+            /\ m \in sent
+            /\ to(m, p)
+            /\ (\A i \in ViewSort : ((<<p, i>> \in known /\ ~ (before(i, view(m)))) => listed(p, i, sender(m))))
+            /\ ~ (<<p, view(m)>> \in left)
+            /\ received' = received \cup {e \in {p} \X MessageSort : along(m, e[2])}
+            /\ got' = got \cup {e \in {p} \X MessageSort : along(m, e[2])}
+            /\ had' = had \cup {e \in {p} \X ViewSort \X MessageSort : (along(m, e[3]) /\ ~ (<<p, e[2]>> \in known))}
+            /\ copy' = copy \cup {e \in {p} \X MessageSort : along_numbered(m, e[2])}
+            /\ knows' = knows \cup {e \in {p} \X MessageSort : tells(m, e[2])}
+            /\ learned' = learned \cup {e \in {p} \X MessageSort : tells(m, e[2])}
 
-(* p proposes n, greater than all that it has seen, for a message that it has received *)
+(* p proposes a number for m that is greater than all that it has seen *)
 Propose ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, number, known, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
         /\ \E m \in MessageSort :
-            /\ ~ (<<p, m>> \in sent)
-            /\ (<<p, m>> \in received /\ <<m, p>> \in to /\ ~ (<<p, m>> \in delivered))
-            /\ (\A k \in NumberSort : ~ (<<p, m, k>> \in proposed))
-            /\ \E n \in NumberSort :
-                /\ ~ (<<p, n>> \in clock)
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
-                /\ proposed' = proposed \cup {<<p, m, n>>}
+            /\ (<<p, view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<p, i>> \in known))))
+            /\ ordered(m)
+            /\ (<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered))
+            /\ ~ (<<p, m>> \in proposed)
+            /\ ~ (<<p, proposal(p, m)>> \in clock)
+            /\ proposed' = proposed \cup {<<p, m>>}
+            /\ clock' = clock \cup {e \in {p} \X NumberSort : ~ (number_before(proposal(p, m), e[2]))}
 
-(* second phase: the sender p gives m the number n, at least as great as each proposal *)
+(* the sender of m gives it its number *)
 Order ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, proposed, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, proposed, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E m \in MessageSort :
+        /\ ~ (sender(m) \in crashed)
+        /\ (<<sender(m), view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<sender(m), i>> \in known))))
+        /\ <<sender(m), m>> \in received
+        /\ ordered(m)
+        /\ ~ (m \in numbered)
+        /\ (\A q \in ProcessSort : (to(m, q) => (<<q, m>> \in proposed /\ ~ (number_before(number(m), proposal(q, m))))))
+        /\ (\A x \in MessageSort : (((x \in sent /\ sender(x) = sender(m) /\ view(x) = view(m)) /\ ordered(x) /\ tie_before(x, m)) => x \in numbered))
+        /\ (\A n \in NumberSort : (<<sender(m), n>> \in clock => ~ (number_before(number(m), n))))
+        /\ numbered' = numbered \cup {m}
+        /\ copy' = copy \cup {<<sender(m), m>>}
+        /\ knows' = knows \cup {<<sender(m), m>>}
+        /\ learned' = learned \cup {<<sender(m), m>>}
+        /\ clock' = clock \cup {e \in {sender(m)} \X NumberSort : ~ (number_before(number(m), e[2]))}
+
+(* p receives Flush for view k from q, with what it carries *)
+ReceiveFlush ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, carried, confirmed, readies, delivered, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E m \in MessageSort :
-            /\ <<p, m>> \in sent
-            /\ (\A k \in NumberSort : ~ (<<m, k>> \in number))
-            /\ (\A x \in MessageSort : ((<<p, x>> \in sent /\ tie_before(x, m)) => (\E k \in NumberSort : <<x, k>> \in number)))
-            /\ known' = known \cup {<<p, m>>}
-            /\ \E n \in NumberSort :
-                /\ (\A k \in NumberSort : (<<p, k>> \in clock => ~ (before(n, k))))
-                /\ (\A q \in ProcessSort : (<<m, q>> \in to => (\E k \in NumberSort : (<<q, m, k>> \in proposed /\ ~ (before(n, k))))))
-                /\ number' = number \cup {<<m, n>>}
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
+        /\ \E q \in ProcessSort :
+            /\ \E k \in ViewSort :
+                /\ <<q, q, k>> \in flushes
+                /\ (member(k, p) /\ senior(k, p))
+                /\ (\A i \in ViewSort : ((<<p, i>> \in known /\ ~ (before(i, k))) => listed(p, i, q)))
+                /\ flushes' = flushes \cup {<<p, q, k>>}
+                /\ received' = received \cup {e \in {p} \X MessageSort : (<<q, k, e[2]>> \in carried /\ ~ (<<p, view(e[2])>> \in left))}
+                /\ got' = got \cup {e \in {p} \X MessageSort : (<<q, k, e[2]>> \in carried /\ ~ (<<p, view(e[2])>> \in left))}
+                /\ had' = had \cup {e \in {p} \X ViewSort \X MessageSort : (<<q, k, e[3]>> \in carried /\ ~ (<<p, view(e[3])>> \in left) /\ ~ (<<p, e[2]>> \in known))}
+                /\ copy' = copy \cup {e \in {p} \X MessageSort : (<<q, k, e[2]>> \in carried_copy /\ ~ (<<p, view(e[2])>> \in left))}
+                /\ knows' = knows \cup {e \in {p} \X MessageSort : (<<q, k, e[2]>> \in carried_number /\ ~ (<<p, view(e[2])>> \in left))}
+                /\ learned' = learned \cup {e \in {p} \X MessageSort : (<<q, k, e[2]>> \in carried_number /\ ~ (<<p, view(e[2])>> \in left))}
 
-(* p learns the number of a message *)
+(* p receives the number of m from its sender *)
 ReceiveOrder ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, proposed, number, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, proposed, numbered, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
         /\ \E m \in MessageSort :
-            /\ known' = known \cup {<<p, m>>}
-            /\ \E n \in NumberSort :
-                /\ <<m, n>> \in number
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
+            /\ m \in numbered
+            /\ to(m, p)
+            /\ (\A i \in ViewSort : ((<<p, i>> \in known /\ ~ (before(i, view(m)))) => listed(p, i, sender(m))))
+            /\ copy' = copy \cup {e \in {p} \X {m} : <<p, m>> \in received}
+            /\ knows' = knows \cup {e \in {p} \X {m} : <<p, m>> \in received}
+            /\ learned' = learned \cup {e \in {p} \X {m} : <<p, m>> \in received}
+            /\ clock' = clock \cup {e \in {p} \X NumberSort : ~ (number_before(number(m), e[2]))}
 
-(* p notes the number of the uniform message m, after it has delivered the causes of m *)
+(* p notes the number of the uniform message m, once m waits for nothing there *)
 Note ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
         /\ \E m \in MessageSort :
-            /\ m \in uniform
-            /\ (<<p, m>> \in received /\ <<m, p>> \in to /\ ~ (<<p, m>> \in delivered))
-            /\ <<p, m>> \in known
-            /\ (\A x \in MessageSort : ((<<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in delivered))
+            /\ (<<p, view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<p, i>> \in known))))
+            /\ uniform(m)
+            /\ (<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered))
+            /\ <<p, m>> \in copy
+            /\ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))
             /\ noted' = noted \cup {<<p, m>>}
 
-(* third phase: all destinations of the uniform message m have noted its number *)
+(* the sender releases the uniform message m, which all destinations have noted *)
 Release ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, delivered, first, staying, kept, last>>
-    /\ \E p \in ProcessSort :
-        /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E m \in MessageSort :
-            /\ <<p, m>> \in sent
-            /\ m \in uniform
-            /\ <<p, m>> \in known
-            /\ (<<m, p>> \in to => (\A x \in MessageSort : ((<<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in delivered)))
-            /\ (\A q \in ProcessSort : ((<<m, q>> \in to /\ q # p) => <<q, m>> \in noted))
-            /\ noted' = noted \cup {<<p, m>>}
-            /\ released' = released \cup {m}
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, early, kept, prior>>
+    /\ \E m \in MessageSort :
+        /\ ~ (sender(m) \in crashed)
+        /\ (<<sender(m), view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<sender(m), i>> \in known))))
+        /\ uniform(m)
+        /\ <<sender(m), m>> \in copy
+        /\ (to(m, sender(m)) => (\A x \in MessageSort : (after(m, x, sender(m)) => <<sender(m), x>> \in delivered)))
+        /\ (\A q \in ProcessSort : ((to(m, q) /\ q # sender(m)) => <<q, m>> \in noted))
+        /\ released' = released \cup {m}
+        /\ noted' = noted \cup {e \in {sender(m)} \X {m} : to(m, sender(m))}
 
-(* p delivers the message with the earliest place *)
-DeliverInOrder ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, past, carries, told, meant, upto, received, proposed, number, known, noted, released, staying, kept, last>>
-    /\ \E p \in ProcessSort :
-        /\ ~ (p \in crashed)
-        /\ ~ (p \in staying)
-        /\ \E m \in MessageSort :
-            /\ (<<p, m>> \in received /\ <<m, p>> \in to /\ ~ (<<p, m>> \in delivered))
-            /\ <<p, m>> \in known
-            /\ (m \in uniform => m \in released)
-            /\ (\A x \in MessageSort : ((<<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in delivered))
-            /\ delivered' = delivered \cup {<<p, m>>}
-            /\ first' = first \cup {<<p0, m1, m2>> \in {p} \X MessageSort \X {m} : <<p, m1>> \in delivered}
-            /\ seen' = seen \cup {<<p0, m1>> \in {p} \X MessageSort : (m1 = m \/ <<m, m1>> \in past)}
-            /\ \E n \in NumberSort :
-                /\ <<m, n>> \in number
-                /\ (\A x \in MessageSort, k \in NumberSort : ((<<p, x, k>> \in proposed /\ x # m /\ ~ (<<p, x>> \in delivered)) => ((before(n, k) \/ (n = k /\ tie_before(m, x))) \/ (\E j \in NumberSort : (<<x, j>> \in number /\ (before(n, j) \/ (n = j /\ tie_before(m, x))))))))
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
-
-(* p delivers a CBCAST, after all causes of it that are for p *)
+(* p delivers the CBCAST m, which waits for nothing there *)
 DeliverAtOnce ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, past, carries, told, meant, upto, received, proposed, number, known, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, got, had, complete, staying, settled, able, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ \E c \in CbcastSort :
-            /\ <<c, p>> \in meant
-            /\ (\A m \in MessageSort : ((<<c, m>> \in told /\ <<m, p>> \in to) => <<p, m>> \in delivered))
-            /\ clock' = clock \cup {<<p0, n>> \in {p} \X NumberSort : <<c, n>> \in upto}
-            /\ seen' = seen \cup {<<p0, m>> \in {p} \X MessageSort : <<c, m>> \in told}
+        /\ \E m \in MessageSort :
+            /\ (<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered))
+            /\ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))
+            /\ ~ (ordered(m))
+            /\ delivered' = delivered \cup {<<p, m>>}
+            /\ first' = first \cup {e \in {p} \X MessageSort \X {m} : <<p, e[2]>> \in delivered}
+            /\ seen' = seen \cup {e \in {p} \X MessageSort : (e[2] = m \/ past(m, e[2]))}
+            /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : ((e[1] # p /\ <<e[1], e[2], e[3]>> \in context) \/ (e[1] = p /\ (((<<p, e[2], e[3]>> \in context /\ ((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3])))) \/ (<<p, e[2], e[3]>> \in context /\ ~ (e[2] = m \/ (\E r \in ProcessSort : after(m, e[2], r)))) \/ (((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3]))) /\ (\A r \in ProcessSort : ~ (<<p, e[2], r>> \in context)))) /\ <<p, e[2]>> \in received /\ ~ (e[3] = p /\ (e[2] = m \/ <<p, e[2]>> \in delivered)))))}
+            /\ clock' = clock \cup {e \in {p} \X NumberSort : (~ (number_before(stamp(m), e[2])) \/ (<<p, m>> \in knows /\ ~ (number_before(number(m), e[2]))))}
+
+(* outside a flush, p delivers the ABCAST m, which has the least place *)
+NextByNumber ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, got, had, complete, staying, settled, able, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, kept, prior>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ \E m \in MessageSort :
+            /\ (<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered))
+            /\ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))
+            /\ (<<p, view(m)>> \in at /\ (\A i \in ViewSort : (before(view(m), i) => ~ (<<p, i>> \in known))))
+            /\ ordered(m)
+            /\ <<p, m>> \in copy
+            /\ (uniform(m) => m \in released)
+            /\ (\A x \in MessageSort : (((<<p, x>> \in received /\ <<p, view(x)>> \in at /\ to(x, p) /\ ~ (<<p, x>> \in delivered)) /\ ordered(x) /\ x # m) => ((<<p, x>> \in knows => (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x)))) /\ ((~ (<<p, x>> \in knows) /\ <<p, x>> \in proposed) => (number_before(number(m), proposal(p, x)) \/ (number(m) = proposal(p, x) /\ tie_before(m, x)))))))
+            /\ delivered' = delivered \cup {<<p, m>>}
+            /\ first' = first \cup {e \in {p} \X MessageSort \X {m} : <<p, e[2]>> \in delivered}
+            /\ seen' = seen \cup {e \in {p} \X MessageSort : (e[2] = m \/ past(m, e[2]))}
+            /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : ((e[1] # p /\ <<e[1], e[2], e[3]>> \in context) \/ (e[1] = p /\ (((<<p, e[2], e[3]>> \in context /\ ((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3])))) \/ (<<p, e[2], e[3]>> \in context /\ ~ (e[2] = m \/ (\E r \in ProcessSort : after(m, e[2], r)))) \/ (((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3]))) /\ (\A r \in ProcessSort : ~ (<<p, e[2], r>> \in context)))) /\ <<p, e[2]>> \in received /\ ~ (e[3] = p /\ (e[2] = m \/ <<p, e[2]>> \in delivered)))))}
+            /\ clock' = clock \cup {e \in {p} \X NumberSort : (~ (number_before(stamp(m), e[2])) \/ (<<p, m>> \in knows /\ ~ (number_before(number(m), e[2]))))}
+            /\ early' = early \cup {<<p, m>>}
+
+(* the flush of view k is complete, and p delivers the remaining ABCAST m *)
+NextOfRest ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, readies, got, had, complete, staying, settled, able, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ \E m \in MessageSort :
+            /\ (<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered))
+            /\ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))
+            /\ ordered(m)
+            /\ (\A x \in MessageSort : (((<<p, x>> \in received /\ <<p, view(x)>> \in at /\ to(x, p) /\ ~ (<<p, x>> \in delivered)) /\ (\A x1 \in MessageSort : (after(x, x1, p) => <<p, x1>> \in delivered)) /\ x # m) => ((ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ (<<p, x>> \in knows => (<<p, m>> \in knows /\ (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x))))) /\ (~ (<<p, m>> \in knows) => (number_before(stamp(m), stamp(x)) \/ (stamp(m) = stamp(x) /\ tie_before(m, x)))))))
+            /\ delivered' = delivered \cup {<<p, m>>}
+            /\ first' = first \cup {e \in {p} \X MessageSort \X {m} : <<p, e[2]>> \in delivered}
+            /\ seen' = seen \cup {e \in {p} \X MessageSort : (e[2] = m \/ past(m, e[2]))}
+            /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : ((e[1] # p /\ <<e[1], e[2], e[3]>> \in context) \/ (e[1] = p /\ (((<<p, e[2], e[3]>> \in context /\ ((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3])))) \/ (<<p, e[2], e[3]>> \in context /\ ~ (e[2] = m \/ (\E r \in ProcessSort : after(m, e[2], r)))) \/ (((after(m, e[2], e[3]) /\ ~ (to(m, e[3]))) \/ (e[2] = m /\ to(m, e[3]))) /\ (\A r \in ProcessSort : ~ (<<p, e[2], r>> \in context)))) /\ <<p, e[2]>> \in received /\ ~ (e[3] = p /\ (e[2] = m \/ <<p, e[2]>> \in delivered)))))}
+            /\ clock' = clock \cup {e \in {p} \X NumberSort : (~ (number_before(stamp(m), e[2])) \/ (<<p, m>> \in knows /\ ~ (number_before(number(m), e[2]))))}
+            /\ \E k \in ViewSort :
+                /\ (<<p, k>> \in known /\ member(k, p) /\ ~ (<<p, k>> \in at) /\ ~ (<<p, k>> \in left))
+                /\ (\A q \in ProcessSort : ((listed(p, k, q) /\ senior(k, q)) => <<p, q, k>> \in readies))
+
+(* p forgets the messages `gone`, and with them the numbers of the messages `lost` *)
+Forget ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, able, clock, proposed, numbered, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ \E gone \in SUBSET MessageSort :
+            /\ (\A x \in MessageSort : (x \in gone => (<<p, x>> \in received /\ <<p, view(x)>> \in at /\ (\A d \in ProcessSort : (to(x, d) => <<d, x>> \in delivered)))))
+            /\ received' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in received /\ ~ (e[1] = p /\ e[2] \in gone))}
+            /\ copy' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in copy /\ ~ (e[1] = p /\ e[2] \in gone))}
+            /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : (<<e[1], e[2], e[3]>> \in context /\ ~ (e[1] = p /\ e[2] \in gone))}
+            /\ \E lost \in SUBSET MessageSort :
+                /\ (\A x \in MessageSort : ((x \in lost /\ <<p, x>> \in copy) => x \in gone))
+                /\ (\A x \in MessageSort : ((x \in lost /\ <<p, x>> \in received) => (\A d \in ProcessSort : (to(x, d) => <<d, x>> \in delivered))))
+                /\ knows' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in knows /\ ~ (e[1] = p /\ e[2] \in lost))}
 
 (* p stops, at any point *)
 Crash ==
-    /\ UNCHANGED <<sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, noted, released, delivered, first, staying, kept, last>>
+    /\ UNCHANGED <<known, at, left, sent, received, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
         /\ crashed' = crashed \cup {p}
 
-(* the flush is complete: the continuing members know the same numbers of the messages for them *)
-Confirm ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, seen, past, carries, told, meant, upto, received, clock, proposed, number, known, noted, released, delivered, first>>
-    /\ \E going \in SUBSET ProcessSort :
-        /\ (\A p \in ProcessSort : ~ (p \in staying))
-        /\ staying' = {p \in ProcessSort : p \in going}
-        /\ \E numbers \in SUBSET MessageSort :
-            /\ (\A m \in MessageSort : (m \in numbers => (\E n \in NumberSort : <<m, n>> \in number)))
-            /\ (\A p \in ProcessSort, m \in MessageSort : ((p \in going /\ <<m, p>> \in to) => ((<<p, m>> \in known => m \in numbers) /\ (m \in numbers => <<p, m>> \in known))))
-            /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((p \in going /\ <<m, p>> \in to /\ m \in numbers /\ <<m, x>> \in carries /\ ~ (x \in numbers)) => <<x, p>> \in to))
-            /\ (\A m \in MessageSort, x \in MessageSort : ((m \in numbers /\ <<m, x>> \in past /\ ~ (x \in numbers)) => (\E u \in MessageSort : ((~ (u \in numbers) /\ (u = m \/ <<m, u>> \in past)) /\ (\A x1 \in MessageSort : ((~ (x1 \in numbers) /\ (x1 = m \/ <<m, x1>> \in past)) => (x1 = u \/ (\A n \in NumberSort, k \in NumberSort : ((<<x1, n>> \in stamped /\ <<u, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(x1, u))))))))))))
-            /\ kept' = {m \in MessageSort : m \in numbers}
-            /\ last' = {<<m, m1>> \in MessageSort \X MessageSort : ((m \in numbers /\ ((~ (m1 \in numbers) /\ (m1 = m \/ <<m, m1>> \in past)) /\ (\A x \in MessageSort : ((~ (x \in numbers) /\ (x = m \/ <<m, x>> \in past)) => (x = m1 \/ (\A n \in NumberSort, k \in NumberSort : ((<<x, n>> \in stamped /\ <<m1, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(x, m1)))))))))) \/ (~ (m \in numbers) /\ m1 = m /\ (\E q \in ProcessSort : <<q, m>> \in sent)))}
-
-(* the continuing member p delivers a remaining message, those with a known number first *)
-NextOfRest ==
-    /\ UNCHANGED <<crashed, sent, uniform, to, stamped, past, carries, told, meant, upto, received, proposed, number, known, noted, released, staying, kept, last>>
+(* p is told of the next view, and forwards all that it holds of earlier views *)
+Forward ==
+    /\ UNCHANGED <<crashed, at, left, sent, received, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, noted, released, early, kept, prior>>
     /\ \E p \in ProcessSort :
         /\ ~ (p \in crashed)
-        /\ p \in staying
-        /\ \E m \in MessageSort :
-            /\ ((<<p, m>> \in received /\ <<m, p>> \in to /\ ~ (<<p, m>> \in delivered)) /\ (\A x \in MessageSort : ((<<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in delivered)) /\ (\A x \in MessageSort : ((x # m /\ (<<p, x>> \in received /\ <<x, p>> \in to /\ ~ (<<p, x>> \in delivered)) /\ (\A x1 \in MessageSort : ((<<x, x1>> \in past /\ <<x1, p>> \in to) => <<p, x1>> \in delivered))) => ((m \in kept /\ ~ (x \in kept)) \/ (m \in kept /\ x \in kept /\ (\A n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<x, k>> \in number) => (before(n, k) \/ (n = k /\ tie_before(m, x)))))) \/ (~ (m \in kept) /\ ~ (x \in kept) /\ (\A n \in NumberSort, k \in NumberSort : ((<<m, n>> \in stamped /\ <<x, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(m, x))))))))))
-            /\ delivered' = delivered \cup {<<p, m>>}
-            /\ first' = first \cup {<<p0, m1, m2>> \in {p} \X MessageSort \X {m} : <<p, m1>> \in delivered}
-            /\ seen' = seen \cup {<<p0, m1>> \in {p} \X MessageSort : (m1 = m \/ <<m, m1>> \in past)}
-            /\ \E n \in NumberSort :
-                /\ clock' = clock \cup {<<p0, n1>> \in {p} \X NumberSort : ~ (before(n, n1))}
-                /\ \E x \in MessageSort :
-                    /\ ((<<p, x>> \in received /\ <<x, p>> \in to /\ ~ (<<p, x>> \in delivered)) /\ (\A x1 \in MessageSort : ((<<x, x1>> \in past /\ <<x1, p>> \in to) => (<<p, x1>> \in delivered \/ <<p, x1>> \in received))) /\ (\A x1 \in MessageSort : ((x1 # x /\ (<<p, x1>> \in received /\ <<x1, p>> \in to /\ ~ (<<p, x1>> \in delivered)) /\ (\A x2 \in MessageSort : ((<<x1, x2>> \in past /\ <<x2, p>> \in to) => (<<p, x2>> \in delivered \/ <<p, x2>> \in received)))) => ((\A u \in MessageSort, v \in MessageSort : ((<<x, u>> \in last /\ <<x1, v>> \in last) => (u = v \/ (\A n1 \in NumberSort, k \in NumberSort : ((<<u, n1>> \in stamped /\ <<v, k>> \in stamped) => (before(n1, k) \/ (n1 = k /\ tie_before(u, v)))))))) /\ (\A u \in MessageSort : (<<x, u>> \in last => (\E v \in MessageSort : <<x1, v>> \in last))) /\ ((\E v \in MessageSort : (<<x1, v>> \in last /\ ~ (<<x, v>> \in last))) \/ (~ (x \in kept) /\ x1 \in kept) \/ (x \in kept /\ x1 \in kept /\ (\A n1 \in NumberSort, k \in NumberSort : ((<<x, n1>> \in number /\ <<x1, k>> \in number) => (before(n1, k) \/ (n1 = k /\ tie_before(x, x1)))))))))))
+        /\ \E k \in ViewSort :
+            /\ member(k, p)
+            /\ ~ (<<p, k>> \in known)
+            /\ (\A i \in ViewSort : ((before(i, k) /\ member(i, p)) => <<p, i>> \in known))
+            /\ known' = known \cup {e \in {p} \X ViewSort : ~ (before(k, e[2]))}
+            /\ flushes' = flushes \cup {e \in {p} \X {p} \X {k} : senior(k, p)}
+            /\ carried' = carried \cup {e \in {p} \X {k} \X MessageSort : (senior(k, p) /\ before(view(e[3]), k) /\ <<p, e[3]>> \in received)}
+            /\ carried_copy' = carried_copy \cup {e \in {p} \X {k} \X MessageSort : (senior(k, p) /\ before(view(e[3]), k) /\ <<p, e[3]>> \in copy)}
+            /\ carried_number' = carried_number \cup {e \in {p} \X {k} \X MessageSort : (senior(k, p) /\ before(view(e[3]), k) /\ <<p, e[3]>> \in knows)}
+
+(* p has Flush for view k from all continuing members, and sends Ready *)
+Confirm ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, delivered, got, had, first, seen, context, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ \E k \in ViewSort :
+            /\ <<p, k>> \in known
+            /\ (member(k, p) /\ senior(k, p))
+            /\ (\A q \in ProcessSort : ((listed(p, k, q) /\ senior(k, q)) => <<p, q, k>> \in flushes))
+            /\ confirmed' = confirmed \cup {<<p, k>>}
+            /\ readies' = readies \cup {<<p, p, k>>}
+            /\ \E completes \in {{e \in {k} : (\A q \in ProcessSort : (((member(k, q) /\ senior(k, q)) /\ q # p) => <<q, k>> \in confirmed))}} :
+                /\ complete' = complete \cup {e \in ViewSort : e \in completes}
+                /\ \E stays \in {{e \in ProcessSort \X ViewSort : (k \in completes /\ before(e[2], k) /\ member(e[2], e[1]) /\ member(k, e[1]) /\ ~ (<<e[1], e[2]>> \in staying))}} :
+                    /\ staying' = staying \cup {e \in ProcessSort \X ViewSort : <<e[1], e[2]>> \in stays}
+                    /\ settled' = settled \cup {e \in ProcessSort \X MessageSort : (<<e[1], view(e[2])>> \in stays /\ <<e[1], e[2]>> \in got)}
+                    /\ able' = able \cup {e \in ProcessSort \X MessageSort : (<<e[1], view(e[2])>> \in stays /\ to(e[2], e[1]) /\ <<e[1], e[2]>> \in got /\ (\A x \in MessageSort : (((past(e[2], x) /\ view(x) = view(e[2])) /\ to(x, e[1])) => <<e[1], x>> \in got)))}
+                    /\ \E closes \in {{e \in ViewSort : ((\E q \in ProcessSort : <<q, e>> \in stays) /\ (\A q \in ProcessSort : ~ (<<q, e>> \in staying)))}} :
+                        /\ \E keeps \in {{e \in MessageSort : (e \in numbered /\ ((\A d \in ProcessSort : (to(e, d) => <<d, e>> \in delivered)) \/ (\E q \in ProcessSort : ((<<q, k>> \in known \/ ~ (senior(k, q))) /\ <<q, e>> \in learned))))}} :
+                            /\ kept' = kept \cup {e \in MessageSort : (view(e) \in closes /\ e \in keeps)}
+                            /\ \E held_by \in {{e \in MessageSort \X MessageSort : (ordered(e[2]) /\ ~ (e[2] \in keeps) /\ (e[2] = e[1] \/ (e[1] \in keeps /\ (past(e[1], e[2]) /\ view(e[2]) = view(e[1])))))}} :
+                                /\ \E sooner \in {{e \in MessageSort \X MessageSort : (\E u \in MessageSort : (<<e[2], u>> \in held_by /\ (\A w \in MessageSort : (<<e[1], w>> \in held_by => (number_before(stamp(w), stamp(u)) \/ (stamp(w) = stamp(u) /\ tie_before(w, u)))))))}} :
+                                    /\ prior' = prior \cup {e \in MessageSort \X MessageSort : (view(e[1]) \in closes /\ view(e[2]) = view(e[1]) /\ (<<e[1], e[2]>> \in sooner \/ (~ (<<e[2], e[1]>> \in sooner) /\ e[2] \in keeps /\ (~ (e[1] \in keeps) \/ (number_before(number(e[1]), number(e[2])) \/ (number(e[1]) = number(e[2]) /\ tie_before(e[1], e[2])))))))}
+
+(* p receives Ready for view k from q *)
+ReceiveReady ==
+    /\ UNCHANGED <<crashed, known, at, left, sent, received, carried, flushes, confirmed, delivered, got, had, complete, staying, settled, first, seen, context, able, clock, proposed, numbered, copy, knows, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ \E q \in ProcessSort :
+            /\ \E k \in ViewSort :
+                /\ <<q, k>> \in confirmed
+                /\ member(k, p)
+                /\ (\A i \in ViewSort : ((<<p, i>> \in known /\ ~ (before(i, k))) => listed(p, i, q)))
+                /\ readies' = readies \cup {<<p, q, k>>}
+
+(* p has Ready for some view k from all continuing members, has delivered what it can, and installs its next view j *)
+Advance ==
+    /\ UNCHANGED <<crashed, known, sent, carried, flushes, confirmed, readies, delivered, got, had, complete, staying, settled, first, seen, able, clock, proposed, numbered, learned, carried_copy, carried_number, noted, released, early, kept, prior>>
+    /\ \E p \in ProcessSort :
+        /\ ~ (p \in crashed)
+        /\ (\A m \in MessageSort : ((<<p, m>> \in received /\ <<p, view(m)>> \in at /\ to(m, p) /\ ~ (<<p, m>> \in delivered)) => ~ (\A x \in MessageSort : (after(m, x, p) => <<p, x>> \in delivered))))
+        /\ \E j \in ViewSort :
+            /\ (<<p, j>> \in known /\ member(j, p) /\ ~ (<<p, j>> \in at) /\ ~ (<<p, j>> \in left))
+            /\ (\A i \in ViewSort : ((before(i, j) /\ member(i, p)) => (<<p, i>> \in at \/ <<p, i>> \in left)))
+            /\ at' = {e \in ProcessSort \X ViewSort : ((e[1] = p /\ e[2] = j) \/ (e[1] # p /\ <<e[1], e[2]>> \in at))}
+            /\ left' = left \cup {e \in {p} \X ViewSort : before(e[2], j)}
+            /\ received' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in received /\ ~ (e[1] = p /\ before(view(e[2]), j)))}
+            /\ copy' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in copy /\ ~ (e[1] = p /\ before(view(e[2]), j)))}
+            /\ knows' = {e \in ProcessSort \X MessageSort : (<<e[1], e[2]>> \in knows /\ ~ (e[1] = p /\ before(view(e[2]), j)))}
+            /\ context' = {e \in ProcessSort \X MessageSort \X ProcessSort : (<<e[1], e[2], e[3]>> \in context /\ ~ (e[1] = p /\ before(view(e[2]), j)))}
+            /\ \E k \in ViewSort :
+                /\ (<<p, k>> \in known /\ member(k, p) /\ ~ (<<p, k>> \in at) /\ ~ (<<p, k>> \in left))
+                /\ (\A q \in ProcessSort : ((listed(p, k, q) /\ senior(k, q)) => <<p, q, k>> \in readies))
 
 Next ==
-    \/ MulticastInOrder
-    \/ MulticastAtOnce
-    \/ Receive
-    \/ Propose
-    \/ Order
-    \/ ReceiveOrder
-    \/ Note
-    \/ Release
-    \/ DeliverInOrder
-    \/ DeliverAtOnce
-    \/ Crash
-    \/ Confirm
-    \/ NextOfRest
+    /\ Assumed
+    /\ \/ Begin
+       \/ Receive
+       \/ Propose
+       \/ Order
+       \/ ReceiveFlush
+       \/ ReceiveOrder
+       \/ Note
+       \/ Release
+       \/ DeliverAtOnce
+       \/ NextByNumber
+       \/ NextOfRest
+       \/ Forget
+       \/ Crash
+       \/ Forward
+       \/ Confirm
+       \/ ReceiveReady
+       \/ Advance
+    /\ Assumed'
 
 Spec == Init /\ [][Next]_variables
 
-(* a clock that shows a number has shown all smaller ones *)
-ClockGoesOnInv ==
-    ((\A p \in ProcessSort, n \in NumberSort, k \in NumberSort : ((<<p, n>> \in clock /\ before(k, n)) => <<p, k>> \in clock)) /\ (\A c \in CbcastSort, n \in NumberSort, k \in NumberSort : ((<<c, n>> \in upto /\ before(k, n)) => <<c, k>> \in upto)) /\ (\A p \in ProcessSort : <<p, zero>> \in clock))
+(* only the messages of a view with a staying member have a final order *)
+PriorWhenClosedInv ==
+    (\A m \in MessageSort, x \in MessageSort : (<<m, x>> \in prior => (view(m) = view(x) /\ (\E p \in ProcessSort : <<p, view(m)>> \in staying))))
 
-(* all relations are about messages that were multicast *)
-OnlyWhatWasSentInv ==
-    ((\A m \in MessageSort, p \in ProcessSort : (<<m, p>> \in to => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A m \in MessageSort, n \in NumberSort : (<<m, n>> \in number => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A m \in MessageSort, n \in NumberSort : (<<m, n>> \in stamped => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in seen => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in received => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A m \in MessageSort, x \in MessageSort : (<<m, x>> \in past => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A m \in MessageSort, x \in MessageSort : (<<m, x>> \in past => (\E q \in ProcessSort : <<q, x>> \in sent))) /\ (\A c \in CbcastSort, m \in MessageSort : (<<c, m>> \in told => (\E q \in ProcessSort : <<q, m>> \in sent))) /\ (\A c \in CbcastSort, m \in MessageSort : (<<c, m>> \in told => <<c, zero>> \in upto)) /\ (\A c \in CbcastSort, p \in ProcessSort : (<<c, p>> \in meant => <<c, zero>> \in upto)) /\ (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort : (<<p, m, n>> \in proposed => <<m, p>> \in to)) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in known => (\E n \in NumberSort : <<m, n>> \in number))) /\ (\A m \in MessageSort : ((m \in kept \/ m \in released) => (\E n \in NumberSort : <<m, n>> \in number))))
+(* only the messages of such a view are kept *)
+KeptWhenClosedInv ==
+    (\A x \in MessageSort : (x \in kept => (x \in numbered /\ (\E p \in ProcessSort : <<p, view(x)>> \in staying))))
 
-(* a message has one sender, which has received it; the earlier of its messages comes first *)
-OneSenderInv ==
-    ((\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort : ((<<p, m>> \in sent /\ <<q, m>> \in sent) => p = q)) /\ (\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in sent => (<<p, m>> \in seen /\ <<p, m>> \in received))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in sent /\ <<p, x>> \in sent /\ <<m, x>> \in past) => tie_before(x, m))))
+(* the final order of a view has no cycle *)
+PriorIsOrderInv ==
+    ((\A m \in MessageSort : ~ (<<m, m>> \in prior)) /\ (\A m \in MessageSort, x \in MessageSort, y \in MessageSort : ((<<m, x>> \in prior /\ <<x, y>> \in prior /\ ordered(m) /\ ordered(x) /\ ordered(y)) => <<m, y>> \in prior)))
 
-(* a message has one number, and one proposal of each destination, whose clock has reached it *)
-OneNumberInv ==
-    ((\A m \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<m, k>> \in number) => n = k)) /\ (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<p, m, n>> \in proposed /\ <<p, m, k>> \in proposed) => n = k)) /\ (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort : (<<p, m, n>> \in proposed => <<p, n>> \in clock)))
+(* an ABCAST without a kept number comes after all with earlier clocks *)
+PriorByClockInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, view(m)>> \in staying /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ ~ (x \in kept) /\ (number_before(stamp(m), stamp(x)) \/ (stamp(m) = stamp(x) /\ tie_before(m, x)))) => <<m, x>> \in prior))
 
-(* the number of a message is at least as great as the proposals of its destinations, which all have made one *)
-NumberOfAllProposalsInv ==
-    ((\A p \in ProcessSort, m \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<p, m, k>> \in proposed) => ~ (before(n, k)))) /\ (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort : ((<<m, n>> \in number /\ <<m, p>> \in to) => (\E k \in NumberSort : <<p, m, k>> \in proposed))))
+(* an ABCAST with a kept number comes after its causes *)
+PriorByCauseInv ==
+    (\A m \in MessageSort, x \in MessageSort : ((x \in kept /\ (past(x, m) /\ view(m) = view(x)) /\ ordered(m)) => <<m, x>> \in prior))
 
-(* a sender knows the number of its message, and its clock has reached it; its earlier messages have numbers *)
-SenderKnowsInv ==
-    ((\A p \in ProcessSort, m \in MessageSort, n \in NumberSort : ((<<p, m>> \in sent /\ <<m, n>> \in number) => (<<p, m>> \in known /\ <<p, n>> \in clock))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort, n \in NumberSort : ((<<p, m>> \in sent /\ <<p, x>> \in sent /\ tie_before(x, m) /\ <<m, n>> \in number) => (\E k \in NumberSort : (<<x, k>> \in number /\ ~ (before(n, k)))))))
+(* an ABCAST with a kept number comes before one with a later or no number, if all its causes without one do *)
+PriorByNumberInv ==
+    (\A m \in MessageSort, x \in MessageSort : ((m \in kept /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ (~ (x \in kept) \/ (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x)))) /\ ~ (<<m, x>> \in prior)) => (\E u \in MessageSort : ((past(m, u) /\ view(u) = view(m)) /\ ordered(u) /\ ~ (u \in kept) /\ ~ (<<u, x>> \in prior)))))
 
-(* a message carries the clock of its sender, which is greater than the clocks of its causes *)
-OneStampInv ==
-    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in sent => (\E n \in NumberSort : <<m, n>> \in stamped))) /\ (\A m \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<m, n>> \in stamped /\ <<m, k>> \in stamped) => n = k)) /\ (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort : ((<<p, m>> \in seen /\ <<m, n>> \in stamped /\ ~ (p \in staying)) => <<p, n>> \in clock)) /\ (\A c \in CbcastSort, m \in MessageSort, n \in NumberSort : ((<<c, m>> \in told /\ <<m, n>> \in stamped) => <<c, n>> \in upto)) /\ (\A m \in MessageSort, x \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<m, x>> \in past /\ <<m, n>> \in stamped /\ <<x, k>> \in stamped) => before(k, n))) /\ (\A m \in MessageSort, n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<m, k>> \in stamped) => ~ (before(n, k)))))
-
-(* a process that has seen a message has seen its causes; it has delivered or sent those for itself *)
-SeenWithCausesInv ==
-    ((\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in seen /\ <<m, x>> \in past) => <<p, x>> \in seen)) /\ (\A c \in CbcastSort, m \in MessageSort, x \in MessageSort : ((<<c, m>> \in told /\ <<m, x>> \in past) => <<c, x>> \in told)) /\ (\A m \in MessageSort, x \in MessageSort, y \in MessageSort : ((<<m, x>> \in past /\ <<x, y>> \in past) => <<m, y>> \in past)) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in seen /\ <<m, p>> \in to) => (<<p, m>> \in delivered \/ <<p, m>> \in sent))))
-
-(* until a message has its number, only its sender and processes among its destinations hear of it *)
-HeardWithNumberInv ==
-    ((\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in seen /\ ~ (<<p, m>> \in sent) /\ ~ (p \in staying)) => (\E n \in NumberSort : (<<m, n>> \in number /\ <<p, n>> \in clock)))) /\ (\A c \in CbcastSort, m \in MessageSort : (~ (<<c, m>> \in told) \/ (\E n \in NumberSort : (<<m, n>> \in number /\ <<c, n>> \in upto)) \/ (\A q \in ProcessSort : (<<c, q>> \in meant => <<m, q>> \in to)))))
-
-(* a cause had its number when the message began, or has the same sender and is for all its destinations *)
-BegunInTurnInv ==
-    ((\A m \in MessageSort, x \in MessageSort : (<<m, x>> \in carries => <<m, x>> \in past)) /\ (\A m \in MessageSort, x \in MessageSort, p \in ProcessSort : ((<<m, x>> \in past /\ ~ (<<m, x>> \in carries) /\ <<m, p>> \in to) => <<x, p>> \in to)) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<m, x>> \in past /\ ~ (<<m, x>> \in carries) /\ <<p, m>> \in sent) => <<p, x>> \in sent)) /\ (\A m \in MessageSort, x \in MessageSort, n \in NumberSort : ((<<m, x>> \in carries /\ <<m, n>> \in stamped) => (\E k \in NumberSort : (<<x, k>> \in number /\ before(k, n))))))
-
-(* the causes of a message with a number have numbers, too, and earlier places *)
-NumbersAgreeInv ==
-    (\A m \in MessageSort, x \in MessageSort, n \in NumberSort : ((<<m, n>> \in number /\ <<m, x>> \in past) => (\E k \in NumberSort : (<<x, k>> \in number /\ (before(k, n) \/ (k = n /\ tie_before(x, m)))))))
-
-(* a process that has delivered a message has delivered all causes of it that are for the process *)
-CausesDeliveredInv ==
-    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in delivered /\ <<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in delivered))
-
-(* only destinations deliver a message; before a flush, their clocks must have reached its number *)
-DeliveredByNumberInv ==
-    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in delivered => <<m, p>> \in to)) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ ~ (p \in staying)) => (<<p, m>> \in known /\ (\E n \in NumberSort : (<<m, n>> \in number /\ <<p, n>> \in clock))))))
-
-(* each undelivered message has a proposal, or a number, behind all messages that the process has delivered *)
-ProposedBehindInv ==
-    (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort, x \in MessageSort, k \in NumberSort : ((~ (p \in staying) /\ <<p, m>> \in delivered /\ <<m, n>> \in number /\ <<p, x, k>> \in proposed /\ ~ (<<p, x>> \in delivered)) => ((before(n, k) \/ (n = k /\ tie_before(m, x))) \/ (\E j \in NumberSort : (<<x, j>> \in number /\ (before(n, j) \/ (n = j /\ tie_before(m, x))))))))
-
-(* a process that has delivered a message has delivered all messages for it with an earlier place *)
-NoGapInv ==
-    (\A p \in ProcessSort, m \in MessageSort, n \in NumberSort, x \in MessageSort, k \in NumberSort : ((~ (p \in staying) /\ <<p, m>> \in delivered /\ <<m, n>> \in number /\ <<x, k>> \in number /\ <<x, p>> \in to /\ (before(k, n) \/ (k = n /\ tie_before(x, m)))) => <<p, x>> \in delivered))
-
-(* messages are delivered in the order of their places *)
-ByPlaceInv ==
-    ((\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : (<<p, m, x>> \in first => (<<p, m>> \in delivered /\ <<p, x>> \in delivered /\ m # x))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((~ (p \in staying) /\ <<p, m, x>> \in first) => (\A n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<x, k>> \in number) => (before(n, k) \/ (n = k /\ tie_before(m, x))))))))
-
-(* a process that has noted a message knows the numbers of the message and of its causes for the process *)
-NotedInv ==
-    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in noted => <<p, m>> \in known)) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in noted /\ <<m, p>> \in to /\ <<m, x>> \in past /\ <<x, p>> \in to) => <<p, x>> \in known)) /\ (\A m \in MessageSort, p \in ProcessSort : ((m \in released /\ <<m, p>> \in to) => <<p, m>> \in noted)) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ m \in uniform /\ ~ (p \in staying)) => m \in released)))
-
-(* all continuing members know the same numbers of the messages for them *)
-KeptInv ==
-    ((\A p \in ProcessSort, m \in MessageSort : ((p \in staying /\ <<m, p>> \in to) => ((<<p, m>> \in known => m \in kept) /\ (m \in kept => <<p, m>> \in known)))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((p \in staying /\ <<m, p>> \in to /\ m \in kept /\ <<m, x>> \in past /\ ~ (x \in kept)) => <<x, p>> \in to)))
-
-(* among a message and its causes, one is the last without a known number, if there are any *)
-OneLastInv ==
-    ((\A m \in MessageSort, u \in MessageSort : (<<m, u>> \in last => (~ (u \in kept) /\ (u = m \/ <<m, u>> \in past)))) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in sent /\ ~ (m \in kept)) => <<m, m>> \in last)) /\ (\A m \in MessageSort, u \in MessageSort, x \in MessageSort : ((<<m, u>> \in last /\ (x = m \/ <<m, x>> \in past) /\ ~ (x \in kept)) => (x = u \/ (\A n \in NumberSort, k \in NumberSort : ((<<x, n>> \in stamped /\ <<u, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(x, u)))))))) /\ (\A m \in MessageSort, x \in MessageSort : ((<<m, x>> \in past /\ ~ (x \in kept)) => (\E u \in MessageSort : <<m, u>> \in last))))
-
-(* messages that a continuing member has yet to deliver, with all causes received, follow those it has delivered *)
+(* what a member is still able to deliver comes after what it has delivered in the flush *)
 RestBehindInv ==
-    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((p \in staying /\ <<p, m>> \in delivered /\ (<<p, x>> \in received /\ <<x, p>> \in to /\ ~ (<<p, x>> \in delivered)) /\ (\A x1 \in MessageSort : ((<<x, x1>> \in past /\ <<x1, p>> \in to) => (<<p, x1>> \in delivered \/ <<p, x1>> \in received)))) => ((\A u \in MessageSort, v \in MessageSort : ((<<m, u>> \in last /\ <<x, v>> \in last) => (u = v \/ (\A n \in NumberSort, k \in NumberSort : ((<<u, n>> \in stamped /\ <<v, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(u, v)))))))) /\ (\A u \in MessageSort : (<<m, u>> \in last => (\E v \in MessageSort : <<x, v>> \in last))) /\ ((\E v \in MessageSort : (<<x, v>> \in last /\ ~ (<<m, v>> \in last))) \/ (~ (m \in kept) /\ x \in kept) \/ (m \in kept /\ x \in kept /\ (\A n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<x, k>> \in number) => (before(n, k) \/ (n = k /\ tie_before(m, x))))))))))
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m>> \in delivered /\ ~ (<<p, m>> \in early) /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ <<p, x>> \in able /\ ~ (<<p, x>> \in delivered)) => <<m, x>> \in prior))
 
-(* continuing members deliver messages in the order of the flush *)
-InOrderOfFlushInv ==
-    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((p \in staying /\ <<p, m, x>> \in first) => ((\A u \in MessageSort, v \in MessageSort : ((<<m, u>> \in last /\ <<x, v>> \in last) => (u = v \/ (\A n \in NumberSort, k \in NumberSort : ((<<u, n>> \in stamped /\ <<v, k>> \in stamped) => (before(n, k) \/ (n = k /\ tie_before(u, v)))))))) /\ (\A u \in MessageSort : (<<m, u>> \in last => (\E v \in MessageSort : <<x, v>> \in last))) /\ ((\E v \in MessageSort : (<<x, v>> \in last /\ ~ (<<m, v>> \in last))) \/ (~ (m \in kept) /\ x \in kept) \/ (m \in kept /\ x \in kept /\ (\A n \in NumberSort, k \in NumberSort : ((<<m, n>> \in number /\ <<x, k>> \in number) => (before(n, k) \/ (n = k /\ tie_before(m, x))))))))))
+(* what a member delivers in the flush comes after all that it has delivered of the view *)
+RestInOrderInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m, x>> \in first /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ ~ (<<p, x>> \in early)) => <<m, x>> \in prior))
 
-(* before a flush is complete, no two processes deliver two messages in different orders *)
-TotalOrderInv ==
-    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, x \in MessageSort : ~ (<<p, m, x>> \in first /\ <<q, x, m>> \in first /\ ~ (p \in staying) /\ ~ (q \in staying)))
+(* a uniform message is delivered early only when all destinations know its number and have delivered its causes *)
+NotedInv ==
+    ((\A p \in ProcessSort, m \in MessageSort : (<<p, m>> \in noted => (<<p, m>> \in learned /\ <<p, m>> \in got /\ (\A x \in MessageSort : (((past(m, x) /\ view(x) = view(m)) /\ to(x, p)) => <<p, x>> \in delivered)) /\ (\A x \in MessageSort : (((past(m, x) /\ view(x) = view(m)) /\ ordered(x) /\ to(x, p)) => <<p, x>> \in early))))) /\ (\A p \in ProcessSort, m \in MessageSort : ((m \in released /\ to(m, p)) => <<p, m>> \in noted)) /\ (\A p \in ProcessSort, m \in MessageSort : ((<<p, m>> \in early /\ uniform(m)) => m \in released)))
 
-(* continuing members deliver messages in the same order *)
+(* in the final order, an ABCAST comes after its causes *)
+CausesFirstInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, view(x)>> \in staying /\ x \in sent /\ past(x, m) /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x))) => <<m, x>> \in prior))
+
+(* if a staying destination has delivered the causes of a kept ABCAST early, its number decides its place *)
+NumberDecidesInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, view(m)>> \in staying /\ to(m, p) /\ <<p, m>> \in learned /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ (\A u \in MessageSort : (((past(m, u) /\ view(u) = view(m)) /\ ordered(u) /\ to(u, p)) => <<p, u>> \in early)) /\ (~ (x \in kept) \/ (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x))))) => <<m, x>> \in prior))
+
+(* what a staying member has delivered early comes before its other ABCASTs, and is in the order of the numbers *)
+EarlyIsPriorInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, view(m)>> \in staying /\ <<p, m>> \in early /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ to(x, p) /\ (~ (<<p, x>> \in early) \/ (number_before(number(m), number(x)) \/ (number(m) = number(x) /\ tie_before(m, x))))) => <<m, x>> \in prior))
+
+(* a staying member has delivered the ABCASTs of the view in its final order *)
+StayingInOrderInv ==
+    (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m, x>> \in first /\ (ordered(m) /\ ordered(x) /\ view(m) = view(x)) /\ <<p, view(m)>> \in staying) => <<m, x>> \in prior))
+
+(* the ABCASTs of all views have one order, in which each process has delivered those of the views it left *)
 WeakTotalOrderInv ==
-    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, x \in MessageSort : ~ (<<p, m, x>> \in first /\ <<q, x, m>> \in first /\ p \in staying /\ q \in staying))
+    ((\A m \in MessageSort : ~ (before(view(m), view(m)) \/ (view(m) = view(m) /\ <<m, m>> \in prior))) /\ (\A m \in MessageSort, x \in MessageSort, y \in MessageSort : ((ordered(m) /\ ordered(x) /\ ordered(y) /\ (before(view(m), view(x)) \/ (view(m) = view(x) /\ <<m, x>> \in prior)) /\ (before(view(x), view(y)) \/ (view(x) = view(y) /\ <<x, y>> \in prior))) => (before(view(m), view(y)) \/ (view(m) = view(y) /\ <<m, y>> \in prior)))) /\ (\A p \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m, x>> \in first /\ ordered(m) /\ ordered(x) /\ <<p, view(m)>> \in left) => (before(view(m), view(x)) \/ (view(m) = view(x) /\ <<m, x>> \in prior)))))
 
-(* no two processes deliver two uniform messages in different orders, even if they crash or are excluded *)
+(* no two processes deliver two uniform ABCASTs in different orders, even if they crash or are excluded *)
 StrongTotalOrderInv ==
-    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, x \in MessageSort : ~ (<<p, m, x>> \in first /\ <<q, x, m>> \in first /\ m \in uniform /\ x \in uniform))
+    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort, x \in MessageSort : ((<<p, m, x>> \in first /\ ordered(m) /\ ordered(x) /\ uniform(m) /\ uniform(x)) => ~ (<<q, x, m>> \in first)))
+
+(* if any process has delivered a uniform ABCAST, each destination delivers it before it leaves the view *)
+UniformAgreementInv ==
+    (\A p \in ProcessSort, q \in ProcessSort, m \in MessageSort : ((<<p, m>> \in delivered /\ ordered(m) /\ uniform(m) /\ to(m, q) /\ <<q, view(m)>> \in left) => <<q, m>> \in delivered))
 
 ==============================================================================

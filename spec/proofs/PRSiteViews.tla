@@ -1,36 +1,39 @@
 ----------------------------- MODULE PRSiteViews -----------------------------
 (****************************************************************************)
-(* The transition system of src/vsync/prove/site_views.py, which proves     *)
-(* agreement on site views (SiteViews!AgreementInv): two sites never        *)
-(* install different views with the same number, and each installed view    *)
-(* was decided; for any number of sites, views, ballots and takeovers, and  *)
-(* any suspicions. It leaves out: net (a packet that was sent may arrive    *)
-(* at any time, and any number of times); wanted (if no earlier proposal    *)
-(* was found, any view with the next number may be proposed); found and     *)
-(* replies (a majority has answered, or accepted); the processes; votes     *)
-(* from data directories; a forced quorum, which can violate agreement.     *)
-(* Written by `vsync dev prove --write` from that module; MCProveSiteViews  *)
-(* shows that SiteViews refines it.                                         *)
+(* The transition system `site_views` of src/vsync/prove, which proves      *)
+(* agreement on site views (SiteViews!AgreementInv): sites install only     *)
+(* decided views, one view is decided for each number, and no excluded      *)
+(* site returns; for any number of sites, views, ballots and takeovers,     *)
+(* any suspicions, joins, and votes from data directories. It leaves out:   *)
+(* the network (a packet that was sent may arrive at any time, and any      *)
+(* number of times); why a change is wanted; found and replies (a majority  *)
+(* has answered, or accepted); the order of sites and the processes on      *)
+(* them; forgetting views (their sites are remembered); a forced quorum,    *)
+(* which can violate agreement. Written by `vsync dev prove --write`.       *)
 (****************************************************************************)
 CONSTANTS
-    SiteSort,
-    ViewSort,
+    ProcessSort,
+    SiteViewSort,
     BallotSort,
     QuorumSort,
-    no_ballot,      \* the ballot of NoProposal, before all others
-    no_view,        \* the view of NoProposal
-    first_view,     \* the view from which all start
-    before(_, _),   \* the first ballot comes before the second
-    follows(_, _),  \* the number of the second view is the next
-    same(_, _),     \* the two views have the same number
-    owner(_, _, _), \* the site owns this ballot for the successor of the view
-    majority(_, _), \* these are a majority of the sites of the view
-    among(_, _),    \* the site is one of these
-    founder(_)      \* the site is in the first view
+    ViewSort,
+    no_ballot,           \* the ballot of NoProposal, before all others
+    no_view,             \* the view of NoProposal
+    first_view,          \* the view from which all start
+    view_one,            \* the number of the first view
+    before(_, _),        \* the first of the two view numbers is smaller
+    ballot_before(_, _), \* the first ballot comes before the second
+    follows(_, _),       \* the number of the second view is the next
+    has_site(_, _),      \* the site is in the view
+    owner(_, _, _),      \* the site owns this ballot for the successor of the view
+    majority(_, _),      \* these are a majority of the sites of the view
+    among(_, _),         \* the site is one of these
+    remembers(_),        \* the site has persistent state, and is a witness after a crash
+    view_number(_)       \* the number of the view
 
 VARIABLES
     crashed,   \* the site has stopped
-    installed, \* it has installed this view, now or before
+    installed, \* it has installed this view or, as a witness, stored it
     current,   \* this is its view now
     left,      \* in this view, it has promised a later ballot than this one
     accepted,  \* in the first view, it has accepted the second under this ballot
@@ -44,206 +47,230 @@ variables == <<crashed, installed, current, left, accepted, answered, proposed, 
 
 (* The axioms about the constant relations.                                 *)
 Axioms ==
+    /\ \* view numbers are in order
+       ((\A i \in ViewSort : ~ (before(i, i))) /\ (\A i \in ViewSort, j \in ViewSort, k \in ViewSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in ViewSort, j \in ViewSort : (before(i, j) \/ before(j, i) \/ i = j)))
+    /\ \* one view number is the first
+       (\A k \in ViewSort : (k = view_one \/ before(view_one, k)))
     /\ \* ballots are in order
-       (((\A i \in BallotSort : ~ (before(i, i))) /\ (\A i \in BallotSort, j \in BallotSort, k \in BallotSort : ((before(i, j) /\ before(j, k)) => before(i, k))) /\ (\A i \in BallotSort, j \in BallotSort : (before(i, j) \/ before(j, i) \/ i = j))) /\ (\A b \in BallotSort : (b = no_ballot \/ before(no_ballot, b))))
+       (((\A i \in BallotSort : ~ (ballot_before(i, i))) /\ (\A i \in BallotSort, j \in BallotSort, k \in BallotSort : ((ballot_before(i, j) /\ ballot_before(j, k)) => ballot_before(i, k))) /\ (\A i \in BallotSort, j \in BallotSort : (ballot_before(i, j) \/ ballot_before(j, i) \/ i = j))) /\ (\A b \in BallotSort : ~ (ballot_before(b, no_ballot))))
     /\ \* a ballot has one owner
-       (\A v \in ViewSort, b \in BallotSort, s \in SiteSort, t \in SiteSort : ((owner(v, b, s) /\ owner(v, b, t)) => s = t))
+       (\A v \in SiteViewSort, b \in BallotSort, s \in ProcessSort, t \in ProcessSort : ((owner(v, b, s) /\ owner(v, b, t)) => s = t))
     /\ \* any two majorities of the same view meet
-       (\A v \in ViewSort, q \in QuorumSort, r \in QuorumSort : ((majority(q, v) /\ majority(r, v)) => (\E s \in SiteSort : (among(s, q) /\ among(s, r)))))
-    /\ \* views have numbers, of which the first view has the least
-       ((\A v \in ViewSort : same(v, v)) /\ (\A v \in ViewSort, w \in ViewSort : (same(v, w) => same(w, v))) /\ (\A v \in ViewSort, w \in ViewSort, u \in ViewSort : ((same(v, w) /\ same(w, u)) => same(v, u))) /\ (\A v \in ViewSort, w \in ViewSort, u \in ViewSort, x \in ViewSort : ((follows(v, w) /\ follows(u, x) /\ same(w, x)) => same(v, u))) /\ (\A v \in ViewSort, w \in ViewSort : (follows(v, w) => ~ (same(w, first_view)))))
+       (\A v \in SiteViewSort, q \in QuorumSort, r \in QuorumSort : ((majority(q, v) /\ majority(r, v)) => (\E s \in ProcessSort : (among(s, q) /\ among(s, r)))))
+    /\ \* the first view has the first number, and a successor the next
+       (view_number(first_view) = view_one /\ (\A v \in SiteViewSort, w \in SiteViewSort : (follows(v, w) => before(view_number(v), view_number(w)))) /\ (\A v \in SiteViewSort, w \in SiteViewSort, k \in ViewSort : ((follows(v, w) /\ before(view_number(v), k)) => ~ (before(k, view_number(w))))))
 
 Init ==
     /\ crashed = {}
-    /\ installed = {<<s, v>> \in SiteSort \X {first_view} : founder(s)}
-    /\ current = {<<s, v>> \in SiteSort \X {first_view} : founder(s)}
-    /\ left = {<<s, v, b>> \in SiteSort \X {first_view} \X {no_ballot} : founder(s)}
-    /\ accepted = {<<s, v, b, v3>> \in SiteSort \X {first_view} \X {no_ballot} \X {no_view} : founder(s)}
+    /\ installed = {e \in ProcessSort \X {first_view} : has_site(first_view, e[1])}
+    /\ current = {e \in ProcessSort \X {first_view} : has_site(first_view, e[1])}
+    /\ left = {e \in ProcessSort \X {first_view} \X {no_ballot} : has_site(first_view, e[1])}
+    /\ accepted = {e \in ProcessSort \X {first_view} \X {no_ballot} \X {no_view} : has_site(first_view, e[1])}
     /\ answered = {}
     /\ proposed = {}
     /\ free = {}
     /\ decided = {first_view}
     /\ committed = {}
 
-(* c takes over with its own ballot, perhaps from itself, and records the proposal that it accepted last *)
-TakeOver ==
-    /\ UNCHANGED <<crashed, installed, current, accepted, proposed, free, decided, committed>>
-    /\ \E c \in SiteSort :
-        /\ ~ (c \in crashed)
-        /\ \E v \in ViewSort :
-            /\ <<c, v>> \in current
-            /\ (\A e \in BallotSort, u \in ViewSort : (owner(v, e, c) => ~ (<<v, e, u>> \in committed)))
-            /\ \E b \in BallotSort :
-                /\ owner(v, b, c)
-                /\ (\E e \in BallotSort : (before(e, b) /\ ~ (<<c, v, e>> \in left)))
-                /\ ~ (<<c, v, b>> \in left)
-                /\ left' = left \cup {<<s, v1, b2>> \in {c} \X {v} \X BallotSort : before(b2, b)}
-                /\ \E a \in BallotSort :
-                    /\ (\A e \in BallotSort, u \in ViewSort : (<<c, v, e, u>> \in accepted => ~ (before(a, e))))
-                    /\ \E w \in ViewSort :
-                        /\ <<c, v, a, w>> \in accepted
-                        /\ answered' = answered \cup {<<c, v, b, a, w>>}
-
-(* t promises to follow ballot b, and answers with the proposal that it accepted last *)
+(* t promises to follow ballot b, which is its own if it takes over, and answers with the proposal it accepted last *)
 Respond ==
     /\ UNCHANGED <<crashed, installed, current, accepted, proposed, free, decided, committed>>
-    /\ \E t \in SiteSort :
+    /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<t, v>> \in current
-            /\ (\A e \in BallotSort, u \in ViewSort : (owner(v, e, t) => ~ (<<v, e, u>> \in committed)))
+            /\ (\A e \in BallotSort, u \in SiteViewSort : (owner(v, e, t) => ~ (<<v, e, u>> \in committed)))
             /\ \E b \in BallotSort :
                 /\ ~ (<<t, v, b>> \in left)
-                /\ left' = left \cup {<<s, v1, b2>> \in {t} \X {v} \X BallotSort : before(b2, b)}
+                /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
                 /\ \E a \in BallotSort :
-                    /\ (\A e \in BallotSort, u \in ViewSort : (<<t, v, e, u>> \in accepted => ~ (before(a, e))))
-                    /\ \E w \in ViewSort :
-                        /\ <<t, v, a, w>> \in accepted
+                    /\ \E w \in SiteViewSort :
+                        /\ (<<t, v, a, w>> \in accepted /\ (\A e \in BallotSort, u \in SiteViewSort : (<<t, v, e, u>> \in accepted => ~ (ballot_before(a, e)))))
                         /\ answered' = answered \cup {<<t, v, b, a, w>>}
 
 (* the oldest site proposes a view under the first ballot *)
 ProposeFirst ==
     /\ UNCHANGED <<crashed, installed, current, left, answered, decided, committed>>
-    /\ \E c \in SiteSort :
+    /\ \E c \in ProcessSort :
         /\ ~ (c \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<c, v>> \in current
             /\ \E b \in BallotSort :
                 /\ owner(v, b, c)
                 /\ ~ (<<c, v, b>> \in left)
-                /\ (\A a \in BallotSort : (before(a, b) => <<c, v, a>> \in left))
-                /\ (\A u \in ViewSort : ~ (<<c, v, b, u>> \in accepted))
+                /\ (\A a \in BallotSort : (ballot_before(a, b) => <<c, v, a>> \in left))
+                /\ (\A u \in SiteViewSort : ~ (<<c, v, b, u>> \in accepted))
                 /\ b # no_ballot
-                /\ (\A a \in BallotSort : (before(a, b) => a = no_ballot))
+                /\ (\A a \in BallotSort : (ballot_before(a, b) => a = no_ballot))
                 /\ free' = free \cup {<<v, b>>}
-                /\ \E w \in ViewSort :
+                /\ \E w \in SiteViewSort :
                     /\ follows(v, w)
+                    /\ (\A u \in SiteViewSort, t \in ProcessSort : ((u \in decided /\ before(view_number(u), view_number(v)) /\ has_site(u, t) /\ has_site(w, t)) => has_site(v, t)))
                     /\ proposed' = proposed \cup {<<v, b, w>>}
                     /\ accepted' = accepted \cup {<<c, v, b, w>>}
 
 (* c proposes the latest proposal in the answers of a majority q *)
 Propose ==
     /\ UNCHANGED <<crashed, installed, current, left, answered, free, decided, committed>>
-    /\ \E c \in SiteSort :
+    /\ \E c \in ProcessSort :
         /\ ~ (c \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<c, v>> \in current
             /\ \E b \in BallotSort :
                 /\ owner(v, b, c)
                 /\ ~ (<<c, v, b>> \in left)
-                /\ (\A a \in BallotSort : (before(a, b) => <<c, v, a>> \in left))
-                /\ (\A u \in ViewSort : ~ (<<c, v, b, u>> \in accepted))
+                /\ (\A a1 \in BallotSort : (ballot_before(a1, b) => <<c, v, a1>> \in left))
+                /\ (\A u \in SiteViewSort : ~ (<<c, v, b, u>> \in accepted))
                 /\ b # no_ballot
-                /\ \E q \in QuorumSort :
-                    /\ majority(q, v)
-                    /\ \E t \in SiteSort :
-                        /\ among(t, q)
-                        /\ \E a \in BallotSort :
-                            /\ (\A x \in SiteSort : (among(x, q) => (\E e \in BallotSort, y \in ViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (before(a, e))))))
-                            /\ a # no_ballot
-                            /\ \E u \in ViewSort :
-                                /\ <<t, v, b, a, u>> \in answered
-                                /\ \E w \in ViewSort :
-                                    /\ w = u
-                                    /\ proposed' = proposed \cup {<<v, b, w>>}
-                                    /\ accepted' = accepted \cup {<<c, v, b, w>>}
+                /\ \E w \in SiteViewSort :
+                    /\ proposed' = proposed \cup {<<v, b, w>>}
+                    /\ accepted' = accepted \cup {<<c, v, b, w>>}
+                    /\ \E q \in QuorumSort :
+                        /\ majority(q, v)
+                        /\ \E t \in ProcessSort :
+                            /\ among(t, q)
+                            /\ \E a \in BallotSort :
+                                /\ <<t, v, b, a, w>> \in answered
+                                /\ (\A x \in ProcessSort : (among(x, q) => (\E e \in BallotSort, y \in SiteViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (ballot_before(a, e))))))
+                                /\ a # no_ballot
 
 (* c proposes any next view, as the answers of a majority q show that no earlier proposal is ever committed *)
 ProposeFreely ==
     /\ UNCHANGED <<crashed, installed, current, left, answered, decided, committed>>
-    /\ \E c \in SiteSort :
+    /\ \E c \in ProcessSort :
         /\ ~ (c \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<c, v>> \in current
             /\ \E b \in BallotSort :
                 /\ owner(v, b, c)
                 /\ ~ (<<c, v, b>> \in left)
-                /\ (\A a \in BallotSort : (before(a, b) => <<c, v, a>> \in left))
-                /\ (\A u \in ViewSort : ~ (<<c, v, b, u>> \in accepted))
+                /\ (\A a1 \in BallotSort : (ballot_before(a1, b) => <<c, v, a1>> \in left))
+                /\ (\A u1 \in SiteViewSort : ~ (<<c, v, b, u1>> \in accepted))
                 /\ b # no_ballot
                 /\ free' = free \cup {<<v, b>>}
-                /\ \E q \in QuorumSort :
-                    /\ majority(q, v)
-                    /\ \E t \in SiteSort :
-                        /\ among(t, q)
-                        /\ \E a \in BallotSort :
-                            /\ (\A x \in SiteSort : (among(x, q) => (\E e \in BallotSort, y \in ViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (before(a, e))))))
-                            /\ (a = no_ballot \/ (<<v, a>> \in free /\ (\E x \in SiteSort, e \in BallotSort, y \in ViewSort : (owner(v, a, x) /\ before(a, b) /\ <<x, v, b, e, y>> \in answered))))
-                            /\ \E u \in ViewSort :
-                                /\ <<t, v, b, a, u>> \in answered
-                                /\ \E w \in ViewSort :
-                                    /\ follows(v, w)
-                                    /\ proposed' = proposed \cup {<<v, b, w>>}
-                                    /\ accepted' = accepted \cup {<<c, v, b, w>>}
+                /\ \E w \in SiteViewSort :
+                    /\ follows(v, w)
+                    /\ (\A u1 \in SiteViewSort, t1 \in ProcessSort : ((u1 \in decided /\ before(view_number(u1), view_number(v)) /\ has_site(u1, t1) /\ has_site(w, t1)) => has_site(v, t1)))
+                    /\ proposed' = proposed \cup {<<v, b, w>>}
+                    /\ accepted' = accepted \cup {<<c, v, b, w>>}
+                    /\ \E q \in QuorumSort :
+                        /\ majority(q, v)
+                        /\ \E t \in ProcessSort :
+                            /\ among(t, q)
+                            /\ \E a \in BallotSort :
+                                /\ (\A x \in ProcessSort : (among(x, q) => (\E e \in BallotSort, y \in SiteViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (ballot_before(a, e))))))
+                                /\ (a = no_ballot \/ (<<v, a>> \in free /\ (\E x \in ProcessSort, e \in BallotSort, y \in SiteViewSort : (owner(v, a, x) /\ ballot_before(a, b) /\ <<x, v, b, e, y>> \in answered))))
+                                /\ \E u \in SiteViewSort :
+                                    /\ <<t, v, b, a, u>> \in answered
 
 (* t accepts the proposal of ballot b, and acknowledges it *)
 Acknowledge ==
     /\ UNCHANGED <<crashed, installed, current, answered, proposed, free, decided, committed>>
-    /\ \E t \in SiteSort :
+    /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<t, v>> \in current
             /\ \E b \in BallotSort :
                 /\ ~ (<<t, v, b>> \in left)
-                /\ left' = left \cup {<<s, v1, b2>> \in {t} \X {v} \X BallotSort : before(b2, b)}
-                /\ \E w \in ViewSort :
+                /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
+                /\ \E w \in SiteViewSort :
                     /\ <<v, b, w>> \in proposed
                     /\ accepted' = accepted \cup {<<t, v, b, w>>}
 
 (* t hears of a later ballot, and follows it *)
 ReceiveRefusal ==
     /\ UNCHANGED <<crashed, installed, current, accepted, answered, proposed, free, decided, committed>>
-    /\ \E t \in SiteSort :
+    /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<t, v>> \in current
             /\ \E b \in BallotSort :
                 /\ ~ (<<t, v, b>> \in left)
-                /\ left' = left \cup {<<s, v1, b2>> \in {t} \X {v} \X BallotSort : before(b2, b)}
+                /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
 
 (* a majority q has accepted the proposal of c, and c commits it *)
 Commit ==
     /\ UNCHANGED <<crashed, installed, current, left, accepted, answered, proposed, free>>
-    /\ \E c \in SiteSort :
+    /\ \E c \in ProcessSort :
         /\ ~ (c \in crashed)
-        /\ \E v \in ViewSort :
+        /\ \E v \in SiteViewSort :
             /\ <<c, v>> \in current
             /\ \E b \in BallotSort :
                 /\ owner(v, b, c)
                 /\ ~ (<<c, v, b>> \in left)
                 /\ b # no_ballot
-                /\ \E w \in ViewSort :
+                /\ \E w \in SiteViewSort :
                     /\ <<c, v, b, w>> \in accepted
                     /\ committed' = committed \cup {<<v, b, w>>}
                     /\ decided' = decided \cup {w}
                     /\ \E q \in QuorumSort :
                         /\ majority(q, v)
-                        /\ (\A x \in SiteSort : (among(x, q) => <<x, v, b, w>> \in accepted))
+                        /\ (\A x \in ProcessSort : (among(x, q) => <<x, v, b, w>> \in accepted))
 
 (* t installs a decided view: its next one or, as a joiner, its first one *)
 Install ==
     /\ UNCHANGED <<crashed, answered, proposed, free, decided, committed>>
-    /\ \E t \in SiteSort :
+    /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
-        /\ \E w \in ViewSort :
+        /\ \E w \in SiteViewSort :
             /\ w \in decided
-            /\ (\A v \in ViewSort : (<<t, v>> \in current => follows(v, w)))
+            /\ (\A v \in SiteViewSort : (<<t, v>> \in current => follows(v, w)))
             /\ ~ (<<t, w>> \in installed)
             /\ installed' = installed \cup {<<t, w>>}
-            /\ current' = {<<s, v>> \in SiteSort \X ViewSort : ((s = t /\ v = w) \/ (s # t /\ <<s, v>> \in current))}
+            /\ current' = {e \in ProcessSort \X SiteViewSort : ((e[1] = t /\ e[2] = w) \/ (e[1] # t /\ <<e[1], e[2]>> \in current))}
             /\ accepted' = accepted \cup {<<t, w, no_ballot, no_view>>}
             /\ left' = left \cup {<<t, w, no_ballot>>}
 
-(* t stops, by a crash or because it was excluded *)
-Crash ==
+(* t stops, by a crash or an exclusion, and loses its state unless that is persistent *)
+Stopped ==
     /\ UNCHANGED <<installed, left, accepted, answered, proposed, free, decided, committed>>
-    /\ \E t \in SiteSort :
+    /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
+        /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((remembers(t) /\ <<t, v>> \in current /\ owner(v, b, t) /\ <<v, b>> \in free) => ~ (<<v, b, w>> \in committed)))
         /\ crashed' = crashed \cup {t}
-        /\ current' = {<<s, v>> \in SiteSort \X ViewSort : (s # t /\ <<s, v>> \in current)}
+        /\ current' = {e \in ProcessSort \X SiteViewSort : (<<e[1], e[2]>> \in current /\ (e[1] # t \/ remembers(t)))}
+
+(* the witness t answers ballot b with its stored vote *)
+TestifyResponse ==
+    /\ UNCHANGED <<crashed, proposed, free, decided, committed>>
+    /\ \E t \in ProcessSort :
+        /\ t \in crashed
+        /\ remembers(t)
+        /\ \E v \in SiteViewSort :
+            /\ v \in decided
+            /\ (<<t, v>> \in current \/ ~ (<<t, v>> \in installed))
+            /\ installed' = installed \cup {<<t, v>>}
+            /\ current' = {e \in ProcessSort \X SiteViewSort : ((e[1] = t /\ e[2] = v) \/ (e[1] # t /\ <<e[1], e[2]>> \in current))}
+            /\ accepted' = accepted \cup {<<t, v, no_ballot, no_view>>}
+            /\ \E b \in BallotSort :
+                /\ b # no_ballot
+                /\ ~ (<<t, v, b>> \in left)
+                /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
+                /\ \E a \in BallotSort :
+                    /\ \E w \in SiteViewSort :
+                        /\ ((<<t, v, a, w>> \in accepted /\ (\A e \in BallotSort, u \in SiteViewSort : (<<t, v, e, u>> \in accepted => ~ (ballot_before(a, e))))) \/ (~ (<<t, v>> \in installed) /\ a = no_ballot /\ w = no_view))
+                        /\ answered' = answered \cup {<<t, v, b, a, w>>}
+
+(* the witness t accepts the proposal of ballot b *)
+TestifyAcknowledgement ==
+    /\ UNCHANGED <<crashed, answered, proposed, free, decided, committed>>
+    /\ \E t \in ProcessSort :
+        /\ t \in crashed
+        /\ remembers(t)
+        /\ \E v \in SiteViewSort :
+            /\ v \in decided
+            /\ (<<t, v>> \in current \/ ~ (<<t, v>> \in installed))
+            /\ installed' = installed \cup {<<t, v>>}
+            /\ current' = {e \in ProcessSort \X SiteViewSort : ((e[1] = t /\ e[2] = v) \/ (e[1] # t /\ <<e[1], e[2]>> \in current))}
+            /\ \E b \in BallotSort :
+                /\ b # no_ballot
+                /\ ~ (<<t, v, b>> \in left)
+                /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
+                /\ \E w \in SiteViewSort :
+                    /\ <<v, b, w>> \in proposed
+                    /\ accepted' = accepted \cup {e \in {t} \X {v} \X BallotSort \X SiteViewSort : ((e[3] = b /\ e[4] = w) \/ (e[3] = no_ballot /\ e[4] = no_view))}
 
 Next ==
-    \/ TakeOver
     \/ Respond
     \/ ProposeFirst
     \/ Propose
@@ -252,52 +279,82 @@ Next ==
     \/ ReceiveRefusal
     \/ Commit
     \/ Install
-    \/ Crash
+    \/ Stopped
+    \/ TestifyResponse
+    \/ TestifyAcknowledgement
 
 Spec == Init /\ [][Next]_variables
 
 (* at most one view is proposed under a ballot, and the owner of the ballot has accepted it *)
 OneProposalInv ==
-    ((\A v \in ViewSort, b \in BallotSort, w \in ViewSort, u \in ViewSort : ((<<v, b, w>> \in proposed /\ <<v, b, u>> \in proposed) => w = u)) /\ (\A v \in ViewSort, b \in BallotSort, w \in ViewSort, c \in SiteSort : ((<<v, b, w>> \in proposed /\ owner(v, b, c)) => <<c, v, b, w>> \in accepted)) /\ (\A v \in ViewSort, b \in BallotSort, w \in ViewSort : (<<v, b, w>> \in proposed => (b # no_ballot /\ follows(v, w)))) /\ (\A v \in ViewSort, b \in BallotSort : (<<v, b>> \in free => (\E w \in ViewSort : <<v, b, w>> \in proposed))))
+    ((\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, u \in SiteViewSort : ((<<v, b, w>> \in proposed /\ <<v, b, u>> \in proposed) => w = u)) /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, c \in ProcessSort : ((<<v, b, w>> \in proposed /\ owner(v, b, c)) => <<c, v, b, w>> \in accepted)) /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in proposed => (b # no_ballot /\ follows(v, w) /\ v \in decided))))
 
-(* each accepted proposal was proposed, or is NoProposal *)
+(* each accepted or answered proposal was proposed, or is NoProposal *)
 AcceptedWasProposedInv ==
-    ((\A t \in SiteSort, v \in ViewSort, b \in BallotSort, w \in ViewSort : ((<<t, v, b, w>> \in accepted /\ b # no_ballot) => <<v, b, w>> \in proposed)) /\ (\A t \in SiteSort, v \in ViewSort : (<<t, v>> \in current => <<t, v, no_ballot>> \in left)))
+    ((\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((<<t, v, b, w>> \in accepted /\ b # no_ballot) => <<v, b, w>> \in proposed)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort : (<<t, v, b, a, w>> \in answered => <<t, v, a, w>> \in accepted)))
 
-(* a site has at most one current view, which it has installed, and installs only decided views *)
+(* a site installs only decided views, and promises and accepts only in views that it has installed *)
 StandsWhereInstalledInv ==
-    ((\A t \in SiteSort, v \in ViewSort : (<<t, v>> \in current => <<t, v>> \in installed)) /\ (\A t \in SiteSort, v \in ViewSort, w \in ViewSort : ((<<t, v>> \in current /\ <<t, w>> \in current) => v = w)) /\ (\A t \in SiteSort, v \in ViewSort : (<<t, v>> \in installed => v \in decided)))
+    ((\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in current => <<t, v>> \in installed)) /\ (\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in installed => v \in decided)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<t, v, b, w>> \in accepted => <<t, v>> \in installed)))
 
-(* a site promises and accepts only in views that it has installed *)
-VotesWhereInstalledInv ==
-    ((\A t \in SiteSort, v \in ViewSort, b \in BallotSort, w \in ViewSort : (<<t, v, b, w>> \in accepted => <<t, v>> \in installed)) /\ (\A t \in SiteSort, v \in ViewSort, b \in BallotSort : (<<t, v, b>> \in left => <<t, v>> \in installed)))
+(* each committed view was proposed, and is decided *)
+CommittedWasProposedInv ==
+    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in committed => (<<v, b, w>> \in proposed /\ w \in decided)))
 
-(* a site that answers a ballot has left all earlier ones, has committed nothing under them, and names the latest proposal that it accepted *)
+(* a witness has committed no free proposal to follow its view *)
+WitnessCommittedNothingInv ==
+    (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((t \in crashed /\ remembers(t) /\ <<t, v>> \in current /\ owner(v, b, t) /\ <<v, b>> \in free) => ~ (<<v, b, w>> \in committed)))
+
+(* a site that answers a ballot has left all earlier ones, and names the latest proposal that it accepted *)
 AnswerIsTrueInv ==
-    ((\A t \in SiteSort, v \in ViewSort, b \in BallotSort, a \in BallotSort, w \in ViewSort : (<<t, v, b, a, w>> \in answered => <<t, v, a, w>> \in accepted)) /\ (\A t \in SiteSort, v \in ViewSort, b \in BallotSort, a \in BallotSort, w \in ViewSort, e \in BallotSort : ((<<t, v, b, a, w>> \in answered /\ before(e, b)) => <<t, v, e>> \in left)) /\ (\A t \in SiteSort, v \in ViewSort, b \in BallotSort, a \in BallotSort, w \in ViewSort, e \in BallotSort, u \in ViewSort : ((<<t, v, b, a, w>> \in answered /\ <<t, v, e, u>> \in accepted /\ before(e, b)) => ~ (before(a, e)))) /\ (\A t \in SiteSort, v \in ViewSort, b \in BallotSort, a \in BallotSort, w \in ViewSort, e \in BallotSort, u \in ViewSort : ((<<t, v, b, a, w>> \in answered /\ owner(v, e, t) /\ before(e, b)) => ~ (<<v, e, u>> \in committed))))
+    ((\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort : ((<<t, v, b, a, w>> \in answered /\ ballot_before(e, b)) => <<t, v, e>> \in left)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort, u \in SiteViewSort : ((<<t, v, b, a, w>> \in answered /\ <<t, v, e, u>> \in accepted /\ ballot_before(e, b)) => ~ (ballot_before(a, e)))))
+
+(* a site that answers a ballot has committed no free proposal under an earlier one *)
+AnswerVoidsInv ==
+    (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort, u \in SiteViewSort : ((<<t, v, b, a, w>> \in answered /\ owner(v, e, t) /\ ballot_before(e, b) /\ <<v, e>> \in free) => ~ (<<v, e, u>> \in committed)))
 
 (* if a later ballot proposes another view, or was free, then each majority has a site that can no longer accept the earlier one, or its coordinator can no longer commit it *)
 BoundInv ==
-    (\A v \in ViewSort, a \in BallotSort, u \in ViewSort, b \in BallotSort, w \in ViewSort, q \in QuorumSort : ((before(a, b) /\ a # no_ballot /\ <<v, b, w>> \in proposed /\ (u # w \/ <<v, b>> \in free) /\ majority(q, v)) => ((\E t \in SiteSort : (among(t, q) /\ <<t, v, a>> \in left /\ ~ (<<t, v, a, u>> \in accepted))) \/ (\E c \in SiteSort : (owner(v, a, c) /\ <<c, v, a>> \in left /\ ~ (<<v, a, u>> \in committed))))))
+    (\A v \in SiteViewSort, a \in BallotSort, u \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, q \in QuorumSort : ((ballot_before(a, b) /\ a # no_ballot /\ <<v, b, w>> \in proposed /\ (u # w \/ <<v, b>> \in free) /\ majority(q, v)) => ((\E t \in ProcessSort : (among(t, q) /\ <<t, v, a>> \in left /\ ~ (<<t, v, a, u>> \in accepted))) \/ (\E c \in ProcessSort : (owner(v, a, c) /\ <<c, v, a>> \in left /\ ~ (<<v, a, u>> \in committed))))))
+
+(* a ballot is free only if something was proposed under it *)
+FreeWasProposedInv ==
+    (\A v \in SiteViewSort, b \in BallotSort : (<<v, b>> \in free => (\E w \in SiteViewSort : <<v, b, w>> \in proposed)))
 
 (* a majority has accepted each committed view *)
 CommittedByMajorityInv ==
-    ((\A v \in ViewSort, b \in BallotSort, w \in ViewSort : (<<v, b, w>> \in committed => (\E q \in QuorumSort : (majority(q, v) /\ (\A t \in SiteSort : (among(t, q) => <<t, v, b, w>> \in accepted)))))) /\ (\A v \in ViewSort, b \in BallotSort, w \in ViewSort : (<<v, b, w>> \in committed => (<<v, b, w>> \in proposed /\ v \in decided /\ follows(v, w) /\ b # no_ballot))))
+    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in committed => (\E q \in QuorumSort : (majority(q, v) /\ (\A t \in ProcessSort : (among(t, q) => <<t, v, b, w>> \in accepted))))))
 
-(* each decided view except the first was committed as the successor of a decided one *)
-DecidedInTurnInv ==
-    (first_view \in decided /\ (\A w \in ViewSort : ((w \in decided /\ w # first_view) => (\E v \in ViewSort, b \in BallotSort : <<v, b, w>> \in committed))))
-
-(* at most one view is committed as the successor of a view *)
-OneSuccessorInv ==
-    (\A v \in ViewSort, a \in BallotSort, u \in ViewSort, b \in BallotSort, w \in ViewSort : ((<<v, a, u>> \in committed /\ <<v, b, w>> \in committed) => u = w))
+(* each decided view except the last has a committed successor *)
+NoViewSkippedInv ==
+    (\A v \in SiteViewSort, w \in SiteViewSort : ((v \in decided /\ w \in decided /\ before(view_number(v), view_number(w))) => (\E b \in BallotSort, u \in SiteViewSort : <<v, b, u>> \in committed)))
 
 (* at most one view is decided for each number *)
 AgreementInv ==
-    (\A v \in ViewSort, w \in ViewSort : ((v \in decided /\ w \in decided /\ same(v, w)) => v = w))
+    (\A v \in SiteViewSort, w \in SiteViewSort : ((v \in decided /\ w \in decided /\ view_number(v) = view_number(w)) => v = w))
 
-(* two sites never install different views with the same number *)
+(* the sites that a proposed view adds were in no earlier view *)
+OnlyNewSitesJoinInv ==
+    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, u \in SiteViewSort, t \in ProcessSort : ((<<v, b, w>> \in proposed /\ u \in decided /\ before(view_number(u), view_number(v)) /\ has_site(u, t) /\ has_site(w, t)) => has_site(v, t)))
+
+(* a site that is in two decided views is in all decided views between them *)
+NoSiteReturnsInv ==
+    (\A u \in SiteViewSort, v \in SiteViewSort, w \in SiteViewSort, t \in ProcessSort : ((u \in decided /\ v \in decided /\ w \in decided /\ before(view_number(u), view_number(v)) /\ before(view_number(v), view_number(w)) /\ has_site(u, t) /\ has_site(w, t)) => has_site(v, t)))
+
+(* a view is decided for each number up to that of a decided view *)
+NoNumberSkippedInv ==
+    (\A w \in SiteViewSort, k \in ViewSort : ((w \in decided /\ before(k, view_number(w))) => (\E v \in SiteViewSort : (v \in decided /\ view_number(v) = k))))
+
+(* a view that a majority accepts is decided already, or follows the last decided view *)
+NewIsLastInv ==
+    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, q \in QuorumSort, u \in SiteViewSort, c \in ProcessSort : ((<<v, b, w>> \in proposed /\ owner(v, b, c) /\ ~ (<<c, v, b>> \in left) /\ u \in decided /\ before(view_number(v), view_number(u)) /\ majority(q, v) /\ (\A t \in ProcessSort : (among(t, q) => <<t, v, b, w>> \in accepted))) => w \in decided))
+
+(* sites install only decided views, and at most one view is decided for each number *)
 AgreementOnViewsInv ==
-    (\A t \in SiteSort, x \in SiteSort, v \in ViewSort, w \in ViewSort : ((<<t, v>> \in installed /\ <<x, w>> \in installed /\ same(v, w)) => v = w))
+    ((\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in installed => v \in decided)) /\ (\A v \in SiteViewSort, w \in SiteViewSort : ((v \in decided /\ w \in decided /\ view_number(v) = view_number(w)) => v = w)))
+
+(* a site that is in two decided views is in a decided view for each number between them *)
+NoReturnInv ==
+    (\A u \in SiteViewSort, w \in SiteViewSort, k \in ViewSort, t \in ProcessSort : ((u \in decided /\ w \in decided /\ has_site(u, t) /\ has_site(w, t) /\ before(view_number(u), k) /\ before(k, view_number(w))) => (\E v \in SiteViewSort : (v \in decided /\ view_number(v) = k /\ has_site(v, t)))))
 
 ==============================================================================

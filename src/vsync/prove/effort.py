@@ -13,8 +13,10 @@ from vsync.jobs.interrupts import deliver_deferred
 from vsync.jobs.solver import check
 from vsync.prove.language import Formula
 
-__all__ = ["EASY", "HARD", "Effort"]
+__all__ = ["EASY", "HARD", "QUICK", "Effort"]
 
+QUICK = ((1, 150_000),)
+"""The seed and the bound of an attempt that only sorts out the easiest questions."""
 EASY = ((1, 1_000_000),)
 """The seed and the bound of a first attempt, which is enough for nearly all questions."""
 HARD = ((2, 2_000_000), (3, 4_000_000), (4, 4_000_000), (5, 4_000_000), (6, 4_000_000))
@@ -30,7 +32,7 @@ class Effort:
 
     def __init__(self, *, times: int = 1, timeout_seconds: float | None = None) -> None:
         self.spent = 0
-        self._times = times
+        self.times = times
         self._timeout_seconds = timeout_seconds
         self.renewed()
 
@@ -50,6 +52,8 @@ class Effort:
 
     def model(self, formulas: Sequence[Formula]) -> z3.ModelRef | z3.CheckSatResult:
         """Returns a model of the formulas, or z3's answer if it finds none."""
+        if self.timed_out:
+            return z3.unknown
         found, solver = self._check(formulas, 1, SMALL)
         return solver.model().translate(z3.main_ctx()) if found == z3.sat else found
 
@@ -57,7 +61,7 @@ class Effort:
         deliver_deferred()
         context = z3.Context()  # a fresh one, so that the answer does not depend on what was asked before
         solver = z3.Solver(ctx=context)
-        solver.set("rlimit", min(limit * self._times, MOST))
+        solver.set("rlimit", min(limit * self.times, MOST))
         solver.set("random_seed", seed)
         if self._end is not None:
             solver.set("timeout", max(1, int((self._end - time.monotonic()) * 1000)))

@@ -3,7 +3,7 @@
 `vsync.prove.questions` lists the questions for z3. A question *holds* if z3 proves that there is no counterexample.
 Otherwise small states are searched for one, and elements are removed from it as long as it remains a counterexample. If
 none is found, the question is *unknown*. Seeds are fixed, and bounds are counts of z3's steps: so the verdict is the
-same on every host.
+same on every host. On request, cvc5 is asked again about each question that holds.
 
 Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
@@ -18,11 +18,12 @@ from z3 import Not
 
 from vsync.compat import keep_old_names
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
-from vsync.prove.effort import EASY, HARD, Effort
+from vsync.prove.effort import EASY, HARD, QUICK, Effort
 from vsync.prove.language import Action, Formula, Proof, State
 from vsync.prove.picture import Picture, draw
 from vsync.prove.questions import Kind, Question, questions, questions_of_vacuity, whether_taken
-from vsync.prove.small import Small, constants_of, small_sorts
+from vsync.prove.second_solver import Opinion, second_opinion
+from vsync.prove.small import constants_of, small_sorts
 
 __all__ = [
     "Answer", "Kind", "Question", "Report", "Verdict", "check_proof", "questions", "refute", "unneeded", "vacuity",
@@ -47,6 +48,7 @@ class Answer:
     """z3's answer to a question, and the time and the number of z3's steps that it took.
 
     `picture` shows the counterexample, if one was found. `timed_out` means that the time limit left it undecided.
+    `cvc5` is the opinion of the second solver, if it was asked. If it contradicts z3, the verdict is unknown.
     """
 
     question: Question
@@ -55,6 +57,7 @@ class Answer:
     steps: int = 0
     picture: Picture | None = None
     timed_out: bool = False
+    cvc5: Opinion | None = None
 
 
 @attrs.frozen(kw_only=True)
@@ -90,16 +93,17 @@ def check_proof(
     *,
     effort: int = 1,
     timeout_seconds: float | None = None,
+    confirm: bool = False,
     on_answer: Callable[[Answer], None] = lambda _: None,
 ) -> Report:
     """Asks z3 every question about the proof, one after the other, and returns the answers.
 
     `effort` multiplies the bound on z3's work for each question. `timeout_seconds` also bounds the time for each; the
-    verdict then depends on the load of the host.
+    verdict then depends on the load of the host. `confirm` asks cvc5 too, which must be installed.
     """
     answers = []
     for question in (*questions(proof), *questions_of_vacuity(proof)):
-        answers.append(_answer(proof, question, Effort(times=effort, timeout_seconds=timeout_seconds)))
+        answers.append(_answer(proof, question, Effort(times=effort, timeout_seconds=timeout_seconds), confirm=confirm))
         on_answer(answers[-1])
         deliver_deferred()
     return Report(proof=proof, answers=answers)
@@ -117,8 +121,10 @@ def refute(proof: Proof, bug: str, *, effort: int = 1, timeout_seconds: float | 
     where = None if isinstance(mistake, str) else mistake.name
     started = time.monotonic()
     bound = Effort(times=effort, timeout_seconds=timeout_seconds)
-    asked = [q for q in questions(proof) if where is None or (q.action is not None and q.action.name == where)]
-    doubtful = [q for q in asked if bound.renewed().decide([*q.reduced[0], Not(q.claim)], *EASY[0]) != z3.unsat]
+    if where is not None:
+        proof = attrs.evolve(proof, actions=[action for action in proof.actions if action.name == where])
+    asked = [q for q in questions(proof) if q.kind is not Kind.ASSUMPTION and (where is None or q.action is not None)]
+    doubtful = [q for q in asked if not q.trivial and _decide(q, bound.renewed(), QUICK)[0] != z3.unsat]
     for sizes in _sizes(proof):
         for question in doubtful:
             if picture := _within(proof, question, sizes, bound.renewed()):
@@ -138,7 +144,7 @@ def unneeded(proof: Proof, *, effort: int = 1, timeout_seconds: float | None = N
 
     def holds(question: Question) -> bool:
         bound = Effort(times=effort, timeout_seconds=timeout_seconds)
-        return bool(_decide(question, bound, (*EASY, *HARD)) == z3.unsat)
+        return question.trivial or bool(_decide(question, bound, (*EASY, *HARD))[0] == z3.unsat)
 
     return [i.name for i in proof.invariants if all(map(holds, questions(proof.without(i.name))))]
 
@@ -164,60 +170,81 @@ def vacuity(
 # --------------------------------------------------------------------------------------------- one question
 
 
-def _answer(proof: Proof, question: Question, bound: Effort) -> Answer:
+@attrs.frozen
+class _Result:
+    """A verdict, with the counterexample; or, if it holds, with the formulas whose (un)satisfiability shows that."""
+
+    verdict: Verdict
+    picture: Picture | None = None
+    formulas: Sequence[Formula] = ()
+
+
+def _answer(proof: Proof, question: Question, bound: Effort, *, confirm: bool = False) -> Answer:
     started = time.monotonic()
-    verdict, picture = (_taken if question.kind is Kind.VACUITY else _proved)(proof, question, bound)
+    satisfiable = question.kind is Kind.VACUITY
+    if not satisfiable and question.trivial:
+        result = _Result(Verdict.HOLDS)
+    else:
+        result = (_taken if satisfiable else _proved)(question.within or proof, question, bound)
+    opinion = None
+    if confirm and result.formulas:
+        opinion = second_opinion(result.formulas, satisfiable=satisfiable, effort=bound.times)
     return Answer(
         question=question,
-        verdict=verdict,
-        picture=picture,
+        verdict=Verdict.UNKNOWN if opinion is Opinion.CONTRADICTED else result.verdict,
+        picture=result.picture,
         seconds=time.monotonic() - started,
         steps=bound.spent,
-        timed_out=verdict is Verdict.UNKNOWN and bound.timed_out,
+        timed_out=result.verdict is Verdict.UNKNOWN and bound.timed_out,
+        cvc5=opinion,
     )
 
 
-def _proved(proof: Proof, question: Question, bound: Effort) -> tuple[Verdict, Picture | None]:
+def _proved(proof: Proof, question: Question, bound: Effort) -> _Result:
     """Returns whether the claim follows from the assumptions, and a small counterexample if there is one.
 
     The smallest states are searched before the hard attempts, which would be useless if there is a counterexample.
     """
     smallest, *larger = _sizes(proof)
     for attempts, states in ((EASY, [smallest]), (HARD, larger)):
-        found = _decide(question, bound, attempts)
+        found, formulas = _decide(question, bound, attempts)
         if found == z3.unsat:
-            return Verdict.HOLDS, None
+            return _Result(Verdict.HOLDS, formulas=formulas)
         for sizes in states:
             if picture := _within(proof, question, sizes, bound):
-                return Verdict.REFUTED, _shrunk(proof, question, sizes, picture, bound)
-    return (Verdict.REFUTED if found == z3.sat else Verdict.UNKNOWN), None
+                return _Result(Verdict.REFUTED, _shrunk(proof, question, sizes, picture, bound))
+    return _Result(Verdict.REFUTED if found == z3.sat else Verdict.UNKNOWN)
 
 
-def _taken(proof: Proof, question: Question, bound: Effort) -> tuple[Verdict, Picture | None]:
-    """Returns whether an action can be taken in some small state, with at least three processes."""
+def _taken(proof: Proof, question: Question, bound: Effort) -> _Result:
+    """Returns whether the run is possible; or whether an action is, in a small state with at least three processes."""
     found: list[z3.ModelRef | z3.CheckSatResult] = []
-    for size in SIZES:
-        sizes = [AT_LEAST, *[size] * (len(proof.sorts) - 1)]
-        found.append(_model(proof, question.assumed, question.action, sizes, bound)[1])
+    others = len(proof.sorts) - 1
+    for sizes in [proof.run_sizes] if question.action is None else [(AT_LEAST, *[size] * others) for size in SIZES]:
+        formulas = _spelled_out(proof, question.assumed, question, sizes)
+        found.append(bound.model(formulas))
         if isinstance(found[-1], z3.ModelRef):
-            return Verdict.HOLDS, None
-    return (Verdict.UNKNOWN if z3.unknown in found else Verdict.REFUTED), None
+            return _Result(Verdict.HOLDS, formulas=formulas)
+    return _Result(Verdict.UNKNOWN if z3.unknown in found else Verdict.REFUTED)
 
 
-def _decide(question: Question, bound: Effort, attempts: Sequence[tuple[int, int]]) -> z3.CheckSatResult:
-    """Returns whether there is a counterexample of any size.
+def _decide(
+    question: Question, bound: Effort, attempts: Sequence[tuple[int, int]]
+) -> tuple[z3.CheckSatResult, Sequence[Formula]]:
+    """Returns whether there is a counterexample of any size, and the formulas that decided it.
 
     Each attempt begins with few assumptions. If they admit a counterexample, more are tried.
     """
     selections = [*question.reduced, question.assumed]
     for seed, limit in attempts:
         for assumed in list(selections):
-            found = bound.decide([*assumed, Not(question.claim)], seed, limit)
+            formulas = [*assumed, Not(question.claim)]
+            found = bound.decide(formulas, seed, limit)
             if found == z3.unsat or (found == z3.sat and assumed is question.assumed):
-                return found
+                return found, formulas
             if found == z3.sat:
-                selections.remove(assumed)
-    return z3.unknown
+                selections = [each for each in selections if each is not assumed]
+    return z3.unknown, ()
 
 
 # ------------------------------------------------------------------------------------------------ small states
@@ -238,23 +265,22 @@ def _shrunk(proof: Proof, question: Question, sizes: Sequence[int], picture: Pic
 
 def _within(proof: Proof, question: Question, sizes: Sequence[int], bound: Effort) -> Picture | None:
     """Returns a counterexample in which the sorts have these sizes, if there is one."""
-    small, model = _model(proof, [*question.assumed, Not(question.claim)], question.action, sizes, bound)
+    if bound.timed_out:
+        return None
+    model = bound.model(_spelled_out(proof, [*question.assumed, Not(question.claim)], question, sizes))
     if not isinstance(model, z3.ModelRef):
         return None
+    small = small_sorts(tuple(proof.sorts), tuple(sizes))
     return draw(proof, model, small, question.before, question.after, question.action, question.invariant)
 
 
-def _model(
-    proof: Proof, formulas: Sequence[Formula], action: Action | None, sizes: Sequence[int], bound: Effort
-) -> tuple[Small, z3.ModelRef | z3.CheckSatResult]:
-    """Returns a model of the formulas with sorts of these sizes, or z3's answer if it finds none."""
+def _spelled_out(proof: Proof, formulas: Sequence[Formula], question: Question, sizes: Sequence[int]) -> list[Formula]:
+    """Returns the formulas without quantifiers, for sorts of these sizes."""
     small = small_sorts(tuple(proof.sorts), tuple(sizes))
-    if bound.timed_out:
-        return small, z3.unknown
-    parameters = list(action.arguments().values()) if action else []
-    constants = [*constants_of(proof), *(c for c in parameters if isinstance(c, z3.ExprRef))]
-    spelled_out = [small.spelled_out(formula) for formula in formulas]
-    return small, bound.model([*small.only_these(constants), *spelled_out])
+    parameters = list(question.action.arguments().values()) if question.action else question.constants
+    values = [value for function in proof.functions for value in small.values(function)]
+    constants = [*constants_of(proof), *values, *(c for c in parameters if isinstance(c, z3.ExprRef))]
+    return [*small.only_these(constants), *map(small.spelled_out, formulas)]
 
 
 def _sizes(proof: Proof) -> Iterator[Sequence[int]]:

@@ -10,10 +10,13 @@ any values of its parameters that satisfy the guards. A parameter may also be a 
 
 Formulas are those of z3. A `State` has the current relations by name. After a step, changed relations are formulas over
 the relations before it, so no second copy of the relations is needed.
+
+A proof may assume formulas that an earlier proof establishes (`Assumption`), which makes it a link of a chain.
 """
 
 import inspect
 import itertools
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -23,10 +26,14 @@ from z3 import And, Not, Or
 
 __all__ = [
     "Action",
+    "Assumption",
     "Change",
     "Constant",
+    "Definition",
     "Formula",
+    "Function",
     "Invariant",
+    "Least",
     "Proof",
     "Relation",
     "Sort",
@@ -37,9 +44,12 @@ __all__ = [
     "become",
     "exists",
     "forall",
+    "given",
     "grow",
     "put",
     "reset_numbering",
+    "symbols",
+    "total_order",
 ]
 
 Formula = Any
@@ -70,20 +80,35 @@ class Sort:
 class Relation:
     """A relation between elements of sorts.
 
-    It is a variable of the state, or `rigid`: it never changes, and only the axioms about it are known. `written` is
-    the TLA+ text of a rigid one, with {0}, {1} and so on for its arguments.
+    It is a variable of the state, or `rigid`: it never changes, and only the axioms about it are known. A `ghost` is a
+    variable that only the proof uses: no guard, and no change of another kind of variable, depends on it.
     """
 
     name: str
     sorts: tuple[Sort, ...]
     meaning: str
     rigid: bool = False
-    written: str | None = None
+    ghost: bool = False
 
     @property
     def z3(self) -> Any:
         """The relation in z3."""
         return z3.Function(self.name, *(sort.z3 for sort in self.sorts), z3.BoolSort())
+
+
+@attrs.frozen
+class Function:
+    """A function that never changes, and about which only the axioms are known."""
+
+    name: str
+    sorts: tuple[Sort, ...]
+    result: Sort
+    meaning: str
+
+    @property
+    def z3(self) -> Any:
+        """The function in z3."""
+        return z3.Function(self.name, *(sort.z3 for sort in self.sorts), self.result.z3)
 
 
 @attrs.frozen
@@ -93,7 +118,6 @@ class Constant:
     name: str
     sort: Sort
     meaning: str
-    written: str
 
     @property
     def z3(self) -> Any:
@@ -117,8 +141,8 @@ def put(relation: str, *elements: Term) -> Change:
     """Returns the change that adds these elements to the relation."""
     variables = [f"x{i}" for i in range(len(elements))]
 
-    def holds(*given: Term) -> Formula:
-        return And(*(a == b for a, b in zip(given, elements, strict=True)))
+    def holds(*others: Term) -> Formula:
+        return And(*(a == b for a, b in zip(others, elements, strict=True)))
 
     holds.__signature__ = inspect.Signature(  # type: ignore[attr-defined]
         [inspect.Parameter(name, inspect.Parameter.POSITIONAL_ONLY) for name in variables]
@@ -137,15 +161,40 @@ def become(relation: str, holds: Callable[..., Formula]) -> Change:
 
 
 @attrs.frozen
+class Definition:
+    """A name for a formula that the changes of a step use. It keeps the quantifiers of the formula out of them."""
+
+    name: str
+    sorts: tuple[Sort, ...]
+    holds: Callable[..., Formula]
+
+    def __call__(self, *elements: Term) -> Formula:
+        """Returns the formula for these elements, by its name."""
+        return z3.Function(self.name, *(sort.z3 for sort in self.sorts), z3.BoolSort())(*elements)
+
+    @property
+    def formula(self) -> Formula:
+        """The formula that gives the name its meaning."""
+        elements = [sort.variable(f"{sort.letter}!{next(_fresh[-1])}") for sort in self.sorts]
+        return z3.ForAll(elements, self(*elements) == self.holds(*elements))
+
+
+@attrs.frozen
 class Step:
     """One step, for given values of the parameters of its action.
 
-    `therefore` has facts that follow from the guards and the invariants. They are proved once, and then used.
+    `therefore` has facts that follow from the guards and the invariants. They are proved once, and then used. Each of
+    the `definitions` may use those before it.
     """
 
     guards: Sequence[Formula]
     changes: Sequence[Change]
     therefore: "Sequence[Invariant]" = ()
+    definitions: Sequence[Definition] = ()
+
+    def __attrs_post_init__(self) -> None:
+        names = [change.relation for change in self.changes]
+        assert len(set(names)) == len(names), f"a step changes a relation twice: {names}"
 
 
 class State:
@@ -204,11 +253,43 @@ def action(name: str, sentence: str, **parameters: Sort | tuple[Sort, ...]) -> C
 
 
 @attrs.frozen
+class Least:
+    """An instance of the theorem that a finite, nonempty, partially ordered set has a minimal element.
+
+    First-order logic cannot say that a sort is finite, so a lemma names the set and the order that it needs. A finite
+    run uses only finitely many elements of each sort, so this excludes no run. `among` gets the state, the
+    `parameters` and an element; `less` gets the state and two elements.
+    """
+
+    sort: Sort
+    parameters: tuple[Sort, ...]
+    among: Callable[..., Formula]
+    less: Callable[..., Formula]
+
+    def formula(self, s: State) -> Formula:
+        """Returns the instance. That `less` is a strict order is its premise, so it holds whatever `less` is."""
+        sort, less = self.sort, self.less
+        values = [each.variable(f"{each.letter}!{next(_fresh[-1])}") for each in self.parameters]
+
+        def minimal(x: Term) -> Formula:
+            return And(
+                self.among(s, *values, x), forall(sort)(lambda y: given(self.among(s, *values, y))(Not(less(s, y, x))))
+            )
+
+        is_order = And(
+            forall(sort)(lambda x: Not(less(s, x, x))),
+            forall(sort, sort, sort)(lambda x, y, z: given(less(s, x, y), less(s, y, z))(less(s, x, z))),
+        )
+        instance = given(exists(sort)(lambda x: self.among(s, *values, x)))(exists(sort)(minimal))
+        return given(is_order)(z3.ForAll(values, instance) if values else instance)
+
+
+@attrs.frozen
 class Invariant:
     """A property of every reachable state, as a sentence and as a formula.
 
     `because` names the invariants from which it follows, and `also` those that only some actions need. z3 tries
-    `because` first, then `also`, and then all invariants.
+    `because` first, then `also`, and then all invariants. A lemma or a guarantee may use `least`.
     """
 
     name: str
@@ -216,9 +297,28 @@ class Invariant:
     formula: Callable[[State], Formula]
     because: tuple[str, ...] = ()
     also: tuple[str, ...] = ()
+    least: Least | None = None
 
 
-@attrs.frozen(kw_only=True)
+@attrs.frozen(eq=False)
+class Assumption:
+    """A formula that a proof takes for granted in every state, and the earlier proof `by` which it holds.
+
+    If that proof is about another system, the formula may only be about rigid relations, and `reading` defines these
+    in terms of a state of the other system.
+    """
+
+    invariant: Invariant
+    by: "Proof"
+    reading: Callable[[State], State] | None = None
+
+    @property
+    def name(self) -> str:
+        """The name of the formula."""
+        return self.invariant.name
+
+
+@attrs.frozen(kw_only=True, eq=False)
 class Proof:
     """A transition system, its inductive invariants, and the guarantees that they imply.
 
@@ -226,8 +326,12 @@ class Proof:
 
     `axioms` are facts about rigid relations, named by a sentence. `initially` has the initial value of each relation
     that is not empty at first. `planted` has variants that must fail, by name: each replaces an action, or leaves out
-    the axiom that it names. `small` has the sizes of the sorts in small states, if two and three of each are
-    unsuitable.
+    the axiom or assumption that it names. `small` has the sizes of the sorts in small states, if two and three of each
+    are unsuitable.
+
+    `run` lists the actions of a run from the initial state, which shows that all of them are reachable; `run_sizes` has
+    the sizes of the sorts for it. If the proof is about a projection of a larger system (`vsync.prove.chain`), that is
+    `system`, and has the run.
     """
 
     name: str
@@ -235,10 +339,12 @@ class Proof:
     proves: str
     abstracts: str
     module: str
-    """The module of the specification with these actions."""
+    """The name of its TLA+ module, without the prefix PR."""
     sorts: Sequence[Sort]
     relations: Sequence[Relation]
+    functions: Sequence[Function] = ()
     constants: Sequence[Constant] = ()
+    assumes: Sequence[Assumption] = ()
     axioms: Mapping[str, Formula]
     initially: Mapping[str, Callable[..., Formula]]
     actions: Sequence[Action]
@@ -247,6 +353,9 @@ class Proof:
     guarantees: Sequence[Invariant]
     planted: Mapping[str, "Action | str"]
     small: Sequence[tuple[int, ...]] = ()
+    run: Sequence[str] = ()
+    run_sizes: tuple[int, ...] = ()
+    system: "Proof | None" = None
 
     @property
     def variables(self) -> list[Relation]:
@@ -268,8 +377,9 @@ class Proof:
         mistake = self.planted[bug]
         if isinstance(mistake, str):
             kept = {name: axiom for name, axiom in self.axioms.items() if name != mistake}
-            assert len(kept) < len(self.axioms), f"there is no axiom named {mistake!r}"
-            return attrs.evolve(self, axioms=kept)
+            assumes = [each for each in self.assumes if each.name != mistake]
+            assert len(kept) + len(assumes) < len(self.axioms) + len(self.assumes), f"{mistake!r} is not assumed"
+            return attrs.evolve(self, axioms=kept, assumes=assumes)
         assert any(a.name == mistake.name for a in self.actions), f"{mistake.name} replaces no action"
         return attrs.evolve(self, actions=[mistake if a.name == mistake.name else a for a in self.actions])
 
@@ -290,6 +400,20 @@ def forall(*sorts: Sort) -> Callable[[Callable[..., Formula]], Formula]:
 def exists(*sorts: Sort) -> Callable[[Callable[..., Formula]], Formula]:
     """Returns a quantifier for a function of elements of these sorts: its formula holds for some of them."""
     return lambda of: _quantified(z3.Exists, sorts, of)
+
+
+def given(*premises: Formula) -> Callable[..., Formula]:
+    """Returns a function of conclusions: its formula says that all of them hold if all premises do."""
+    return lambda *conclusions: z3.Implies(_all(premises), _all(conclusions))
+
+
+def _all(formulas: Sequence[Formula]) -> Formula:
+    return formulas[0] if len(formulas) == 1 else And(*formulas)
+
+
+def symbols(formula: Formula) -> frozenset[str]:
+    """Returns the words of a formula, among them the names of all its relations, functions and constants."""
+    return frozenset(re.findall(r"[^\s()]+", formula.sexpr()))
 
 
 def _quantified(quantifier: Callable[..., Formula], sorts: Sequence[Sort], of: Callable[..., Formula]) -> Formula:

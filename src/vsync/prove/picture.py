@@ -7,7 +7,7 @@ from typing import Any
 import attrs
 import z3
 
-from vsync.prove.language import Action, Formula, Invariant, Proof, Sort, State, Term
+from vsync.prove.language import Action, Formula, Function, Invariant, Proof, Sort, State, Term
 from vsync.prove.small import Small
 
 __all__ = ["Picture", "draw"]
@@ -17,7 +17,8 @@ __all__ = ["Picture", "draw"]
 class Picture:
     """A state, an action taken in it, and the invariant that does not hold afterwards.
 
-    Elements are named p1, p2 and so on. A relation is shown as the tuples for which it holds.
+    Elements are named p1, p2 and so on. A relation is shown as the tuples for which it holds, and a function as its
+    arguments with their values.
     """
 
     elements: Mapping[str, Sequence[str]]
@@ -57,6 +58,7 @@ def draw(
     assert invariant is not None, "a counterexample breaks something"
     looked = _ModelReader(proof, model, small)
     holds = {r.name: looked.tuples(r.sorts, getattr(before, r.name)) for r in proof.relations}
+    holds |= {function.name: looked.graph(function) for function in proof.functions}
     afterwards = {r.name: looked.tuples(r.sorts, getattr(after, r.name)) for r in proof.variables}
     return Picture(
         elements={sort.name: looked.names(sort) for sort in proof.sorts},
@@ -114,6 +116,10 @@ class _ModelReader:
             for elements in itertools.product(*(self._elements[sort.name] for sort in sorts))
             if self._true(holds(*elements))
         ]
+
+    def graph(self, function: Function) -> list[tuple[str, ...]]:
+        """Returns the names of the arguments of a function, each with that of its value."""
+        return self.tuples((*function.sorts, function.result), lambda *each: function.z3(*each[:-1]) == each[-1])
 
     def arguments(self, action: Action) -> dict[str, str]:
         return {

@@ -1,11 +1,37 @@
-"""The proofs, by name.
+"""The links of the chain of proofs, by name. Each assumes only what earlier ones prove.
 
-Spec: `spec/proofs/PR*.tla`.
+Spec: `spec/Theorems.tla`, `spec/proofs/PR*.tla`.
 """
 
-from vsync.prove import causal_order, flush, site_views, total_order
+from vsync.prove import site_views
+from vsync.prove.chain import without_ghosts
 from vsync.prove.language import Proof
+from vsync.prove.multicasts import causal_order, flush, numbering, same_numbers, total_order, virtual_synchrony
+from vsync.prove.multicasts.system import SYSTEM
 
 PROOFS: dict[str, Proof] = {
-    proof.name: proof for proof in (flush.PROOF, site_views.PROOF, causal_order.PROOF, total_order.PROOF)
+    module.PROOF.name: module.PROOF
+    for module in (site_views, flush, causal_order, virtual_synchrony, numbering, same_numbers, total_order)
 }
+
+MULTICASTS = without_ghosts(SYSTEM)
+"""The system of which all links from `flush` on are projections, as TLC compares it with the specification."""
+
+TRUSTED = (
+    "that the specification refines the two transition systems: TLC checks that on small instances (MCProve*)",
+    "that the flush runs between the sites, and is told of exactly the views that they install",
+    "that any two majorities of a view share a site, and that a finite partial order has a minimal element",
+    "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
+    "that processes fail only by stopping, and that packets are neither forged nor corrupted",
+    "z3 (and cvc5, where it confirms), and the code that writes the questions",
+)
+"""What the chain as a whole rests on, and no link proves."""
+
+NOT_PROVED = (
+    "liveness: that a view is ever installed, or a message ever delivered",
+    "anything after a forced quorum (`vsync force-quorum`), which can violate agreement on views",
+    "GBCAST and epochs; groups, clients and state transfer; links, failure detection, discovery, leases and the tools",
+    "that counters and acknowledgements tell correctly what is delivered and stable, which is only model-checked",
+    "the Python code, which trace validation ties to the specification",
+)
+"""What the theorems do not cover."""

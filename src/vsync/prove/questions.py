@@ -1,11 +1,12 @@
-"""The questions that z3 has to answer for a proof.
+"""The questions that a solver has to answer for a proof.
 
+- *assumption*: does an earlier proof establish each formula that this one assumes?
 - *initiation*: does the initial state satisfy each invariant?
 - *consecution*: does each action keep each invariant? One question for each pair.
 - *guarantee*: do the invariants imply each guarantee and each lemma? Do the guards of an action imply what the proof
   derives from them?
-- *vacuity*: can each action be taken in some state with at least three processes? If not, the proof says nothing about
-  it.
+- *vacuity*: is there a run that takes every action, and satisfies the axioms and the assumptions? For a proof that
+  names no run: can each action be taken in some state with at least three processes?
 
 Padon and others, *Ivy: Safety Verification by Interactive Generalization*, 2016.
 """
@@ -17,25 +18,39 @@ import attrs
 import z3
 
 from vsync.jobs.interrupts import deliver_deferred
-from vsync.prove.language import Action, Formula, Invariant, Proof, State, reset_numbering
+from vsync.prove.language import (
+    Action,
+    Assumption,
+    Definition,
+    Formula,
+    Invariant,
+    Proof,
+    Sort,
+    State,
+    Term,
+    reset_numbering,
+    symbols,
+)
 
 __all__ = ["Kind", "Question", "number_of_questions", "questions", "questions_of_vacuity", "whether_taken"]
 
 
 class Kind(enum.StrEnum):
-    """The four kinds of questions."""
+    """The five kinds of questions."""
 
     INITIATION = "initiation"
     CONSECUTION = "consecution"
     GUARANTEE = "guarantee"
     VACUITY = "vacuity"
+    ASSUMPTION = "assumption"
 
 
 @attrs.frozen(kw_only=True)
 class Question:
     """Whether a claim about the state `after` follows from assumptions.
 
-    `reduced` has selections of the assumptions that may be enough, because z3 is faster with fewer.
+    `reduced` has selections of the assumptions that may be enough, because z3 is faster with fewer. `within` is the
+    proof whose system the question is about, if that is another one. `constants` has the parameters of a run's steps.
     """
 
     kind: Kind
@@ -47,52 +62,69 @@ class Question:
     before: State
     after: State
     invariant: Invariant | None
+    within: Proof | None = None
+    constants: Sequence[Term] = ()
 
     @property
     def name(self) -> str:
         """The question in words."""
         return f"{self.kind} {self.action.operator} {self.about}" if self.action else f"{self.kind} {self.about}"
 
+    @property
+    def trivial(self) -> bool:
+        """Whether the claim is one of the assumptions, so that it needs no solver."""
+        return any(self.claim.eq(formula) for formula in self.assumed)
+
 
 def questions(proof: Proof) -> Iterator[Question]:
     """Yields the questions about a proof, except those of vacuity."""
     reset_numbering()
-    axioms = list(proof.axioms.values())
-    s = proof.state()
-    start = _Formulas(proof.initial())
+    yield from (_whether_provided(proof, assumption) for assumption in proof.assumes)
+    now, start = _Formulas(proof.state()), _Formulas(proof.initial())
+    axioms = [*proof.axioms.values(), *(now.of(each.invariant) for each in proof.assumes if each.reading)]
     for invariant in proof.invariants:
         yield _question(Kind.INITIATION, None, axioms, invariant, start, start, {})
-    now = _Formulas(s)
-    holding = {each.name: each for each in proof.invariants}
+    assumed = {each.name: each.invariant for each in proof.assumes if not each.reading}
+    holding = {**assumed, **{each.name: each for each in proof.invariants}}
     for lemma in proof.lemmas:
         yield _question(Kind.GUARANTEE, None, axioms, lemma, now, now, holding)
         holding = {**holding, lemma.name: lemma}
     for action in proof.actions:
-        step = action.step(s, *action.arguments().values())
-        then = _Formulas(s.changed_by(step.changes))
-        given = [*axioms, *step.guards]
+        step = action.step(now.state, *action.arguments().values())
+        then = _Formulas(now.state.changed_by(step.changes), now, {change.relation for change in step.changes})
+        premises = [*axioms, *step.guards]
         for fact in step.therefore:
-            yield _question(Kind.GUARANTEE, action, given, fact, now, now, holding)
-            given = [*given, fact.formula(s)]
+            yield _question(Kind.GUARANTEE, action, premises, fact, now, now, holding)
+            premises = [*premises, fact.formula(now.state)]
+        definitions = {each.name: each.formula for each in step.definitions}
+        established = list(assumed)  # these hold after the step, and so do the invariants that were asked about
         for invariant in proof.invariants:
-            yield _question(Kind.CONSECUTION, action, given, invariant, now, then, holding)
+            yield _question(Kind.CONSECUTION, action, premises, invariant, now, then, holding, established, definitions)
+            established = [*established, invariant.name]
     for guarantee in proof.guarantees:
         yield _question(Kind.GUARANTEE, None, axioms, guarantee, now, now, holding)
+        holding = {**holding, guarantee.name: guarantee}
 
 
 def number_of_questions(proof: Proof) -> int:
     """Returns the number of questions about a proof, including those of vacuity."""
     s = proof.state()
     facts = sum(len(action.step(s, *action.arguments().values()).therefore) for action in proof.actions)
-    once = len(proof.invariants) + len(proof.lemmas) + len(proof.guarantees) + facts
-    return once + len(proof.actions) * (len(proof.invariants) + 1)
+    once = len(proof.assumes) + len(proof.invariants) + len(proof.lemmas) + len(proof.guarantees) + facts
+    vacuity = 1 if (proof.system or proof).run else len(proof.actions)
+    return once + len(proof.actions) * len(proof.invariants) + vacuity
 
 
 def questions_of_vacuity(proof: Proof) -> Iterator[Question]:
-    """Yields the question for each action whether it can be taken in a state that satisfies the invariants."""
+    """Yields the question whether the run of the system is possible or, without one, whether each action is."""
+    system = proof.system or proof
+    if system.run:
+        yield _whether_run(system)
+        return
     s = proof.state()
-    allowed = [*proof.axioms.values(), *(invariant.formula(s) for invariant in proof.invariants)]
-    return (whether_taken(action, s, allowed) for action in proof.actions)
+    holding = (*proof.invariants, *(each.invariant for each in proof.assumes))
+    allowed = [*proof.axioms.values(), *(invariant.formula(s) for invariant in holding)]
+    yield from (whether_taken(action, s, allowed) for action in proof.actions)
 
 
 def whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Question:
@@ -109,51 +141,143 @@ def whether_taken(action: Action, s: State, allowed: Sequence[Formula]) -> Quest
     )
 
 
-class _Formulas:
-    """The formulas of invariants for one state, each built once."""
+def _whether_run(system: Proof) -> Question:
+    """Returns the question whether the steps of `system.run` can be taken in turn, from the initial state."""
+    actions = {action.operator: action for action in system.actions}
+    missing = actions.keys() - set(system.run)
+    assert not missing, f"the run of {system.name} does not take {sorted(missing)}"
+    variables = {relation.name: relation for relation in system.variables if not relation.ghost}
+    s = system.initial()
+    formulas = [*system.axioms.values(), *(each.invariant.formula(s) for each in system.assumes)]
+    constants = []
+    for i, name in enumerate(system.run):
+        action = actions[name]
+        renamed = attrs.evolve(action, parameters={f"{key}!step{i}": sort for key, sort in action.parameters.items()})
+        arguments = renamed.arguments()
+        constants += [arguments[key] for key, sort in renamed.parameters.items() if isinstance(sort, Sort)]
+        step = action.step(s, *arguments.values())
+        changed = s.changed_by(step.changes)
+        named = {
+            c.relation: Definition(f"{c.relation}!after{i}", variables[c.relation].sorts, getattr(changed, c.relation))
+            for c in step.changes
+            if c.relation in variables
+        }
+        formulas += [*step.guards, *(each.formula for each in named.values())]
+        s = State({r.name: named.get(r.name, getattr(s, r.name)) for r in system.relations})
+    return Question(
+        kind=Kind.VACUITY,
+        about="a run takes every action",
+        action=None,
+        assumed=formulas,
+        claim=z3.BoolVal(False),
+        before=system.initial(),
+        after=s,
+        invariant=None,
+        within=system,
+        constants=constants,
+    )
 
-    def __init__(self, state: State) -> None:
+
+def _whether_provided(proof: Proof, assumption: Assumption) -> Question:
+    """Returns the question whether an assumption follows from what the earlier proof establishes."""
+    earlier, invariant = assumption.by, assumption.invariant
+    there = _Formulas(earlier.state())
+    if assumption.reading:
+        changing = symbols(invariant.formula(proof.state())) & {each.name for each in proof.variables}
+        assert not changing, f"{invariant.name} is about another system, and about the variables {sorted(changing)}"
+        claim = invariant.formula(assumption.reading(there.state))
+        proved = list(earlier.guarantees)
+    else:
+        assert proof.system is not None, f"{proof.name} is no projection, so {invariant.name} needs a reading"
+        assert proof.system is earlier.system, f"{earlier.name} is about another system than {proof.name}"
+        claim = there.of(invariant)
+        proved = [*earlier.invariants, *earlier.lemmas, *earlier.guarantees]
+        proved = [each for each in proved if each is invariant] or proved
+    return Question(
+        kind=Kind.ASSUMPTION,
+        about=invariant.name,
+        action=None,
+        assumed=[*earlier.axioms.values(), *map(there.of, proved)],
+        claim=claim,
+        before=there.state,
+        after=there.state,
+        invariant=invariant,
+        within=earlier,
+    )
+
+
+class _Formulas:
+    """The formulas of invariants for one state, each built once.
+
+    After a step that has `changed` none of its relations, a formula is the very same as `before`.
+    """
+
+    def __init__(self, state: State, before: "_Formulas | None" = None, changed: set[str] | None = None) -> None:
         self.state = state
+        self._before, self._changed = before, changed or set()
         self._written: dict[Callable[[State], Formula], Formula] = {}
+        self._symbols: dict[int, frozenset[str]] = {}
 
     def of(self, invariant: Invariant) -> Formula:
         if invariant.formula not in self._written:
-            self._written[invariant.formula] = invariant.formula(self.state)
+            old = self._before
+            if old is not None and not old.symbols(old.of(invariant)) & self._changed:
+                self._written[invariant.formula] = old.of(invariant)
+            else:
+                self._written[invariant.formula] = invariant.formula(self.state)
         return self._written[invariant.formula]
+
+    def symbols(self, formula: Formula) -> frozenset[str]:
+        """Returns the words of a formula that `of` has returned."""
+        if formula.get_id() not in self._symbols:
+            self._symbols[formula.get_id()] = symbols(formula)
+        return self._symbols[formula.get_id()]
 
 
 def _question(
     kind: Kind,
     action: Action | None,
-    given: Sequence[Formula],
+    premises: Sequence[Formula],
     invariant: Invariant,
     before: _Formulas,
     after: _Formulas,
     holding: Mapping[str, Invariant],
+    established: Sequence[str] = (),
+    definitions: Mapping[str, Formula] | None = None,
 ) -> Question:
     """Returns the question whether an invariant holds in the state `after` if all of `holding` hold in `before`.
 
-    Invariants that come earlier in the proof may also be used in the state `after`.
+    Of the invariants that it names as reasons, those that are `established` may also be used in the state `after`.
     """
     deliver_deferred()
+    claim = after.of(invariant)
     itself = [before.of(holding[name]) for name in (invariant.name,) if name in holding]
     because = [before.of(holding[name]) for name in invariant.because if name in holding]
     also = [before.of(holding[name]) for name in invariant.also if name in holding]
-    names = list(holding)
-    earlier = names[: names.index(invariant.name)] if action and invariant.name in holding else []
-    already = [after.of(holding[name]) for name in (*invariant.because, *invariant.also) if name in earlier]
-    first = [*given, *itself]
-    reduced = [first]
-    if because:
-        reduced += [[*first, *because]] + [[*first, *because, *also]] * bool(also)
-        reduced += [[*first, *because, *also, *already]] * bool(already)
+    already = []
+    if not any(claim.eq(formula) for formula in itself):
+        already = [after.of(holding[name]) for name in (*invariant.because, *invariant.also) if name in established]
+    premises = [*premises, *([invariant.least.formula(before.state)] if invariant.least else [])]
+
+    def defined(formulas: Sequence[Formula]) -> list[Formula]:
+        """Returns the premises, the formulas, and the definitions that these or the claim use."""
+        chosen = [*premises, *formulas]
+        words = set().union(*(after.symbols(each) for each in (claim, *formulas))) if definitions else set()
+        for name, definition in reversed(list((definitions or {}).items())):
+            if name in words:
+                chosen.append(definition)
+                words |= symbols(definition)
+        return chosen
+
+    selections = [[*itself, *because], *[[*itself, *because, *also]] * bool(also)]
+    selections += [[*itself, *because, *also, *already]] * bool(already)
     return Question(
         kind=kind,
         about=invariant.name,
         action=action,
-        assumed=[*given, *(before.of(each) for each in holding.values())],
-        reduced=reduced,
-        claim=after.of(invariant),
+        assumed=defined([*(before.of(each) for each in holding.values()), *already]),
+        reduced=[defined(selection) for selection in selections],
+        claim=claim,
         before=before.state,
         after=after.state,
         invariant=invariant,

@@ -1,16 +1,21 @@
-"""The relations, actions and planted bugs for the proof of agreement on site views.
+"""The relations, actions and planted mistakes for the proof of agreement on site views.
 
 `site_views` describes what is proved, and what is left out.
 
 Spec: `spec/SiteViews.tla`, `spec/proofs/PRSiteViews.tla`.
 """
 
-from z3 import And, Implies, Not, Or
+from collections.abc import Sequence
 
+from z3 import And, Not, Or
+
+from vsync.prove.chain import replacing
 from vsync.prove.language import (
+    Action,
     Change,
     Constant,
     Formula,
+    Function,
     Relation,
     Sort,
     State,
@@ -20,68 +25,117 @@ from vsync.prove.language import (
     become,
     exists,
     forall,
+    given,
     grow,
     put,
-)
+)  # fmt: skip
+from vsync.prove.sorts import BEFORE, P, V
+from vsync.prove.sorts import before as view_before
 
-S = Sort("Site", "s")
-V = Sort("View", "v")
+W = Sort("SiteView", "w")
 B = Sort("Ballot", "b")
 Q = Sort("Quorum", "q")
 
-NO_BALLOT = Constant("no_ballot", B, "the ballot of NoProposal, before all others", written="0")
-NO_VIEW = Constant("no_view", V, "the view of NoProposal", written="NoSiteView")
-FIRST = Constant("first_view", V, "the view from which all start", written="FirstView")
-LATER = Relation("before", (B, B), "the first ballot comes before the second", rigid=True, written="{0} < {1}")
-FOLLOWS = Relation(
-    "follows", (V, V), "the number of the second view is the next", rigid=True, written="{1}.id = {0}.id + 1"
-)
-SAME = Relation("same", (V, V), "the two views have the same number", rigid=True, written="{0}.id = {1}.id")
-OWNER = Relation(
-    "owner",
-    (V, B, S),
-    "the site owns this ballot for the successor of the view",
-    rigid=True,
-    written="{1} > 0 /\\ {0} # NoSiteView /\\ Owner({0}, {1}) = {2}",
-)
-MAJORITY = Relation(
-    "majority", (Q, V), "these are a majority of the sites of the view", rigid=True, written="Majority({0}, Sites({1}))"
-)
-AMONG = Relation("among", (S, Q), "the site is one of these", rigid=True, written="{0} \\in {1}")
+NO_BALLOT = Constant("no_ballot", B, "the ballot of NoProposal, before all others")
+NO_VIEW = Constant("no_view", W, "the view of NoProposal")
+FIRST_VIEW = Constant("first_view", W, "the view from which all start")
+no_ballot, no_view, first_view = NO_BALLOT.z3, NO_VIEW.z3, FIRST_VIEW.z3
 
-FOUNDER = Relation("founder", (S,), "the site is in the first view", rigid=True, written="{0} \\in Range(Founders)")
+VIEW_NUMBER = Function("view_number", (W,), V, "the number of the view")
+view_number = VIEW_NUMBER.z3
 
-before, follows, same, owner, majority, among, founder = (
-    r.z3 for r in (LATER, FOLLOWS, SAME, OWNER, MAJORITY, AMONG, FOUNDER)
+EARLIER = Relation("ballot_before", (B, B), "the first ballot comes before the second", rigid=True)
+RIGID = (
+    EARLIER,
+    Relation("follows", (W, W), "the number of the second view is the next", rigid=True),
+    Relation("has_site", (W, P), "the site is in the view", rigid=True),
+    Relation("owner", (W, B, P), "the site owns this ballot for the successor of the view", rigid=True),
+    Relation("majority", (Q, W), "these are a majority of the sites of the view", rigid=True),
+    Relation("among", (P, Q), "the site is one of these", rigid=True),
+    Relation("remembers", (P,), "the site has persistent state, and is a witness after a crash", rigid=True),
 )
-no_ballot, no_view, first_view = NO_BALLOT.z3, NO_VIEW.z3, FIRST.z3
+before, follows, has_site, owner, majority, among, remembers = (relation.z3 for relation in RIGID)
 
 RELATIONS = (
-    LATER,
-    FOLLOWS,
-    SAME,
-    OWNER,
-    MAJORITY,
-    AMONG,
-    FOUNDER,
-    Relation("crashed", (S,), "the site has stopped"),
-    Relation("installed", (S, V), "it has installed this view, now or before"),
-    Relation("current", (S, V), "this is its view now"),
-    Relation("left", (S, V, B), "in this view, it has promised a later ballot than this one"),
-    Relation("accepted", (S, V, B, V), "in the first view, it has accepted the second under this ballot"),
+    BEFORE,
+    *RIGID,
+    Relation("crashed", (P,), "the site has stopped"),
+    Relation("installed", (P, W), "it has installed this view or, as a witness, stored it"),
+    Relation("current", (P, W), "this is its view now"),
+    Relation("left", (P, W, B), "in this view, it has promised a later ballot than this one"),
+    Relation("accepted", (P, W, B, W), "in the first view, it has accepted the second under this ballot"),
     Relation(
         "answered",
-        (S, V, B, B, V),
+        (P, W, B, B, W),
         "in the view, it has answered a ballot with the latest proposal that it accepted: ballot, view",
     ),
-    Relation("proposed", (V, B, V), "the second view was proposed under this ballot as the successor of the first"),
-    Relation("free", (V, B), "what was proposed under this ballot to follow the view was free"),
-    Relation("decided", (V,), "the view was committed, or is the first"),
-    Relation("committed", (V, B, V), "the second view was committed under this ballot as the successor of the first"),
+    Relation("proposed", (W, B, W), "the second view was proposed under this ballot as the successor of the first"),
+    Relation("free", (W, B), "what was proposed under this ballot to follow the view was free"),
+    Relation("decided", (W,), "the view was committed, or is the first"),
+    Relation("committed", (W, B, W), "the second view was committed under this ballot as the successor of the first"),
 )
 
 
-# ------------------------------------------------------------------------------------------------------ actions
+def older(v: Term, w: Term) -> Formula:
+    """The number of view v is smaller than that of view w."""
+    return view_before(view_number(v), view_number(w))
+
+
+# ------------------------------------------------------------------------------------------------------- voting
+
+
+def committed_nothing(s: State, t: Term, v: Term) -> Formula:
+    """t has committed no view to follow v; a coordinator that has done so installs that view first."""
+    return forall(B, W)(lambda e, u: given(owner(v, e, t))(Not(s.committed(v, e, u))))
+
+
+def not_left(s: State, t: Term, v: Term, b: Term, *others: Term) -> Formula:
+    """t has promised no later ballot than b.  Spec: MayAccept."""
+    return Not(s.left(t, v, b))
+
+
+def accepted_last(s: State, t: Term, v: Term, a: Term, w: Term) -> Formula:
+    """The last proposal that t has accepted in view v is w, under ballot a."""
+    return And(s.accepted(t, v, a, w), forall(B, W)(lambda e, u: given(s.accepted(t, v, e, u))(Not(before(a, e)))))
+
+
+def follow(t: Term, v: Term, b: Term) -> Change:
+    """The change when t promises ballot b in view v: it leaves all earlier ballots."""
+    return grow("left", lambda x, u, a: And(x == t, u == v, before(a, b)))
+
+
+@action(
+    "SiteViews!Respond",
+    "t promises to follow ballot b, which is its own if it takes over, and answers with the proposal it accepted last",
+    t=P, v=W, b=B, a=B, w=W,
+)  # fmt: skip
+def respond(s: State, t: Term, v: Term, b: Term, a: Term, w: Term) -> Step:
+    return Step(
+        guards=[
+            Not(s.crashed(t)),
+            s.current(t, v),
+            not_left(s, t, v, b),
+            accepted_last(s, t, v, a, w),
+            committed_nothing(s, t, v),
+        ],
+        changes=[follow(t, v, b), put("answered", t, v, b, a, w)],
+    )
+
+
+@action("SiteViews!Acknowledge", "t accepts the proposal of ballot b, and acknowledges it", t=P, v=W, b=B, w=W)
+def acknowledge(s: State, t: Term, v: Term, b: Term, w: Term) -> Step:
+    return Step(
+        guards=[Not(s.crashed(t)), s.current(t, v), s.proposed(v, b, w), not_left(s, t, v, b)],
+        changes=[follow(t, v, b), put("accepted", t, v, b, w)],
+    )
+
+
+@action("SiteViews!ReceiveRefusal", "t hears of a later ballot, and follows it", t=P, v=W, b=B)
+def receive_refusal(s: State, t: Term, v: Term, b: Term) -> Step:
+    return Step(guards=[Not(s.crashed(t)), s.current(t, v), not_left(s, t, v, b)], changes=[follow(t, v, b)])
+
+
+# ---------------------------------------------------------------------------------------------- the coordinator
 
 
 def leads(s: State, c: Term, v: Term, b: Term) -> list[Formula]:
@@ -91,80 +145,27 @@ def leads(s: State, c: Term, v: Term, b: Term) -> list[Formula]:
         s.current(c, v),
         owner(v, b, c),
         Not(s.left(c, v, b)),
-        forall(B)(lambda a: Implies(before(a, b), s.left(c, v, a))),
-        forall(V)(lambda u: Not(s.accepted(c, v, b, u))),
+        forall(B)(lambda a: given(before(a, b))(s.left(c, v, a))),
+        forall(W)(lambda u: Not(s.accepted(c, v, b, u))),
         b != no_ballot,
     ]
 
 
-def committed_nothing(s: State, t: Term, v: Term) -> Formula:
-    """t has committed no view to follow v; a coordinator that has done so installs that view first."""
-    return forall(B, V)(lambda e, u: Implies(owner(v, e, t), Not(s.committed(v, e, u))))
-
-
-def follow(t: Term, v: Term, b: Term) -> Change:
-    """The change when t promises ballot b in view v: it leaves all earlier ballots."""
-    return grow("left", lambda x, u, a: And(x == t, u == v, before(a, b)))
-
-
-@action(
-    "SiteViews!TakeOver",
-    "c takes over with its own ballot, perhaps from itself, and records the proposal that it accepted last",
-    c=S,
-    v=V,
-    b=B,
-    a=B,
-    w=V,
-)
-def take_over(s: State, c: Term, v: Term, b: Term, a: Term, w: Term) -> Step:
-    return Step(
-        guards=[
-            Not(s.crashed(c)),
-            s.current(c, v),
-            owner(v, b, c),
-            exists(B)(lambda e: And(before(e, b), Not(s.left(c, v, e)))),
-            Not(s.left(c, v, b)),
-            s.accepted(c, v, a, w),
-            forall(B, V)(lambda e, u: Implies(s.accepted(c, v, e, u), Not(before(a, e)))),
-            committed_nothing(s, c, v),
-        ],
-        changes=[follow(c, v, b), put("answered", c, v, b, a, w)],
-    )
-
-
-@action(
-    "SiteViews!Respond",
-    "t promises to follow ballot b, and answers with the proposal that it accepted last",
-    t=S,
-    v=V,
-    b=B,
-    a=B,
-    w=V,
-)
-def respond(s: State, t: Term, v: Term, b: Term, a: Term, w: Term) -> Step:
-    return Step(
-        guards=[
-            Not(s.crashed(t)),
-            s.current(t, v),
-            Not(s.left(t, v, b)),
-            s.accepted(t, v, a, w),
-            forall(B, V)(lambda e, u: Implies(s.accepted(t, v, e, u), Not(before(a, e)))),
-            committed_nothing(s, t, v),
-        ],
-        changes=[follow(t, v, b), put("answered", t, v, b, a, w)],
+def none_later(s: State, v: Term, b: Term, q: Term, a: Term) -> Formula:
+    """All of q have answered ballot b, and none with a proposal of a later ballot than a.  Spec: Later."""
+    return forall(P)(
+        lambda x: given(among(x, q))(exists(B, W)(lambda e, y: And(s.answered(x, v, b, e, y), Not(before(a, e)))))
     )
 
 
 def latest_answer(s: State, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term) -> list[Formula]:
     """All of a majority q have answered ballot b, and the latest proposal in the answers is that of t: u, under a."""
-    return [
-        majority(q, v),
-        among(t, q),
-        s.answered(t, v, b, a, u),
-        forall(S)(
-            lambda x: Implies(among(x, q), exists(B, V)(lambda e, y: And(s.answered(x, v, b, e, y), Not(before(a, e)))))
-        ),
-    ]
+    return [majority(q, v), among(t, q), s.answered(t, v, b, a, u), none_later(s, v, b, q, a)]
+
+
+def only_new_sites_join(s: State, v: Term, w: Term) -> Formula:
+    """The sites that w adds to v were in no earlier view.  Spec: NewSite."""
+    return forall(W, P)(lambda u, t: given(s.decided(u), older(u, v), has_site(u, t), has_site(w, t))(has_site(v, t)))
 
 
 def proposes(c: Term, v: Term, b: Term, w: Term) -> list[Change]:
@@ -172,13 +173,14 @@ def proposes(c: Term, v: Term, b: Term, w: Term) -> list[Change]:
     return [put("proposed", v, b, w), put("accepted", c, v, b, w)]
 
 
-@action("SiteViews!ProposeFirst", "the oldest site proposes a view under the first ballot", c=S, v=V, b=B, w=V)
+@action("SiteViews!ProposeFirst", "the oldest site proposes a view under the first ballot", c=P, v=W, b=B, w=W)
 def propose_first(s: State, c: Term, v: Term, b: Term, w: Term) -> Step:
     return Step(
         guards=[
             *leads(s, c, v, b),
-            forall(B)(lambda a: Implies(before(a, b), a == no_ballot)),
+            forall(B)(lambda a: given(before(a, b))(a == no_ballot)),
             follows(v, w),
+            only_new_sites_join(s, v, w),
         ],
         changes=[*proposes(c, v, b, w), put("free", v, b)],
     )
@@ -187,66 +189,39 @@ def propose_first(s: State, c: Term, v: Term, b: Term, w: Term) -> Step:
 @action(
     "SiteViews!Propose",
     "c proposes the latest proposal in the answers of a majority q",
-    c=S,
-    v=V,
-    b=B,
-    q=Q,
-    t=S,
-    a=B,
-    u=V,
-    w=V,
-)
-def propose(s: State, c: Term, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term, w: Term) -> Step:
+    c=P, v=W, b=B, w=W, q=Q, t=P, a=B,
+)  # fmt: skip
+def propose(s: State, c: Term, v: Term, b: Term, w: Term, q: Term, t: Term, a: Term) -> Step:
     return Step(
-        guards=[*leads(s, c, v, b), *latest_answer(s, v, b, q, t, a, u), a != no_ballot, w == u],
-        changes=proposes(c, v, b, w),
+        guards=[*leads(s, c, v, b), *latest_answer(s, v, b, q, t, a, w), a != no_ballot], changes=proposes(c, v, b, w)
     )
+
+
+def unbound(s: State, v: Term, b: Term, a: Term) -> Formula:
+    """The answers to b show no proposal, or a free one under ballot a whose owner has answered.  Spec: Void."""
+    answered = exists(P, B, W)(lambda x, e, y: And(owner(v, a, x), before(a, b), s.answered(x, v, b, e, y)))
+    return Or(a == no_ballot, And(s.free(v, a), answered))
 
 
 @action(
     "SiteViews!ProposeFreely",
     "c proposes any next view, as the answers of a majority q show that no earlier proposal is ever committed",
-    c=S,
-    v=V,
-    b=B,
-    q=Q,
-    t=S,
-    a=B,
-    u=V,
-    w=V,
-)
-def propose_freely(s: State, c: Term, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term, w: Term) -> Step:
-    void = And(
-        s.free(v, a), exists(S, B, V)(lambda x, e, y: And(owner(v, a, x), before(a, b), s.answered(x, v, b, e, y)))
-    )
+    c=P, v=W, b=B, w=W, q=Q, t=P, a=B, u=W,
+)  # fmt: skip
+def propose_freely(s: State, c: Term, v: Term, b: Term, w: Term, q: Term, t: Term, a: Term, u: Term) -> Step:
     return Step(
         guards=[
             *leads(s, c, v, b),
             *latest_answer(s, v, b, q, t, a, u),
-            Or(a == no_ballot, void),
+            unbound(s, v, b, a),
             follows(v, w),
+            only_new_sites_join(s, v, w),
         ],
         changes=[*proposes(c, v, b, w), put("free", v, b)],
     )
 
 
-@action("SiteViews!Acknowledge", "t accepts the proposal of ballot b, and acknowledges it", t=S, v=V, b=B, w=V)
-def acknowledge(s: State, t: Term, v: Term, b: Term, w: Term) -> Step:
-    return Step(
-        guards=[Not(s.crashed(t)), s.current(t, v), s.proposed(v, b, w), Not(s.left(t, v, b))],
-        changes=[follow(t, v, b), put("accepted", t, v, b, w)],
-    )
-
-
-@action("SiteViews!ReceiveRefusal", "t hears of a later ballot, and follows it", t=S, v=V, b=B)
-def receive_refusal(s: State, t: Term, v: Term, b: Term) -> Step:
-    return Step(
-        guards=[Not(s.crashed(t)), s.current(t, v), Not(s.left(t, v, b))],
-        changes=[follow(t, v, b)],
-    )
-
-
-@action("SiteViews!Commit", "a majority q has accepted the proposal of c, and c commits it", c=S, v=V, b=B, w=V, q=Q)
+@action("SiteViews!Commit", "a majority q has accepted the proposal of c, and c commits it", c=P, v=W, b=B, w=W, q=Q)
 def commit(s: State, c: Term, v: Term, b: Term, w: Term, q: Term) -> Step:
     return Step(
         guards=[
@@ -257,90 +232,129 @@ def commit(s: State, c: Term, v: Term, b: Term, w: Term, q: Term) -> Step:
             s.accepted(c, v, b, w),
             b != no_ballot,
             majority(q, v),
-            forall(S)(lambda x: Implies(among(x, q), s.accepted(x, v, b, w))),
+            forall(P)(lambda x: given(among(x, q))(s.accepted(x, v, b, w))),
         ],
         changes=[put("committed", v, b, w), put("decided", w)],
     )
 
 
-def stands(s: State, t: Term, w: Term) -> Change:
-    """The change when w becomes the current view of t."""
-    return become("current", lambda x, v: Or(And(x == t, v == w), And(x != t, s.current(x, v))))
+# --------------------------------------------------------------------------------- views, crashes and witnesses
 
 
-@action("SiteViews!Install", "t installs a decided view: its next one or, as a joiner, its first one", t=S, w=V)
+def enters(s: State, t: Term, v: Term) -> list[Change]:
+    """The changes when v becomes the current view of t, unless it is already."""
+    return [
+        put("installed", t, v),
+        become("current", lambda x, u: Or(And(x == t, u == v), And(x != t, s.current(x, u)))),
+    ]
+
+
+@action("SiteViews!Install", "t installs a decided view: its next one or, as a joiner, its first one", t=P, w=W)
 def install(s: State, t: Term, w: Term) -> Step:
     return Step(
         guards=[
             Not(s.crashed(t)),
             s.decided(w),
-            forall(V)(lambda v: Implies(s.current(t, v), follows(v, w))),
+            forall(W)(lambda v: given(s.current(t, v))(follows(v, w))),
             Not(s.installed(t, w)),
         ],
+        changes=[*enters(s, t, w), put("accepted", t, w, no_ballot, no_view), put("left", t, w, no_ballot)],
+    )
+
+
+def commit_stored(s: State, t: Term) -> Formula:
+    """A site with persistent state stores a view that it commits in the same step.  Spec: Stored.
+
+    That is needed only for free proposals. A coordinator that completes another's proposal may be excluded by it, and
+    then stops in the old view.
+    """
+    return forall(W, B, W)(
+        lambda v, b, w: given(remembers(t), s.current(t, v), owner(v, b, t), s.free(v, b))(Not(s.committed(v, b, w)))
+    )
+
+
+@action("SiteViews!Stopped", "t stops, by a crash or an exclusion, and loses its state unless that is persistent", t=P)
+def stop(s: State, t: Term) -> Step:
+    return Step(
+        guards=[Not(s.crashed(t)), commit_stored(s, t)],
+        changes=[put("crashed", t), become("current", lambda x, v: And(s.current(x, v), Or(x != t, remembers(t))))],
+    )
+
+
+def witness(s: State, t: Term, v: Term, b: Term) -> list[Formula]:
+    """t is a witness that may vote under ballot b in view v: its own view, or a decided one that is new to it."""
+    return [
+        s.crashed(t),
+        remembers(t),
+        s.decided(v),
+        Or(s.current(t, v), Not(s.installed(t, v))),
+        b != no_ballot,
+        not_left(s, t, v, b),
+    ]
+
+
+def stored_vote(s: State, t: Term, v: Term, b: Term, a: Term, w: Term) -> Formula:
+    """The vote that t has stored for view v is w, under ballot a.  Spec: StoredVote."""
+    return Or(accepted_last(s, t, v, a, w), And(Not(s.installed(t, v)), a == no_ballot, w == no_view))
+
+
+@action("SiteViews!TestifyResponse", "the witness t answers ballot b with its stored vote", t=P, v=W, b=B, a=B, w=W)
+def testify_response(s: State, t: Term, v: Term, b: Term, a: Term, w: Term) -> Step:
+    return Step(
+        guards=[*witness(s, t, v, b), stored_vote(s, t, v, b, a, w)],
         changes=[
-            put("installed", t, w),
-            stands(s, t, w),
-            put("accepted", t, w, no_ballot, no_view),
-            grow("left", lambda x, u, a: And(x == t, u == w, a == no_ballot)),
+            *enters(s, t, v),
+            follow(t, v, b),
+            put("accepted", t, v, no_ballot, no_view),
+            put("answered", t, v, b, a, w),
         ],
     )
 
 
-@action("SiteViews!Crash", "t stops, by a crash or because it was excluded", t=S)
-def crash(s: State, t: Term) -> Step:
+@action("SiteViews!TestifyAcknowledgement", "the witness t accepts the proposal of ballot b", t=P, v=W, b=B, w=W)
+def testify_acknowledgement(s: State, t: Term, v: Term, b: Term, w: Term) -> Step:
+    def votes(x: Term, u: Term, a: Term, y: Term) -> Formula:
+        return And(x == t, u == v, Or(And(a == b, y == w), And(a == no_ballot, y == no_view)))
+
     return Step(
-        guards=[Not(s.crashed(t))],
-        changes=[put("crashed", t), become("current", lambda x, v: And(x != t, s.current(x, v)))],
+        guards=[*witness(s, t, v, b), s.proposed(v, b, w)],
+        changes=[*enters(s, t, v), follow(t, v, b), grow("accepted", votes)],
     )
 
 
-# ------------------------------------------------------------------------------------------------- planted bugs
-
-
-@action("SiteViews!Propose", "c ignores the proposals in the answers", c=S, v=V, b=B, q=Q, t=S, a=B, u=V, w=V)
-def forgets_proposal(s: State, c: Term, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term, w: Term) -> Step:
-    step: Step = propose.step(s, c, v, b, q, t, a, u, w)
-    return Step(guards=[*step.guards[:-2], follows(v, w)], changes=step.changes)
-
-
-@action(
-    "SiteViews!ProposeFreely",
-    "c treats a free proposal as void although its coordinator has not answered",
-    c=S,
-    v=V,
-    b=B,
-    q=Q,
-    t=S,
-    a=B,
-    u=V,
-    w=V,
+ACTIONS: Sequence[Action] = (
+    *(respond, propose_first, propose, propose_freely, acknowledge, receive_refusal, commit, install, stop),
+    *(testify_response, testify_acknowledgement),
 )
-def waits_for_nobody(s: State, c: Term, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term, w: Term) -> Step:
-    step: Step = propose_freely.step(s, c, v, b, q, t, a, u, w)
-    return Step(guards=[*step.guards[:-2], Or(a == no_ballot, s.free(v, a)), follows(v, w)], changes=step.changes)
 
-
-@action(
-    "SiteViews!Propose",
-    "c proposes any proposal in the answers, not the latest",
-    c=S,
-    v=V,
-    b=B,
-    q=Q,
-    t=S,
-    a=B,
-    u=V,
-    w=V,
-)
-def earlier_proposal(s: State, c: Term, v: Term, b: Term, q: Term, t: Term, a: Term, u: Term, w: Term) -> Step:
-    step: Step = propose.step(s, c, v, b, q, t, a, u, w)
-    any_answer = forall(S)(lambda x: Implies(among(x, q), exists(B, V)(lambda e, y: s.answered(x, v, b, e, y))))
-    return Step(guards=[*step.guards[:-3], any_answer, a != no_ballot, w == u], changes=step.changes)
-
-
-@action(
-    "SiteViews!Acknowledge", "t accepts the proposal of a ballot that it has left for a later one", t=S, v=V, b=B, w=V
-)
-def stale_promise(s: State, t: Term, v: Term, b: Term, w: Term) -> Step:
-    step: Step = acknowledge.step(s, t, v, b, w)
-    return Step(guards=step.guards[:-1], changes=step.changes)
+MISTAKES = {
+    "ForgetsProposal": replacing(
+        propose_freely, "c ignores the proposals in the answers", lambda s, c, v, b, w, q, t, a, u: unbound(s, v, b, a)
+    ),
+    "EarlierProposal": replacing(
+        propose,
+        "c proposes any proposal in the answers, not that of the highest ballot",
+        lambda s, c, v, b, w, q, t, a: none_later(s, v, b, q, a),
+        lambda s, c, v, b, w, q, t, a: forall(P)(
+            lambda x: given(among(x, q))(exists(B, W)(lambda e, y: s.answered(x, v, b, e, y)))
+        ),
+    ),
+    "WaitsForNobody": replacing(
+        propose_freely,
+        "c treats a free proposal as void although its coordinator has not answered",
+        lambda s, c, v, b, w, q, t, a, u: unbound(s, v, b, a),
+        lambda s, c, v, b, w, q, t, a, u: Or(a == no_ballot, s.free(v, a)),
+    ),
+    "StalePromise": replacing(acknowledge, "t accepts a proposal of a ballot that it has left", not_left),
+    "RejoinsOldSite": replacing(
+        propose_first, "a site that was excluded joins again", lambda s, c, v, b, w: only_new_sites_join(s, v, w)
+    ),
+    "VoteNotStored": replacing(
+        testify_response,
+        "a witness answers that it has accepted nothing",
+        stored_vote,
+        lambda s, t, v, b, a, w: And(a == no_ballot, w == no_view),
+    ),
+    "PromiseNotStored": replacing(testify_acknowledgement, "a witness has forgotten its promise", not_left),
+    "CommitNotStored": replacing(stop, "a coordinator crashes after a commit that it has not stored", commit_stored),
+}

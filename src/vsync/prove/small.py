@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 import z3
 
 from vsync.jobs.interrupts import deliver_deferred
-from vsync.prove.language import Formula, Proof, Sort, Term
+from vsync.prove.language import Formula, Function, Proof, Sort, Term
 
 __all__ = ["Small", "constants_of", "small_sorts"]
 
@@ -35,22 +35,28 @@ class Small:
     def _spelled(self, formula: Formula) -> Formula:
         if z3.is_quantifier(formula):
             return self._instances(formula)
-        if z3.is_app(formula) and formula.num_args() and _has_quantifier(formula):
+        if _has_quantifier(formula):
             return formula.decl()(*(self._spelled(child) for child in formula.children()))
         return formula
 
     def _instances(self, formula: Formula) -> Formula:
-        """Returns the conjunction or disjunction of all instances of a quantified formula."""
+        """Returns the conjunction or disjunction of all instances of a quantified formula.
+
+        Inner quantifiers are spelled out once, before the instances are made.
+        """
         deliver_deferred()  # there may be many
-        sorts = [formula.var_sort(i).name() for i in range(formula.num_vars())]
-        body = formula.body()
-        instances = [
-            z3.substitute_vars(body, *reversed(chosen))
-            for chosen in itertools.product(*(self.elements[name] for name in sorts))
-        ]
-        if _has_quantifier(body):
-            instances = [self._spelled(instance) for instance in instances]
-        return z3.And(*instances) if formula.is_forall() else z3.Or(*instances)
+        sorts = [formula.var_sort(i) for i in range(formula.num_vars())]
+        holes = [z3.FreshConst(sort) for sort in sorts]
+        body = self._spelled(z3.substitute_vars(formula.body(), *reversed(holes)))
+        for hole in holes:
+            instances = [z3.substitute(body, (hole, element)) for element in self.elements[hole.sort().name()]]
+            body = z3.And(*instances) if formula.is_forall() else z3.Or(*instances)
+        return body
+
+    def values(self, function: Function) -> list[Term]:
+        """Returns the function applied to each tuple of elements."""
+        tuples = itertools.product(*(self.elements[sort.name] for sort in function.sorts))
+        return [function.z3(*elements) for elements in tuples]
 
     def only_these(self, constants: Sequence[Term]) -> list[Formula]:
         """Returns formulas that make the elements different, and each constant one of them."""
@@ -70,4 +76,5 @@ def constants_of(proof: Proof) -> list[Term]:
 
 
 def _has_quantifier(formula: Formula) -> bool:
-    return z3.is_quantifier(formula) or any(_has_quantifier(child) for child in formula.children())
+    text = formula.sexpr()
+    return "(forall" in text or "(exists" in text

@@ -1,8 +1,9 @@
 """Writes the transition system of a proof as a TLA+ module, so that TLC can compare it with the specification.
 
-In the module, relations are variables with sets of tuples, and rigid relations are constant operators. The axioms are
-in `Axioms`, and the actions have their own names. The module is written from the formulas that z3 gets, so TLC checks
-the specification against exactly what was proved. `spec/proofs/PR*.tla` are these modules; a test compares them.
+In the module, relations are variables with sets of tuples; rigid relations and functions are constant operators. The
+axioms are in `Axioms`, what earlier proofs establish is in `Assumed`, and the actions have their own names. The module
+is written from the formulas that z3 gets, so TLC checks the specification against exactly what was proved.
+`spec/proofs/PR*.tla` are these modules; a test compares them.
 
 Spec: `spec/proofs/`, where `MCProve*.tla` define each relation in terms of the specification.
 """
@@ -13,7 +14,7 @@ from typing import Any
 
 import z3
 
-from vsync.prove.language import Action, Change, Formula, Proof, Sort, Term
+from vsync.prove.language import Action, Change, Formula, Function, Invariant, Proof, Relation, Sort, Term, symbols
 
 __all__ = ["module_name", "write"]
 
@@ -37,6 +38,8 @@ class _Writer:
         self._proof = proof
         self._state = proof.state()
         self._variables = [relation.name for relation in proof.variables]
+        rigid: list[Relation | Function] = [*(r for r in proof.relations if r.rigid), *proof.functions]
+        self._operators = {each.name: each for each in rigid}
 
     def lines(self) -> list[str]:
         """Returns all lines of the module."""
@@ -45,7 +48,7 @@ class _Writer:
         lines = [head.center(78, "-"), *self._comment(), "CONSTANTS"]
         constants = [(_sort(sort.name), "") for sort in proof.sorts]
         constants += [(c.name, c.meaning) for c in proof.constants]
-        constants += [(f"{r.name}({', '.join('_' * len(r.sorts))})", r.meaning) for r in proof.relations if r.rigid]
+        constants += [(f"{r.name}({', '.join('_' * len(r.sorts))})", r.meaning) for r in self._operators.values()]
         lines += _listed(constants)
         lines += ["", "VARIABLES", *_listed([(r.name, r.meaning) for r in proof.variables])]
         lines += ["", f"variables == <<{', '.join(self._variables)}>>", ""]
@@ -53,27 +56,33 @@ class _Writer:
         for name, axiom in proof.axioms.items():
             lines += [f"    /\\ \\* {name}", f"       {self._text(axiom, {})}"]
         lines += [] if proof.axioms else ["    TRUE"]
-        lines += ["", "Init ==", *self._initial(), ""]
+        lines += ["", *self._assumed(), "Init ==", *self._initial(), ""]
         for action in proof.actions:
             lines += [*self._action(action), ""]
-        operators = [action.operator for action in proof.actions]
-        lines += ["Next ==", *(f"    \\/ {name}" for name in operators), "", "Spec == Init /\\ [][Next]_variables", ""]
-        for each in (*proof.invariants, *proof.guarantees):
-            lines += [
-                f"(* {each.sentence} *)",
-                f"{each.name}Inv ==",
-                f"    {self._text(each.formula(self._state), {})}",
-                "",
-            ]
+        steps = [f"\\/ {action.operator}" for action in proof.actions]
+        if proof.assumes:
+            steps = ["/\\ Assumed", f"/\\ {steps[0]}", *(f"   {each}" for each in steps[1:]), "/\\ Assumed'"]
+        lines += ["Next ==", *(f"    {each}" for each in steps), "", "Spec == Init /\\ [][Next]_variables", ""]
+        for each in (*proof.invariants, *proof.lemmas, *proof.guarantees):
+            lines += self._formula(each)
         return [*lines, "=" * 78]
+
+    def _formula(self, each: Invariant, remark: str = "") -> list[str]:
+        text = self._text(each.formula(self._state), {})
+        return [f"(* {each.sentence}{remark} *)", f"{each.name}Inv ==", f"    {text}", ""]
+
+    def _assumed(self) -> list[str]:
+        """Returns the formulas that the proof assumes, and their conjunction."""
+        assumes = self._proof.assumes
+        lines = [line for each in assumes for line in self._formula(each.invariant, f" (proved by {each.by.name})")]
+        return [*lines, "Assumed ==", *(f"    /\\ {each.name}Inv" for each in assumes), ""] if assumes else []
 
     def _comment(self) -> list[str]:
         proof = self._proof
+        projection = f"It is a projection of {module_name(proof.system)}. " if proof.system else ""
         text = (
-            f"The transition system of src/vsync/prove/{proof.name}.py, which proves {proof.proves}. "
-            f"It leaves out: {proof.abstracts}. "
-            f"Written by `vsync dev prove --write` from that module; "
-            f"MCProve{proof.module} shows that {proof.module} refines it."
+            f"The transition system `{proof.name}` of src/vsync/prove, which proves {proof.proves}. {projection}"
+            f"It leaves out: {proof.abstracts}. Written by `vsync dev prove --write`."
         )
         lines, line = [], ""
         for word in text.split():
@@ -88,7 +97,7 @@ class _Writer:
         lines = []
         for relation in self._proof.variables:
             holds = self._proof.initially.get(relation.name)
-            value = "{}" if holds is None else self._set(relation.sorts, holds, {}, frozenset())
+            value = "{}" if holds is None else self._set(relation.sorts, holds, {})
             lines.append(f"    /\\ {relation.name} = {value}")
         return lines
 
@@ -100,58 +109,49 @@ class _Writer:
         step = action.step(self._state, *action.arguments().values())
         kept = [name for name in self._variables if name not in {c.relation for c in step.changes}]
         lines = [f"(* {action.sentence} *)", f"{action.operator} ==", f"    /\\ UNCHANGED <<{', '.join(kept)}>>"]
-        bound: dict[str, str] = {}
-        guards, changes = list(step.guards), list(step.changes)
-        indent = 4
-        for name, sort in action.parameters.items():
-            lines.append(f"{' ' * indent}/\\ \\E {name} \\in {_domain(sort)} :")
+        domains = {name: _domain(sort) for name, sort in action.parameters.items()}
+        parameters = {name: name for name in (*domains, *(each.name for each in step.definitions))}
+        for each in step.definitions:
+            domains[each.name] = f"{{{self._set(each.sorts, each.holds, parameters)}}}"
+        parts = [(symbols(guard), self._text(guard, parameters)) for guard in step.guards]
+        parts += [(self._symbols_of(change), self._change(change, parameters)) for change in step.changes]
+        unbound, indent = set(domains), 4
+        for name, domain in domains.items():
+            lines.append(f"{' ' * indent}/\\ \\E {name} \\in {domain} :")
             indent += 4
-            bound[name] = name
-            due = [g for g in guards if _parameters_in(g, action) <= bound.keys()]
-            done = [c for c in changes if self._parameters_of(c, action) <= bound.keys()]
-            guards = [g for g in guards if not any(g is each for each in due)]
-            changes = [c for c in changes if not any(c is each for each in done)]
-            parts = [self._text(guard, bound) for guard in due] + [self._change(change, bound) for change in done]
-            lines += [f"{' ' * indent}/\\ {part}" for part in parts]
-        assert not guards, f"{action.name} has guards about unknown parameters"
-        assert not changes, f"{action.name} has changes about unknown parameters"
+            unbound.remove(name)
+            due = [text for words, text in parts if not words & unbound]
+            parts = [(words, text) for words, text in parts if words & unbound]
+            lines += [f"{' ' * indent}/\\ {text}" for text in due]
         return lines
 
-    def _parameters_of(self, change: Change, action: Action) -> set[str]:
-        """Returns the names of the action's parameters that occur in a change."""
+    def _symbols_of(self, change: Change) -> frozenset[str]:
         relation = next(r for r in self._proof.relations if r.name == change.relation)
-        return _parameters_in(change.holds(*(sort.variable(f"{sort.letter}#") for sort in relation.sorts)), action)
+        return symbols(change.holds(*(sort.variable(f"{sort.letter}#") for sort in relation.sorts)))
 
     def _change(self, change: Change, bound: Mapping[str, str]) -> str:
         relation = next(r for r in self._proof.relations if r.name == change.relation)
-        value = self._set(relation.sorts, change.holds, bound, frozenset(bound))
+        value = self._set(relation.sorts, change.holds, bound)
         return f"{change.relation}' = " + (f"{change.relation} \\cup {value}" if change.grows else value)
 
-    def _set(
-        self, sorts: Sequence[Sort], holds: Callable[..., Formula], bound: Mapping[str, str], fixed: frozenset[str]
-    ) -> str:
-        """Returns the set of elements for which a formula holds, without a search for those that equal a parameter."""
+    def _set(self, sorts: Sequence[Sort], holds: Callable[..., Formula], bound: Mapping[str, str]) -> str:
+        """Returns the set of elements for which a formula holds, without a search for those that an equation fixes."""
         elements = [sort.variable(f"{sort.letter}#{i}") for i, sort in enumerate(sorts)]
-        names = dict(bound)
-        for i, (sort, element) in enumerate(zip(sorts, elements, strict=True)):
-            names[str(element)] = _unused(sort.letter, {*names.values(), *self._variables}, i)
-        parts = _conjuncts(holds(*elements))
-        domains = [_sort(sort.name) for sort in sorts]
-        given: list[str | None] = [None] * len(sorts)
+        each = _unused("e", {*bound.values(), *self._variables}, 1)
+        names = {**bound, **{str(x): f"{each}[{i + 1}]" if len(sorts) > 1 else each for i, x in enumerate(elements)}}
+        names[each] = each  # so that no quantifier takes this name
+        fixed: dict[int, str] = {}
         rest = []
-        for part in parts:
-            place = _pinned(part, elements, fixed)
-            if place is None or given[place[0]] is not None:
+        for part in _conjuncts(holds(*elements)):
+            place = _pinned(part, elements)
+            if place is None or place[0] in fixed:
                 rest.append(part)
             else:
-                given[place[0]] = self._text(place[1], names)
-                domains[place[0]] = f"{{{given[place[0]]}}}"
-        if all(given) and not rest:
-            return f"{{{_tuple([g for g in given if g])}}}"
-        variables = [names[str(element)] for element in elements]
-        body = self._text(z3.And(*rest) if len(rest) > 1 else rest[0] if rest else z3.BoolVal(True), names)
-        product = " \\X ".join(domains)
-        return f"{{{_tuple(variables)} \\in {product} : {body}}}"
+                fixed[place[0]] = self._text(place[1], names)
+        if len(fixed) == len(sorts) and not rest:
+            return f"{{{_tuple([fixed[i] for i in range(len(sorts))])}}}"
+        product = " \\X ".join(f"{{{fixed[i]}}}" if i in fixed else _sort(sort.name) for i, sort in enumerate(sorts))
+        return f"{{{each} \\in {product} : {self._text(rest[0] if len(rest) == 1 else z3.And(*rest), names)}}}"
 
     # ---------------------------------------------------------------------------------------------- formulas
 
@@ -170,7 +170,7 @@ class _Writer:
         if z3.is_implies(f):
             return f"({children[0]} => {children[1]})"
         if z3.is_eq(f):
-            return f"{children[0]} = {children[1]}"
+            return f"({children[0]} <=> {children[1]})" if z3.is_bool(f.arg(0)) else f"{children[0]} = {children[1]}"
         if z3.is_distinct(f):
             return f"{children[0]} # {children[1]}"
         return self._applied(f, children, names)
@@ -179,8 +179,7 @@ class _Writer:
         name = f.decl().name()
         if not children:
             return names.get(name, name)
-        rigid = any(r.name == name and r.rigid for r in self._proof.relations)
-        return f"{name}({', '.join(children)})" if rigid else f"{_tuple(children)} \\in {name}"
+        return f"{name}({', '.join(children)})" if name in self._operators else f"{_tuple(children)} \\in {name}"
 
     def _quantified(self, f: Formula, names: Mapping[str, str]) -> str:
         inner = dict(names)
@@ -236,33 +235,13 @@ def _conjuncts(formula: Formula) -> list[Formula]:
     return [formula]
 
 
-def _pinned(part: Formula, elements: Sequence[Term], fixed: frozenset[str]) -> tuple[int, Any] | None:
+def _pinned(part: Formula, elements: Sequence[Term]) -> tuple[int, Any] | None:
     """Returns the index and the value of the element that this equation determines, if any."""
     if not z3.is_eq(part):
         return None
     left, right = part.children()
     for variable, value in ((left, right), (right, left)):
         for i, element in enumerate(elements):
-            constant = z3.is_const(value) and not any(value.eq(e) for e in elements)
-            if variable.eq(element) and constant:
+            if variable.eq(element) and not symbols(value) & {each.sexpr() for each in elements}:
                 return i, value
     return None
-
-
-def _parameters_in(formula: Formula, action: Action) -> set[str]:
-    """Returns the names of the action's parameters that occur in a formula."""
-    found: set[str] = set()
-    seen: set[int] = set()
-    left = [formula]
-    while left:
-        part = left.pop()
-        if part.get_id() in seen:
-            continue
-        seen.add(part.get_id())
-        if z3.is_quantifier(part):
-            left.append(part.body())
-        elif z3.is_app(part):
-            if part.decl().kind() == z3.Z3_OP_UNINTERPRETED and part.decl().name() in action.parameters:
-                found.add(part.decl().name())
-            left.extend(part.children())
-    return found

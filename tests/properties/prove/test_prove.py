@@ -1,4 +1,4 @@
-"""`vsync prove` proves what it says, refutes planted bugs, and is about the specification's own actions."""
+"""The prover and its command accept only what is proved, and explain the rest. `test_chain` has the real proofs."""
 
 import json
 import re
@@ -10,11 +10,9 @@ import z3
 from support.promises import missing_keys
 from vsync.cli import main
 from vsync.cli.layout import ROWS_MAX
-from vsync.locate import spec_file, spec_text
 from vsync.prove.induction import Kind, Verdict, check_proof, questions, refute, unneeded, vacuity
 from vsync.prove.language import Invariant, Proof, Relation, Sort, State, Step, Term, action, forall, put
 from vsync.prove.proofs import PROOFS
-from vsync.prove.tla import module_name, write
 
 THING = Sort("Thing", "t")
 
@@ -59,7 +57,7 @@ def test_a_proof_holds_only_if_every_pair_does() -> None:
     """Initiation, each pair of action and invariant, the guarantee, and that each action can be taken."""
     report = check_proof(TOY)
     assert report.verdict is Verdict.HOLDS
-    assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1]
+    assert [report.count(kind) for kind in Kind] == [2, 2, 1, 1, 0]
 
 
 def test_a_mistake_is_shown_by_the_smallest_state() -> None:
@@ -84,24 +82,6 @@ def test_a_proof_with_a_mistake_is_refuted() -> None:
 def test_an_invariant_that_the_proof_does_without_is_reported() -> None:
     """What follows from nothing is not needed; what the guarantee rests on is."""
     assert unneeded(TOY) == ["Trivial"]
-
-
-@pytest.mark.slow
-def test_total_order_needs_the_invariants_that_carry_it() -> None:
-    """Without the one that says what is still to come lies behind what was delivered, there is a counterexample."""
-    proof = PROOFS["total_order"].without("ProposedBehind")
-    kept = [q for q in questions(proof) if q.name == "consecution Order NoGap"]
-    refuted = check_proof(
-        attrs.evolve(
-            proof,
-            actions=[a for a in proof.actions if a.operator == "Order"],
-            invariants=[i for i in proof.invariants if i.name != "ByPlace"],
-            lemmas=(),
-            guarantees=(),
-        )
-    )
-    assert len(kept) == 1
-    assert refuted.verdict is Verdict.REFUTED
 
 
 def test_an_action_that_can_never_be_taken_is_no_proof() -> None:
@@ -143,55 +123,6 @@ def _constants(formula: z3.ExprRef) -> list[z3.ExprRef]:
     return ([formula] if z3.is_const(formula) else []) + [c for child in formula.children() for c in _constants(child)]
 
 
-# ----------------------------------------------------------------------------------------------- the four proofs
-
-
-@pytest.mark.slow
-def test_total_order_is_proved() -> None:
-    """It takes some seconds. The test of the command proves `causal_order`, and `vsync prove` has the others."""
-    assert check_proof(PROOFS["total_order"]).verdict is Verdict.HOLDS
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("bug", PROOFS["total_order"].planted)
-def test_planted_bugs_are_refuted(bug: str) -> None:
-    """By a state of at least two processes or messages, and the action in which the mistake was planted."""
-    proof = PROOFS["total_order"]
-    answer = refute(proof, bug)
-    assert answer is not None
-    assert answer.picture is not None
-    planted = proof.planted[bug]
-    assert not isinstance(planted, str)
-    assert answer.picture.action == planted.name
-
-
-@pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
-def test_each_proof_has_planted_mistakes_and_rests_on_invariants_that_exist(proof: Proof) -> None:
-    """At least two mistakes; reasons name invariants of the same proof."""
-    assert len(proof.planted) >= 2
-    names = {invariant.name for invariant in (*proof.invariants, *proof.lemmas)}
-    for invariant in (*proof.invariants, *proof.lemmas, *proof.guarantees):
-        assert set(invariant.because) <= names, invariant.name
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
-def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
-    """What TLC compares with the specification is what z3 is asked about; `vsync prove --write` makes it so."""
-    assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof)
-
-
-@pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
-def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
-    """Each action is one of the module that the proof is about, or a case of one (ProposeFirst, ProposeFreely)."""
-    text = spec_text(proof.module)
-    for each in proof.actions:
-        module, _, operator = each.name.partition("!")
-        below = text + spec_file("Flush.tla").read_text(encoding="utf-8")
-        assert module == proof.module
-        assert re.search(rf"^{re.sub('(First|Freely)$', '', operator)}\(", below, re.MULTILINE), each.name
-
-
 # --------------------------------------------------------------------------------------------------- the command
 
 
@@ -200,14 +131,15 @@ def test_the_command_says_what_is_proved_and_what_is_left_out(capsys: pytest.Cap
     assert main(["prove", "--list"]) == 0
     said = capsys.readouterr().out
     assert said.count("leaves out:") == len(PROOFS)
-    for omission in ("votes from data directories", "a forced quorum"):
+    for omission in ("a forced quorum", "GBCAST", "liveness", "assumes, as site_views proves: SameViews"):
         assert omission in " ".join(said.split())
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("toy")
 def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 0, and a verdict for each question."""
-    assert main(["prove", "causal_order", "--json"]) == 0
+    assert main(["prove", "toy", "--json"]) == 0
     told = json.loads(capsys.readouterr().out)
     assert missing_keys(told) == []
     [proof] = told["proofs"]
@@ -218,7 +150,7 @@ def test_the_command_proves_and_writes_json(capsys: pytest.CaptureFixture[str]) 
 def test_the_command_does_not_know_other_proofs(capsys: pytest.CaptureFixture[str]) -> None:
     """Exit code 2, and what there is to choose from."""
     assert main(["prove", "liveness"]) == 2
-    assert "choose from flush, site_views" in capsys.readouterr().err
+    assert "choose from site_views, flush" in capsys.readouterr().err
 
 
 @pytest.fixture
@@ -271,7 +203,7 @@ def test_z3_takes_as_many_steps_each_time() -> None:
     """So it reaches its bound on every host, or on none."""
     counts = [[answer.steps for answer in check_proof(TOY).answers] for _ in range(2)]
     assert counts[0] == counts[1]
-    assert all(counts[0])
+    assert counts[0].count(0) == sum(question.trivial for question in questions(TOY)) == 1
 
 
 def test_one_action_can_be_asked_about() -> None:

@@ -12,6 +12,7 @@ from rich.console import RenderableType
 from rich.table import Table
 from rich.text import Text
 
+from vsync.cli.dev.proof_descriptions import about, described, rests_on
 from vsync.cli.layout import ROWS_MAX, command, counted, rows, suggested
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
@@ -19,8 +20,9 @@ from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.prove.induction import Answer, Kind, Question, Report, Verdict, check_proof, refute
 from vsync.prove.language import Proof
-from vsync.prove.proofs import PROOFS
+from vsync.prove.proofs import MULTICASTS, NOT_PROVED, PROOFS, TRUSTED
 from vsync.prove.questions import number_of_questions
+from vsync.prove.second_solver import Opinion, is_installed
 from vsync.prove.tla import module_name, write
 
 MORE_EFFORT = 4
@@ -35,21 +37,22 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Runs the command."""
     proofs = _selected(arguments.name)
     if arguments.write:
-        for proof in proofs:
+        for proof in (*proofs, MULTICASTS):
             path = spec_directory() / "proofs" / f"{module_name(proof)}.tla"
             path.write_text(write(proof), encoding="utf-8")
             terminal.say(f"written: {path}")
     elif arguments.list:
-        for proof in proofs:
-            text = f"{proof.name}: {proof.title}\n  proves: {proof.proves}\n  leaves out: {proof.abstracts}"
-            terminal.show(Text(text))
+        terminal.show(*described(proofs))
     else:
         bounds = {"effort": arguments.effort or 1, "timeout_seconds": arguments.timeout}
         outcome = (_planted if arguments.planted else _prove)(proofs, bounds, terminal, show_all=arguments.all)
         if outcome.error:
             terminal.say(f"vsync: {outcome.error}")
         return outcome
-    return Outcome(exit=Exit.HOLDS, fields={"proofs": [_about(proof) for proof in proofs]})
+    return Outcome(
+        exit=Exit.HOLDS,
+        fields={"proofs": [about(proof) for proof in proofs], "trusted": list(TRUSTED), "not_proved": list(NOT_PROVED)},
+    )
 
 
 def _selected(names: list[str]) -> list[Proof]:
@@ -99,7 +102,7 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
         try:
             for place, proof in enumerate(proofs):
                 meter.note(proof.name)
-                check_proof(proof, on_answer=recorder(place), **bounds)
+                check_proof(proof, on_answer=recorder(place), confirm=is_installed(), **bounds)
         except KeyboardInterrupt:
             pass  # the reports count the missing answers
     return reports
@@ -107,7 +110,7 @@ def _reports(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal) ->
 
 def _summary_lines(reports: list[Report], columns: int, *, show_all: bool) -> Iterator[Text]:
     """Yields the summary: the verdict on each proof, what is wrong in words, what to type next."""
-    lines = [*_summary(reports), *map(_verdict, reports)]
+    lines = [*_summary(reports), *map(_verdict, reports), *_conditions(reports), *_confirmations(reports)]
     wrong = [(r.proof, a) for r in reports for a in r.answers if a.verdict is not Verdict.HOLDS]
     after = _next(reports, columns, show_all=show_all)
     free_rows = ROWS_MAX - sum(rows(text, columns) for text in (*lines, *after)) - (2 if len(wrong) > 1 else 0)
@@ -144,9 +147,32 @@ def _verdict(report: Report) -> Text:
     return Text.assemble(f"  {report.proof.name:{width}}  ", (f"{_WORDS[exit]:10}", _STYLES[exit]), f"  {far}")
 
 
+def _conditions(reports: list[Report]) -> list[Text]:
+    """Returns a line about the earlier links that the holding ones rest on, unless all of these hold, too."""
+    holding = {report.proof.name for report in reports if report.verdict is Verdict.HOLDS}
+    needed = {name for report in reports if report.proof.name in holding for name in rests_on(report.proof)}
+    missing = [name for name in PROOFS if name in needed - holding]
+    return [Text(f"This rests on proofs that this run has not established: {', '.join(missing)}.")] if missing else []
+
+
+def _confirmations(reports: list[Report]) -> Iterator[Text]:
+    """Yields what cvc5 has confirmed, and names what it has not."""
+    if not is_installed():
+        yield Text("No second solver has checked this: `pip install cvc5` adds one.")
+        return
+    asked = [(report.proof, answer) for report in reports for answer in report.answers if answer.cvc5]
+    undecided = [f"{proof.name}: {answer.question.name}" for proof, answer in asked if answer.cvc5 is Opinion.UNDECIDED]
+    confirmed = sum(answer.cvc5 is Opinion.CONFIRMED for _, answer in asked)
+    if asked:
+        rest = f" It did not decide {'; '.join(undecided)}." if undecided else ""
+        yield Text(f"cvc5 confirms {confirmed} of the {counted(len(asked), 'obligation')} that z3 has proved.{rest}")
+
+
 def _problem(answer: Answer) -> str:
     """Returns in a sentence what z3 has refuted, or not decided."""
     whether, refuted = _in_words(answer.question)
+    if answer.cvc5 is Opinion.CONTRADICTED:
+        return f"z3 and cvc5 disagree on whether {whether}."
     if answer.verdict is Verdict.REFUTED:
         meaning = answer.question.invariant
         return f"{refuted}: {meaning.sentence}." if meaning else f"{refuted}."
@@ -165,6 +191,11 @@ def _in_words(question: Question) -> tuple[str, str]:
         case Kind.GUARANTEE:
             reasons = f"the invariants and the guards of {action}" if action else "the invariants"
             return f"{about} follows from {reasons}", f"{about} does not follow from {reasons}"
+        case Kind.ASSUMPTION:
+            earlier = question.within.name if question.within else ""
+            return f"{earlier} proves the assumption {about}", f"{earlier} does not prove the assumption {about}"
+        case Kind.VACUITY if not action:
+            return about, "its run is impossible, so the proof may be vacuous"
         case Kind.VACUITY:
             return (
                 f"{action} can ever be taken",
@@ -190,15 +221,15 @@ def _next(reports: list[Report], columns: int, *, show_all: bool) -> list[Text]:
 
 
 def _table(reports: list[Report]) -> Table:
-    table = Table("Proof", "Guarantee")
-    for heading in ("Invariants", "Actions", "Pairs", "Can be taken", "Seconds"):
+    table = Table("Proof")
+    for heading in ("Assumes", "Invariants", "Actions", "Questions", "z3", "cvc5", "Seconds"):
         table.add_column(heading, justify="right")
     for report in reports:
         proof = report.proof
-        taken = [a for a in report.answers if a.question.kind is Kind.VACUITY and a.verdict is Verdict.HOLDS]
-        counts = (len(proof.invariants), len(proof.actions), report.count(Kind.CONSECUTION), len(taken))
-        guarantees = ", ".join(guarantee.name for guarantee in proof.guarantees)
-        table.add_row(proof.name, guarantees, *map(str, counts), f"{report.seconds:.1f}")
+        solved = sum(answer.verdict is Verdict.HOLDS and answer.steps > 0 for answer in report.answers)
+        confirmed = sum(answer.cvc5 is Opinion.CONFIRMED for answer in report.answers)
+        counts = (len(proof.assumes), len(proof.invariants), len(proof.actions), len(report.answers), solved, confirmed)
+        table.add_row(proof.name, *map(str, counts), f"{report.seconds:.1f}")
     return table
 
 
@@ -229,7 +260,7 @@ def _planted(proofs: list[Proof], bounds: dict[str, Any], terminal: Terminal, *,
     terminal.show(*_planted_lines(tried, show_all=show_all))
     untried = [_Tried(proof, bug, None) for proof, bug in bugs[len(tried) :]]
     fields = [
-        {**_about(proof), "planted": [_bug_json(each) for each in (*tried, *untried) if each.proof is proof]}
+        {**about(proof), "planted": [_bug_json(each) for each in (*tried, *untried) if each.proof is proof]}
         for proof in proofs
     ]
     refuted = not stopped and all(each.answer for each in tried)
@@ -256,17 +287,6 @@ def _planted_lines(tried: Sequence[_Tried], *, show_all: bool) -> Iterator[Rende
 # -------------------------------------------------------------------------------------------------------- JSON
 
 
-def _about(proof: Proof) -> dict[str, Any]:
-    return {
-        "proof": proof.name,
-        "title": proof.title,
-        "proves": proof.proves,
-        "abstracts": proof.abstracts,
-        "actions": [action.name for action in proof.actions],
-        "invariants": [invariant.name for invariant in proof.invariants],
-    }
-
-
 def _report_json(report: Report) -> dict[str, Any]:
     answers = [
         {
@@ -276,12 +296,13 @@ def _report_json(report: Report) -> dict[str, Any]:
             "verdict": str(answer.verdict),
             "seconds": round(answer.seconds, 3),
             "steps": answer.steps,
+            "cvc5": str(answer.cvc5) if answer.cvc5 else None,
             "picture": answer.picture.lines() if answer.picture else None,
         }
         for answer in report.answers
     ]
     return {
-        **_about(report.proof),
+        **about(report.proof),
         "verdict": str(report.verdict),
         "seconds": round(report.seconds, 3),
         "pairs": report.count(Kind.CONSECUTION),

@@ -1,14 +1,16 @@
 """`vsync dev prove`: inductive invariants, checked by z3 for any number of processes, messages and views.
 
-Without names it checks all proofs. A proof is violated if z3 finds a counterexample, and undecided if z3 reaches its
-bound first. `--planted` refutes the mistakes that are planted in each proof instead, each by the smallest
-counterexample to induction; the command fails if one is not refuted. Ctrl-C ends the command with the answers so far
-and exit code 2.
+The proofs form a chain: each assumes only formulas that earlier ones prove. Without names the command checks all of
+them. If cvc5 is installed, it is asked again about all that z3 proves. A proof is violated if z3 finds a
+counterexample, and undecided if z3 reaches its bound first. `--planted` refutes the mistakes that are planted in each
+proof instead, each by the smallest counterexample to induction; the command fails if one is not refuted. Ctrl-C ends
+the command with the answers so far and exit code 2.
 
-JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `actions`, `invariants`; without `--list`
-and `--planted` also `verdict`, `seconds`, `pairs` and `answers` (`kind`, `action`, `about`, `verdict`, `seconds`,
-`steps`, `picture`); with `--planted` also `planted`, a list of `bug`, `refuted`, `action`, `broken`, `seconds` and
-`picture`, lines of text.
+JSON: `proofs`, a list of objects: `proof`, `title`, `proves`, `abstracts`, `actions`, `invariants`, `guarantees`,
+`assumes` (`formula`, `by`); without `--list` and `--planted` also `verdict`, `seconds`, `pairs` and `answers` (`kind`,
+`action`, `about`, `verdict`, `seconds`, `steps`, `cvc5`, `picture`); with `--planted` also `planted`, a list of `bug`,
+`refuted`, `action`, `broken`, `seconds` and `picture`, lines of text. With `--list` there are also `trusted` and
+`not_proved`, lists of sentences.
 
 z3 is imported only when the command runs, by `vsync.cli.dev.proof_reports`.
 
@@ -24,8 +26,8 @@ from vsync.cli.terminal import Terminal
 from vsync.jobs.interrupts import deferred_signals, deliver_deferred
 
 DESCRIPTION = (
-    "Prove guarantees with z3 for any number of processes and messages: each action keeps each invariant, and the "
-    "invariants imply the guarantee."
+    "Prove agreement on views, virtual synchrony, causal order and total order with z3, for any number of processes, "
+    "messages and views. Each proof assumes only what earlier ones prove. If installed, cvc5 confirms the answers."
 )
 EXAMPLES = ("vsync dev prove total_order", "vsync dev prove --planted total_order")
 EXIT_CODES = {
@@ -38,7 +40,9 @@ EXIT_CODES = {
 def add_arguments(command: argparse.ArgumentParser) -> None:
     """Declares the arguments of the command."""
     command.add_argument("name", nargs="*", help="a proof (default: all)")
-    command.add_argument("--list", action="store_true", help="only describe the proofs, and what they leave out")
+    command.add_argument(
+        "--list", action="store_true", help="only describe the proofs, and what they assume or leave out"
+    )
     command.add_argument("--planted", action="store_true", help="refute proofs with planted mistakes instead")
     command.add_argument("--all", action="store_true", help="also print counts, times and every counterexample")
     command.add_argument("--write", action="store_true", help="only write spec/proofs/PR*.tla again")

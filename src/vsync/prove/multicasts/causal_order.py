@@ -1,0 +1,194 @@
+"""Proves causal order: a destination delivers a message after those of its causes that it delivers at all.
+
+A message names only its direct predecessors, with the destinations that must wait for them (`after`). That is enough
+because a cause that is not named for a destination is delivered there, or is a cause of a later cause for the same
+destination (`Covered`). Among finitely many causes, a latest undelivered one is therefore named.
+
+A process names only messages that it holds. So the proof also needs that piggybacking brings a process all unstable
+causes of what it delivers (`SeenIsHeld`), which `virtual_synchrony` uses, too.
+
+Spec: `spec/CbcastLists.tla`, `spec/proofs/PRCbcastLists.tla`. Paper: Birman and Joseph 1987, sections 3.1 and 3.2.
+"""
+
+import attrs
+from z3 import And, Not, Or
+
+from vsync.prove.chain import assume, link, replacing
+from vsync.prove.language import Formula, Invariant, Least, State, Step, Term, become, exists, forall, given
+from vsync.prove.multicasts import flush
+from vsync.prove.multicasts.order_actions import begin, deliver_at_once, piggybacks, waits_for_none_of_its_own
+from vsync.prove.multicasts.state import M, cause, causes_delivered, deliverable, sender, stable, view, within
+from vsync.prove.multicasts.system import SYSTEM
+from vsync.prove.sorts import P, V, before
+
+BASICS = ("ToldInOrder", "SentInView", "DeliveredInView", "MessagesTraced")
+
+
+def _with_causes(s: State, m: Term, x: Term, present: Formula) -> Formula:
+    """The cause x of m is `present`, or is stable, or goes wherever m goes."""
+    return given(cause(s, m, x))(Or(present, stable(s, x), within(s, m, x)))
+
+
+INVARIANTS = (
+    Invariant(
+        "Seen",
+        "a process has seen what it has multicast or delivered, and only messages of views that it has installed",
+        lambda s: And(
+            forall(M)(lambda m: given(s.sent(m))(s.seen(sender(m), m))),
+            forall(P, M)(lambda p, m: given(s.delivered(p, m))(s.seen(p, m))),
+            forall(P, M)(lambda p, m: given(s.seen(p, m))(s.sent(m), Or(s.at(p, view(m)), s.left(p, view(m))))),
+        ),
+        because=(*BASICS, "Past"),
+    ),
+    Invariant(
+        "Past",
+        "a causal past includes that of each message in it, has no cycle, and has no message of a later view",
+        lambda s: And(
+            forall(M, M)(lambda m, x: given(s.sent(m), s.past(m, x))(s.sent(x), x != m, Not(before(view(m), view(x))))),
+            forall(M, M, M)(lambda m, x, y: given(s.sent(m), s.past(m, x), s.past(x, y))(s.past(m, y))),
+            forall(P, M, M)(lambda p, m, x: given(s.seen(p, m), s.past(m, x))(s.seen(p, x))),
+        ),
+        because=(*BASICS, "Seen"),
+    ),
+    Invariant(
+        "WaitsForItsPast",
+        "processes and messages wait only for causes of their view, and only at the destinations of these",
+        lambda s: And(
+            forall(P, M, P)(lambda p, y, q: given(s.context(p, y, q))(s.seen(p, y), s.to(y, q), s.at(p, view(y)))),
+            forall(M, M, P)(lambda m, y, q: given(s.sent(m), s.after(m, y, q))(cause(s, m, y), s.to(y, q))),
+        ),
+        because=BASICS,
+    ),
+    Invariant(
+        "CausesDelivered",
+        "a process that has delivered a message has delivered all its causes for the process in the same view",
+        lambda s: forall(P, M)(lambda p, m: given(s.delivered(p, m))(causes_delivered(s, p, m))),
+        because=(*BASICS, "WaitsSuffice", "ContextSuffices"),
+    ),
+    Invariant(
+        "SentWithCauses",
+        "with a message, a packet has each unstable cause that does not go wherever the message goes",
+        lambda s: And(
+            forall(M, M, M)(lambda m, y, x: given(s.sent(m), s.along(m, y))(_with_causes(s, y, x, s.along(m, x)))),
+            forall(P, V, M, M)(lambda p, k, y, x: given(s.carried(p, k, y))(_with_causes(s, y, x, s.carried(p, k, x)))),
+        ),
+        because=(*BASICS, "HeldWithCauses", "SeenIsHeld", "MessagesRetained"),
+    ),
+    Invariant(
+        "HeldWithCauses",
+        "with a message, a process has got each unstable cause that does not go wherever the message goes",
+        lambda s: forall(P, M, M)(lambda p, m, x: given(s.got(p, m))(_with_causes(s, m, x, s.got(p, x)))),
+        because=(*BASICS, "SentWithCauses", "SeenIsHeld"),
+    ),
+    Invariant(
+        "SeenIsHeld",
+        "a process has got each unstable message of its view that it has seen",
+        lambda s: forall(P, M)(lambda p, x: given(s.seen(p, x), s.at(p, view(x)))(Or(s.got(p, x), stable(s, x)))),
+        because=(*BASICS, "Seen", "HeldWithCauses", "WaitsSuffice"),
+    ),
+    Invariant(
+        "Covered",
+        "a message that a process has seen is, at each destination, delivered, in the context, or behind a later one",
+        lambda s: forall(P, M, P)(
+            lambda p, y, q: given(s.seen(p, y), s.at(p, view(y)), s.to(y, q), Not(s.delivered(q, y)))(
+                Or(s.context(p, y, q), exists(M)(lambda z: And(s.seen(p, z), s.to(z, q), cause(s, z, y))))
+            )
+        ),
+        because=(*BASICS, "Seen", "Past", "WaitsForItsPast", "MessageCovered", "SeenIsHeld", "MessagesRetained"),
+    ),
+    Invariant(
+        "MessageCovered",
+        "a cause of a message is, at each destination, delivered, waited for, or behind a later cause",
+        lambda s: forall(M, M, P)(
+            lambda m, y, q: given(s.sent(m), cause(s, m, y), s.to(y, q), Not(s.delivered(q, y)))(
+                Or(s.after(m, y, q), exists(M)(lambda z: And(cause(s, m, z), s.to(z, q), cause(s, z, y))))
+            )
+        ),
+        because=("Covered",),
+    ),
+    Invariant(
+        "InOrder",
+        "a process delivers a message once, and neither before a cause of it nor before a message of an earlier view",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.first(p, m, x))(
+                *(s.delivered(p, m), s.delivered(p, x), m != x, Not(s.past(m, x)), Not(before(view(x), view(m))))
+            )
+        ),
+        because=(*BASICS, "Past", "CausesDelivered"),
+    ),
+)
+
+
+def _later(s: State, z: Term, y: Term) -> Formula:
+    """z has been multicast, and y is in its causal past."""
+    return And(s.sent(z), s.past(z, y))
+
+
+LEMMAS = (
+    Invariant(
+        "WaitsSuffice",
+        "a process that has delivered what a message waits for has delivered all its causes for the process",
+        lambda s: forall(P, M)(lambda p, m: given(s.sent(m), deliverable(s, p, m))(causes_delivered(s, p, m))),
+        because=("Past", "MessageCovered", "CausesDelivered"),
+        least=Least(M, (P, M), lambda s, p, m, y: And(cause(s, m, y), s.to(y, p), Not(s.delivered(p, y))), _later),
+    ),
+    Invariant(
+        "ContextSuffices",
+        "a process with nothing for itself in its context has delivered all that it has seen for itself in its view",
+        lambda s: forall(P, M)(
+            lambda p, y: given(
+                forall(M)(lambda x: Not(s.context(p, x, p))), s.seen(p, y), s.at(p, view(y)), s.to(y, p)
+            )(s.delivered(p, y))
+        ),
+        because=("Seen", "Past", "Covered", "CausesDelivered"),
+        least=Least(
+            M, (P,), lambda s, p, y: And(s.seen(p, y), s.at(p, view(y)), s.to(y, p), Not(s.delivered(p, y))), _later
+        ),
+    ),
+)
+
+GUARANTEES = (
+    Invariant(
+        "Causal",
+        "no process delivers a message before one in its causal past, whatever their views and primitives",
+        lambda s: forall(P, M, M)(lambda p, m, x: given(s.first(p, m, x))(Not(s.past(m, x)))),
+        because=("InOrder",),
+    ),
+)
+
+
+def _forgets_the_rest(s: State, m: Term) -> Step:
+    step: Step = begin.step(s, m)
+    [context] = [change for change in step.changes if change.relation == "context"]
+    only_m = become("context", lambda r, y, q: And(context.holds(r, y, q), Or(r != sender(m), y == m)))
+    return attrs.evolve(step, changes=[only_m if change is context else change for change in step.changes])
+
+
+PROOF = link(
+    SYSTEM,
+    "before member senior listed view sender to ordered along past after known at left sent received carried flushes "
+    "delivered got had first seen context",
+    name="causal_order",
+    title="causal delivery to destination lists, across views",
+    module="CbcastLists",
+    proves=(
+        "causal order (VSProperties!CausalAcrossPrimitives): no process delivers a message before one in its causal "
+        "past; for any number of processes, messages, destination lists and views, and for CBCAST and ABCAST together"
+    ),
+    abstracts="the counters in `time` (only whether each message is delivered)",
+    assumes=assume(flush.PROOF, *BASICS, "MessagesRetained"),
+    invariants=INVARIANTS,
+    lemmas=LEMMAS,
+    guarantees=GUARANTEES,
+    small=((2, 1, 2), (2, 2, 3)),
+    planted={
+        "IgnoresCauses": replacing(deliver_at_once, "p delivers m without waiting for its causes", deliverable),
+        "ForgetsTheRest": attrs.evolve(
+            begin, sentence="m replaces its predecessors also where it does not go", step=_forgets_the_rest
+        ),
+        "CarriesNothing": replacing(begin, "a multicast need not piggyback anything", piggybacks),
+        "OvertakesItsOwn": replacing(
+            begin, "a sender delivers its CBCAST before its ABCAST", waits_for_none_of_its_own
+        ),
+    },
+)

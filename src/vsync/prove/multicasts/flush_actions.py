@@ -1,0 +1,265 @@
+"""The actions of the multicast system that move and drop messages: receiving, the flush, and forgetting.
+
+Spec: `spec/Flush.tla`, `spec/CbcastLists.tla`.
+"""
+
+from collections.abc import Callable
+
+from z3 import And, Not, Or
+
+from vsync.prove.language import (
+    Change,
+    Definition,
+    Formula,
+    State,
+    Step,
+    Term,
+    action,
+    become,
+    exists,
+    forall,
+    given,
+    grow,
+    put,
+)  # fmt: skip
+from vsync.prove.multicasts.state import (
+    M,
+    by_clock,
+    by_number,
+    cause,
+    continuing,
+    deliverable,
+    inside,
+    listens,
+    sender,
+    stable,
+    view,
+    waiting,
+)  # fmt: skip
+from vsync.prove.sorts import P, V, before
+
+Messages = Callable[[Term], Formula]
+
+
+def gets(s: State, p: Term, these: Messages) -> list[Change]:
+    """The changes when p comes to hold these messages."""
+    return [
+        grow("received", lambda q, x: And(q == p, these(x))),
+        grow("got", lambda q, x: And(q == p, these(x))),
+        grow("had", lambda q, k, x: And(q == p, these(x), Not(s.known(p, k)))),
+    ]
+
+
+def learns(s: State, p: Term, copies: Messages, numbers: Messages) -> list[Change]:
+    """The changes when p comes to hold these copies with their numbers, and to know these numbers."""
+    return [
+        grow("copy", lambda q, x: And(q == p, copies(x))),
+        grow("knows", lambda q, x: And(q == p, numbers(x))),
+        grow("learned", lambda q, x: And(q == p, numbers(x))),
+        grow("had_number", lambda q, k, x: And(q == p, numbers(x), Not(s.known(p, k)))),
+    ]
+
+
+def drops(s: State, p: Term, messages: Messages, numbers: Messages) -> list[Change]:
+    """The changes when p drops these messages, and with them what it knows of these numbers."""
+    return [
+        become("received", lambda q, x: And(s.received(q, x), Not(And(q == p, messages(x))))),
+        become("copy", lambda q, x: And(s.copy(q, x), Not(And(q == p, messages(x))))),
+        become("knows", lambda q, x: And(s.knows(q, x), Not(And(q == p, numbers(x))))),
+        become("context", lambda r, x, q: And(s.context(r, x, q), Not(And(r == p, messages(x))))),
+    ]
+
+
+@action("Flush!Crash", "p stops, at any point", p=P)
+def crash(s: State, p: Term) -> Step:
+    return Step(guards=[Not(s.crashed(p))], changes=[put("crashed", p)])
+
+
+def listens_to_sender(s: State, p: Term, m: Term) -> Formula:
+    """p has not been told that the sender of m is excluded."""
+    return listens(s, p, sender(m), view(m))
+
+
+@action("Flush!Receive", "p receives m from its sender, with the messages that it piggybacks", p=P, m=M)
+def receive(s: State, p: Term, m: Term) -> Step:
+    return Step(
+        guards=[Not(s.crashed(p)), s.sent(m), s.to(m, p), listens_to_sender(s, p, m), Not(s.left(p, view(m)))],
+        changes=[
+            *gets(s, p, lambda x: s.along(m, x)),
+            *learns(s, p, lambda x: s.along_numbered(m, x), lambda x: s.tells(m, x)),
+        ],
+    )
+
+
+@action("Flush!Forward", "p is told of the next view, and forwards all that it holds of earlier views", p=P, k=V)
+def forward(s: State, p: Term, k: Term) -> Step:
+    def flushed(q: Term, i: Term, x: Term) -> Formula:
+        return And(q == p, i == k, s.senior(k, p), before(view(x), k))
+
+    return Step(
+        guards=[
+            Not(s.crashed(p)),
+            s.member(k, p),
+            Not(s.known(p, k)),
+            forall(V)(lambda i: given(before(i, k), s.member(i, p))(s.known(p, i))),
+        ],
+        changes=[
+            grow("known", lambda q, i: And(q == p, Not(before(k, i)))),
+            grow("flushes", lambda q, r, i: And(q == p, r == p, i == k, s.senior(k, p))),
+            grow("carried", lambda q, i, x: And(flushed(q, i, x), s.received(p, x))),
+            grow("carried_copy", lambda q, i, x: And(flushed(q, i, x), s.copy(p, x))),
+            grow("carried_number", lambda q, i, x: And(flushed(q, i, x), s.knows(p, x))),
+        ],
+    )
+
+
+@action("Flush!ReceiveFlush", "p receives Flush for view k from q, with what it carries", p=P, q=P, k=V)
+def receive_flush(s: State, p: Term, q: Term, k: Term) -> Step:
+    def of_use(carried: Callable[..., Formula]) -> Messages:
+        return lambda x: And(carried(q, k, x), Not(s.left(p, view(x))))
+
+    return Step(
+        guards=[Not(s.crashed(p)), s.flushes(q, q, k), continuing(s, k, p), listens(s, p, q, k)],
+        changes=[
+            put("flushes", p, q, k),
+            *gets(s, p, of_use(s.carried)),
+            *learns(s, p, of_use(s.carried_copy), of_use(s.carried_number)),
+        ],
+    )
+
+
+def has_flushes(s: State, p: Term, k: Term) -> Formula:
+    """p has Flush for view k from all members that continue into it.  Spec: HasFlushes."""
+    return forall(P)(lambda q: given(s.listed(p, k, q), s.senior(k, q))(s.flushes(p, q, k)))
+
+
+@action("Flush!Confirm", "p has Flush for view k from all continuing members, and sends Ready", p=P, k=V)
+def confirm(s: State, p: Term, k: Term) -> Step:
+    """If p is the last to do so, the ghosts record the outcome of the flush for the views before k."""
+    completes = Definition(
+        "completes",
+        (V,),
+        lambda i: And(i == k, forall(P)(lambda q: given(continuing(s, k, q), q != p)(s.confirmed(q, k)))),
+    )
+    stays = Definition(
+        "stays",
+        (P, V),
+        lambda q, j: And(completes(k), before(j, k), s.member(j, q), s.member(k, q), Not(s.staying(q, j))),
+    )
+    closes = Definition(
+        "closes", (V,), lambda j: And(exists(P)(lambda q: stays(q, j)), forall(P)(lambda q: Not(s.staying(q, j))))
+    )
+    keeps = Definition(
+        "keeps",
+        (M,),
+        lambda x: And(s.numbered(x), Or(stable(s, x), exists(P)(lambda q: And(inside(s, q, k), s.learned(q, x))))),
+    )
+    # The ABCASTs without a surviving number that m is, or waits for. The latest of them determines the place of m.
+    held_by = Definition(
+        "held_by", (M, M), lambda m, u: And(s.ordered(u), Not(keeps(u)), Or(u == m, And(keeps(m), cause(s, m, u))))
+    )
+    sooner = Definition(
+        "sooner",
+        (M, M),
+        lambda m, x: exists(M)(lambda u: And(held_by(x, u), forall(M)(lambda w: given(held_by(m, w))(by_clock(w, u))))),
+    )
+
+    def has_all_for(q: Term, m: Term) -> Formula:
+        return forall(M)(lambda x: given(cause(s, m, x), s.to(x, q))(s.got(q, x)))
+
+    def comes_before(m: Term, x: Term) -> Formula:
+        return Or(sooner(m, x), And(Not(sooner(x, m)), keeps(x), Or(Not(keeps(m)), by_number(m, x))))
+
+    return Step(
+        guards=[Not(s.crashed(p)), s.known(p, k), continuing(s, k, p), has_flushes(s, p, k)],
+        definitions=[completes, stays, closes, keeps, held_by, sooner],
+        changes=[
+            put("confirmed", p, k),
+            put("readies", p, p, k),
+            grow("complete", completes),
+            grow("staying", stays),
+            grow("settled", lambda q, x: And(stays(q, view(x)), s.got(q, x))),
+            grow("able", lambda q, x: And(stays(q, view(x)), s.to(x, q), s.got(q, x), has_all_for(q, x))),
+            grow("closer", lambda j, i: And(i == k, closes(j))),
+            grow("kept", lambda x: And(closes(view(x)), keeps(x))),
+            grow("prior", lambda m, x: And(closes(view(m)), view(x) == view(m), comes_before(m, x))),
+        ],
+    )
+
+
+@action("Flush!ReceiveReady", "p receives Ready for view k from q", p=P, q=P, k=V)
+def receive_ready(s: State, p: Term, q: Term, k: Term) -> Step:
+    return Step(
+        guards=[Not(s.crashed(p)), s.confirmed(q, k), s.member(k, p), listens(s, p, q, k)],
+        changes=[put("readies", p, q, k)],
+    )
+
+
+def has_readies(s: State, p: Term, k: Term) -> Formula:
+    """p has Ready for view k from all members that continue into it.  Spec: HasReadies."""
+    return forall(P)(lambda q: given(s.listed(p, k, q), s.senior(k, q))(s.readies(p, q, k)))
+
+
+def ahead(s: State, p: Term, k: Term) -> Formula:
+    """p has been told of view k, of which it is a member, and has not installed it."""
+    return And(s.known(p, k), s.member(k, p), Not(s.at(p, k)), Not(s.left(p, k)))
+
+
+def nothing_deliverable(s: State, p: Term) -> Formula:
+    """p has delivered all that it can."""
+    return forall(M)(lambda m: given(waiting(s, p, m))(Not(deliverable(s, p, m))))
+
+
+@action(
+    "Flush!Advance",
+    "p has Ready for some view k from all continuing members, has delivered what it can, and installs its next view j",
+    p=P,
+    j=V,
+    k=V,
+)
+def advance(s: State, p: Term, j: Term, k: Term) -> Step:
+    return Step(
+        guards=[
+            Not(s.crashed(p)),
+            ahead(s, p, j),
+            forall(V)(lambda i: given(before(i, j), s.member(i, p))(Or(s.at(p, i), s.left(p, i)))),
+            ahead(s, p, k),
+            has_readies(s, p, k),
+            nothing_deliverable(s, p),
+        ],
+        changes=[
+            become("at", lambda q, i: Or(And(q == p, i == j), And(q != p, s.at(q, i)))),
+            grow("left", lambda q, i: And(q == p, before(i, j))),
+            *drops(s, p, lambda x: before(view(x), j), lambda x: before(view(x), j)),
+            grow("sealed", lambda q, x: And(q == p, s.seen(p, x), s.at(p, view(x)))),
+        ],
+    )
+
+
+def only_stable(s: State, p: Term, gone: Term, lost: Term) -> Formula:
+    """p forgets only stable messages of its view."""
+    return forall(M)(lambda x: given(gone(x))(s.received(p, x), s.at(p, view(x)), stable(s, x)))
+
+
+def keeps_numbers(s: State, p: Term, gone: Term, lost: Term) -> Formula:
+    """p keeps a source for the number of each unstable message that it holds.  Spec: NamesNumber."""
+    return forall(M)(lambda x: given(lost(x), s.received(p, x))(stable(s, x)))
+
+
+@action(
+    "CbcastLists!Forget",
+    "p forgets the messages `gone`, and with them the numbers of the messages `lost`",
+    p=P,
+    gone=(M,),
+    lost=(M,),
+)
+def forget(s: State, p: Term, gone: Term, lost: Term) -> Step:
+    return Step(
+        guards=[
+            Not(s.crashed(p)),
+            only_stable(s, p, gone, lost),
+            forall(M)(lambda x: given(lost(x), s.copy(p, x))(gone(x))),
+            keeps_numbers(s, p, gone, lost),
+        ],
+        changes=drops(s, p, gone, lost),
+    )

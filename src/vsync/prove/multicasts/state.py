@@ -1,0 +1,174 @@
+"""The state of the multicast system, and formulas about it that actions and invariants share.
+
+What is fixed once and for all is rigid: the members of a view, the attributes of a message, its number and the
+proposals for it. A step that fixes such a value has a guard that says which value it must be, and no step reads it
+earlier. So each run of the protocol is a run of this system, with the values that it ends up with.
+
+There is no network. A packet that was sent may arrive at any time, any number of times, or never.
+
+Spec: `spec/proofs/MCProveMulticasts.tla` defines each relation that is no ghost in terms of `spec/Abcast.tla`.
+"""
+
+from z3 import And, Not, Or
+
+from vsync.prove.language import Constant, Formula, Function, Relation, Sort, State, Term, forall, given
+from vsync.prove.sorts import BEFORE, P, V, before
+
+M = Sort("Message", "m")
+N = Sort("Number", "n")
+
+ZERO = Constant("zero", N, "the number from which all clocks start")
+LESS = Relation("number_before", (N, N), "the first number is smaller", rigid=True)
+TIE = Relation("tie_before", (M, M), "with equal numbers or clocks, the first message comes first", rigid=True)
+zero, less, tie = ZERO.z3, LESS.z3, TIE.z3
+
+FUNCTIONS = (
+    Function("view", (M,), V, "the view in which the message is multicast"),
+    Function("sender", (M,), P, "the process that multicasts it"),
+    Function("stamp", (M,), N, "the clock of its sender then"),
+    Function("number", (M,), N, "the number that its sender gives it"),
+    Function("proposal", (P, M), N, "the number that the process proposes for it"),
+)
+view, sender, stamp, number, proposal = (function.z3 for function in FUNCTIONS)
+
+RELATIONS = (
+    BEFORE,
+    LESS,
+    TIE,
+    Relation("member", (V, P), "the process is a member of the view", rigid=True),
+    Relation("senior", (V, P), "the process is a member of some earlier view", rigid=True),
+    Relation("listed", (P, V, P), "the view, as the first process is told of it, has the second", rigid=True),
+    Relation("to", (M, P), "the process is a destination of the message", rigid=True),
+    Relation("ordered", (M,), "the message is an ABCAST", rigid=True),
+    Relation("uniform", (M,), "the message is a uniform ABCAST", rigid=True),
+    Relation("past", (M, M), "the second message is in the causal past of the first", rigid=True),
+    Relation("after", (M, M, P), "the first message has to wait for the second at the process", rigid=True),
+    Relation("along", (M, M), "the packet of the first message has the second: itself, or piggybacked", rigid=True),
+    Relation("along_numbered", (M, M), "that packet has a copy of the second message with its number", rigid=True),
+    Relation("tells", (M, M), "that packet has the number of the second message, in a copy or in `after`", rigid=True),
+    # The flush
+    Relation("crashed", (P,), "the process has crashed"),
+    Relation("known", (P, V), "it has been told of this view, or of a later one"),
+    Relation("at", (P, V), "this is its current view"),
+    Relation("left", (P, V), "it has installed a later view"),
+    Relation("sent", (M,), "the message has been multicast"),
+    Relation("received", (P, M), "the process holds the message"),
+    Relation("carried", (P, V, M), "its Flush for this view carried the message"),
+    Relation("flushes", (P, P, V), "it has had Flush for this view from the second process, which may be itself"),
+    Relation("confirmed", (P, V), "it has sent Ready for this view"),
+    Relation("readies", (P, P, V), "it has had Ready for this view from the second process, which may be itself"),
+    Relation("delivered", (P, M), "it has delivered the message"),
+    Relation("got", (P, M), "it holds the message, or has held it", ghost=True),
+    Relation("had", (P, V, M), "it got the message before it was told of this view", ghost=True),
+    Relation("complete", (V,), "all members that continue into this view have sent Ready", ghost=True),
+    Relation("staying", (P, V), "it is a member of this view, and continues into a complete later one", ghost=True),
+    Relation("settled", (P, M), "it had got the message when the flush of its view was complete", ghost=True),
+    # Causal order
+    Relation("first", (P, M, M), "it has delivered the first message, and later the second"),
+    Relation("seen", (P, M), "the message is in the causal past of the process"),
+    Relation("context", (P, M, P), "the next multicast of the first process has to wait for the message at the second"),
+    Relation("able", (P, M), "the message and its causes for the process are settled there", ghost=True),
+    Relation("sealed", (P, M), "it had seen the message when it left the view of the message", ghost=True),
+    # Total order
+    Relation("clock", (P, N), "its clock shows this number, or a greater one"),
+    Relation("proposed", (P, M), "it has proposed a number for the message"),
+    Relation("numbered", (M,), "the sender has given the message its number"),
+    Relation("copy", (P, M), "the process holds a copy of the message with its number"),
+    Relation("knows", (P, M), "it knows the number of the message, from a copy or from the `after` of another"),
+    Relation("learned", (P, M), "it knows the number, or has known it"),
+    Relation("carried_copy", (P, V, M), "its Flush for this view carried a copy of the message with its number"),
+    Relation("carried_number", (P, V, M), "its Flush for this view carried the number of the message"),
+    Relation("noted", (P, M), "it has noted the number of the uniform message"),
+    Relation("released", (M,), "the sender has released the uniform message"),
+    Relation("early", (P, M), "the process has delivered the ABCAST by its number, outside a flush", ghost=True),
+    Relation("had_number", (P, V, M), "it learned the number before it was told of this view", ghost=True),
+    Relation(
+        "closer", (V, V), "the second view was the first to become complete with a member of the first", ghost=True
+    ),
+    Relation("kept", (M,), "the number of the message survives the flush of its view", ghost=True),
+    Relation("prior", (M, M), "the first ABCAST comes before the second in the final order of their view", ghost=True),
+)
+
+
+# -------------------------------------------------------------------------------------------------------- views
+
+
+def continuing(s: State, k: Term, p: Term) -> Formula:
+    """p takes part in the flush that leads to view k.  Spec: Continuing."""
+    return And(s.member(k, p), s.senior(k, p))
+
+
+def unblocked(s: State, p: Term, k: Term) -> Formula:
+    """p is in view k, and has been told of no later one.  Spec: ~ Blocked."""
+    return And(s.at(p, k), forall(V)(lambda i: given(before(k, i))(Not(s.known(p, i)))))
+
+
+def listens(s: State, p: Term, q: Term, k: Term) -> Formula:
+    """p accepts packets of view k from q: it was told of no view from k on without q.  Spec: ~ FromExcluded."""
+    return forall(V)(lambda i: given(s.known(p, i), Not(before(i, k)))(s.listed(p, i, q)))
+
+
+def inside(s: State, p: Term, k: Term) -> Formula:
+    """p accepts nothing from processes that view k has excluded: it was told of k, or is in no earlier view."""
+    return Or(s.known(p, k), Not(s.senior(k, p)))
+
+
+# ----------------------------------------------------------------------------------------------------- messages
+
+
+def stable(s: State, m: Term) -> Formula:
+    """All destinations have delivered m. A process for which Stable holds knows that."""
+    return forall(P)(lambda d: given(s.to(m, d))(s.delivered(d, m)))
+
+
+def within(s: State, m: Term, x: Term) -> Formula:
+    """Each destination of m is one of x."""
+    return forall(P)(lambda d: given(s.to(m, d))(s.to(x, d)))
+
+
+def cause(s: State, m: Term, x: Term) -> Formula:
+    """x is in the causal past of m, and of the same view."""
+    return And(s.past(m, x), view(x) == view(m))
+
+
+def waiting(s: State, p: Term, m: Term) -> Formula:
+    """p holds m, which is for it and of its view, and has not delivered it."""
+    return And(s.received(p, m), s.at(p, view(m)), s.to(m, p), Not(s.delivered(p, m)))
+
+
+def deliverable(s: State, p: Term, m: Term) -> Formula:
+    """p has delivered all that m waits for there.  Spec: Deliverable."""
+    return forall(M)(lambda x: given(s.after(m, x, p))(s.delivered(p, x)))
+
+
+def causes_delivered(s: State, p: Term, m: Term) -> Formula:
+    """p has delivered all causes of m that are for p and of the view of m."""
+    return forall(M)(lambda x: given(cause(s, m, x), s.to(x, p))(s.delivered(p, x)))
+
+
+# ------------------------------------------------------------------------------------------------------ numbers
+
+
+def at_most(n: Term, k: Term) -> Formula:
+    """n is not greater than k."""
+    return Not(less(k, n))
+
+
+def precedes(n: Term, m: Term, k: Term, x: Term) -> Formula:
+    """m with number n comes before x with number k.  Spec: Precedes, of two Places."""
+    return Or(less(n, k), And(n == k, tie(m, x)))
+
+
+def by_number(m: Term, x: Term) -> Formula:
+    """m comes before x by their numbers."""
+    return precedes(number(m), m, number(x), x)
+
+
+def by_clock(m: Term, x: Term) -> Formula:
+    """m comes before x by the clocks of their senders."""
+    return precedes(stamp(m), m, stamp(x), x)
+
+
+def rivals(s: State, m: Term, x: Term) -> Formula:
+    """m and x are ABCASTs of one view."""
+    return And(s.ordered(m), s.ordered(x), view(m) == view(x))

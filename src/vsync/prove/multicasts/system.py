@@ -1,0 +1,115 @@
+"""The multicast system: its actions, its axioms, and what it assumes of the site views.
+
+The sequence of views is rigid. For a run of the whole stack it is the sequence that the sites have decided by the end
+of the run: `decided_views` says how to read it from a state of the proof `site_views`.
+
+Spec: `spec/proofs/PRMulticasts.tla`.
+"""
+
+from z3 import And, Not, Or
+
+from vsync.prove import site_views
+from vsync.prove.language import Assumption, Formula, Invariant, Proof, State, Term, exists, forall, given, total_order
+from vsync.prove.multicasts import flush_actions, order_actions
+from vsync.prove.multicasts.state import FUNCTIONS, LESS, RELATIONS, TIE, ZERO, M, N, at_most, continuing, zero
+from vsync.prove.site_views_actions import W, has_site, view_number
+from vsync.prove.sorts import FIRST, VIEW_AXIOMS, P, V, before, view_one
+
+
+def decided_views(s: State) -> State:
+    """Returns the views as the multicast system sees them, given a state of the site views."""
+
+    def member(k: Term, p: Term) -> Formula:
+        return exists(W)(lambda w: And(s.decided(w), view_number(w) == k, has_site(w, p)))
+
+    def senior(k: Term, p: Term) -> Formula:
+        return exists(W)(lambda w: And(s.decided(w), before(view_number(w), k), has_site(w, p)))
+
+    def listed(p: Term, k: Term, q: Term) -> Formula:
+        """The view that p has installed under number k has q. If it has installed none, the decided one has."""
+        return Or(
+            exists(W)(lambda w: And(s.installed(p, w), view_number(w) == k, has_site(w, q))),
+            And(forall(W)(lambda w: given(s.installed(p, w))(view_number(w) != k)), member(k, q)),
+        )
+
+    return State({"member": member, "senior": senior, "listed": listed})
+
+
+VIEWS = (
+    Invariant(
+        "SameViews",
+        "all processes are told of the same members for a view",
+        lambda s: forall(P, V, P)(lambda p, k, q: s.listed(p, k, q) == s.member(k, q)),
+    ),
+    Invariant(
+        "Seniority",
+        "a member of a view is senior in all later ones",
+        lambda s: forall(V, V, P)(
+            lambda j, k, p: given(Or(s.member(j, p), s.senior(j, p)), before(j, k))(s.senior(k, p))
+        ),
+    ),
+    Invariant(
+        "NobodyReturns",
+        "a process that a view has excluded is in no later view",
+        lambda s: forall(V, V, P)(lambda j, k, p: given(s.senior(j, p), before(j, k), s.member(k, p))(s.member(j, p))),
+    ),
+    Invariant(
+        "NobodyBefore", "nobody is senior in the first view", lambda s: forall(P)(lambda p: Not(s.senior(view_one, p)))
+    ),
+)
+
+_member, _senior = (relation.z3 for relation in RELATIONS if relation.name in ("member", "senior"))
+_VIEWS = State({"member": _member, "senior": _senior})
+
+SYSTEM = Proof(
+    name="multicasts",
+    title="the flush, CBCAST to lists and ABCAST",
+    module="Multicasts",
+    proves="nothing by itself: the links from `flush` on are about its projections",
+    abstracts="the network, and the counters and acknowledgements that tell a process what is delivered or stable",
+    sorts=(P, V, M, N),
+    relations=RELATIONS,
+    functions=FUNCTIONS,
+    constants=(FIRST, ZERO),
+    axioms={
+        **VIEW_AXIOMS,
+        "numbers are in order": total_order(N, LESS),
+        "zero is the smallest number": forall(N)(lambda n: at_most(zero, n)),
+        "messages with equal numbers are in order": total_order(M, TIE),
+    },
+    assumes=[Assumption(each, site_views.PROOF, decided_views) for each in VIEWS],
+    initially={
+        "known": lambda p, k: And(k == view_one, _member(view_one, p)),
+        "at": lambda p, k: And(k == view_one, _member(view_one, p)),
+        "complete": lambda k: forall(P)(lambda p: Not(continuing(_VIEWS, k, p))),
+        "clock": lambda p, n: n == zero,
+    },
+    actions=(
+        order_actions.begin,
+        flush_actions.receive,
+        order_actions.propose,
+        order_actions.order,
+        flush_actions.receive_flush,
+        order_actions.receive_order,
+        order_actions.note,
+        order_actions.release,
+        order_actions.deliver_at_once,
+        order_actions.deliver_by_number,
+        order_actions.deliver_rest,
+        flush_actions.forget,
+        flush_actions.crash,
+        flush_actions.forward,
+        flush_actions.confirm,
+        flush_actions.receive_ready,
+        flush_actions.advance,
+    ),
+    invariants=(),
+    guarantees=(),
+    planted={},
+    run=(
+        *("Begin", "Receive", "Propose", "Order", "ReceiveOrder", "Note", "Release", "NextByNumber", "Forget"),
+        *("Begin", "Receive", "DeliverAtOnce", "Begin", "Forward", "Forward", "ReceiveFlush", "ReceiveFlush"),
+        *("Confirm", "Confirm", "ReceiveReady", "NextOfRest", "Advance", "Crash"),
+    ),
+    run_sizes=(2, 2, 3, 4),
+)

@@ -1,0 +1,305 @@
+"""Proves total order across views: all processes deliver ABCASTs in one order, as far as they continue.
+
+After a flush, a member delivers what remains: of the messages that wait for nothing, first those with known numbers,
+and then the others by clocks. A message with a number may wait for one without, and members have different messages, so
+it is not obvious that they agree. The ghost `prior` is the order on which they do. It sorts ABCASTs by the latest one
+without a kept number among them and their causes, and then by number. The order of all views is by view, and then by
+`prior`.
+
+Spec: `spec/Abcast.tla`, `spec/proofs/PRAbcast.tla`. Paper: Birman and Joseph 1987, section 3.1.
+"""
+
+from collections.abc import Sequence
+
+from z3 import And, Not, Or
+
+from vsync.prove.chain import assume, link, replacing
+from vsync.prove.language import Formula, Invariant, State, Term, exists, forall, given
+from vsync.prove.multicasts import causal_order, flush, numbering, same_numbers, virtual_synchrony
+from vsync.prove.multicasts.causal_order import BASICS
+from vsync.prove.multicasts.order_actions import all_noted, deliver_rest, has_least_final_place, note, release
+from vsync.prove.multicasts.state import (
+    M,
+    by_clock,
+    by_number,
+    cause,
+    causes_delivered,
+    deliverable,
+    rivals,
+    view,
+    waiting,
+)  # fmt: skip
+from vsync.prove.multicasts.system import SYSTEM
+from vsync.prove.sorts import P, before
+
+CLOSING = ("PriorWhenClosed", "KeptWhenClosed")
+
+
+def in_order(s: State, m: Term, x: Term) -> Formula:
+    """m comes before x in the one order of all ABCASTs: by view, and within a view by `prior`."""
+    return Or(before(view(m), view(x)), And(view(m) == view(x), s.prior(m, x)))
+
+
+INVARIANTS = (
+    Invariant(
+        "PriorWhenClosed",
+        "only the messages of a view with a staying member have a final order",
+        lambda s: forall(M, M)(
+            lambda m, x: given(s.prior(m, x))(view(m) == view(x), exists(P)(lambda p: s.staying(p, view(m))))
+        ),
+    ),
+    Invariant(
+        "KeptWhenClosed",
+        "only the messages of such a view are kept",
+        lambda s: forall(M)(lambda x: given(s.kept(x))(s.numbered(x), exists(P)(lambda p: s.staying(p, view(x))))),
+    ),
+    Invariant(
+        "PriorIsOrder",
+        "the final order of a view has no cycle",
+        lambda s: And(
+            forall(M)(lambda m: Not(s.prior(m, m))),
+            forall(M, M, M)(
+                lambda m, x, y: given(s.prior(m, x), s.prior(x, y), s.ordered(m), s.ordered(x), s.ordered(y))(
+                    s.prior(m, y)
+                )
+            ),
+        ),
+        because=CLOSING,
+    ),
+    Invariant(
+        "PriorByClock",
+        "an ABCAST without a kept number comes after all with earlier clocks",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.staying(p, view(m)), rivals(s, m, x), Not(s.kept(x)), by_clock(m, x))(s.prior(m, x))
+        ),
+        because=(*CLOSING, "Numbers", "Stamps"),
+    ),
+    Invariant(
+        "PriorByCause",
+        "an ABCAST with a kept number comes after its causes",
+        lambda s: forall(M, M)(lambda m, x: given(s.kept(x), cause(s, x, m), s.ordered(m))(s.prior(m, x))),
+        because=(*CLOSING, "Numbers", "NumbersAgree", "Past"),
+    ),
+    Invariant(
+        "PriorByNumber",
+        "an ABCAST with a kept number comes before one with a later or no number, if all its causes without one do",
+        lambda s: forall(M, M)(
+            lambda m, x: given(s.kept(m), rivals(s, m, x), Or(Not(s.kept(x)), by_number(m, x)), Not(s.prior(m, x)))(
+                exists(M)(lambda u: And(cause(s, m, u), s.ordered(u), Not(s.kept(u)), Not(s.prior(u, x))))
+            )
+        ),
+        because=CLOSING,
+    ),
+    Invariant(
+        "RestBehind",
+        "what a member is still able to deliver comes after what it has delivered in the flush",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(
+                s.delivered(p, m), Not(s.early(p, m)), rivals(s, m, x), s.able(p, x), Not(s.delivered(p, x))
+            )(s.prior(m, x))
+        ),
+        because=("Early",),
+    ),
+    Invariant(
+        "RestInOrder",
+        "what a member delivers in the flush comes after all that it has delivered of the view",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.first(p, m, x), rivals(s, m, x), Not(s.early(p, x)))(s.prior(m, x))
+        ),
+        because=("RestBehind", "EarlyIsPrior", "Early", "InOrder"),
+    ),
+    Invariant(
+        "Noted",
+        "a uniform message is delivered early only when all destinations know its number and have delivered its causes",
+        lambda s: And(
+            forall(P, M)(
+                lambda p, m: given(s.noted(p, m))(
+                    s.learned(p, m),
+                    s.got(p, m),
+                    causes_delivered(s, p, m),
+                    forall(M)(lambda x: given(cause(s, m, x), s.ordered(x), s.to(x, p))(s.early(p, x))),
+                )
+            ),
+            forall(P, M)(lambda p, m: given(s.released(m), s.to(m, p))(s.noted(p, m))),
+            forall(P, M)(lambda p, m: given(s.early(p, m), s.uniform(m))(s.released(m))),
+        ),
+        because=("SentInView", "MessagesTraced", "OnlyGivenNumbers", "WaitsSuffice", "Early", "StayingIsBlocked"),
+    ),
+)
+
+LEMMAS = (
+    Invariant(
+        "CausesFirst",
+        "in the final order, an ABCAST comes after its causes",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.staying(p, view(x)), s.sent(x), s.past(x, m), rivals(s, m, x))(s.prior(m, x))
+        ),
+        because=("PriorByClock", "PriorByCause", "Stamps"),
+    ),
+    Invariant(
+        "NumberDecides",
+        "if a staying destination has delivered the causes of a kept ABCAST early, its number decides its place",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(
+                *(s.staying(p, view(m)), s.to(m, p), s.learned(p, m), rivals(s, m, x)),
+                forall(M)(lambda u: given(cause(s, m, u), s.ordered(u), s.to(u, p))(s.early(p, u))),
+                Or(Not(s.kept(x)), by_number(m, x)),
+            )(s.prior(m, x))
+        ),
+        because=("PriorByNumber", "KnownIsKept", "OnlyOwnCausesUnnumbered", "Early"),
+    ),
+    Invariant(
+        "EarlyIsPrior",
+        "what a staying member has delivered early comes before its other ABCASTs, and is in the order of the numbers",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(
+                *(s.staying(p, view(m)), s.early(p, m), rivals(s, m, x), s.to(x, p)),
+                Or(Not(s.early(p, x)), by_number(m, x)),
+            )(s.prior(m, x))
+        ),
+        because=(
+            *("NumberDecides", "NoGap", "NumbersAgree", "Early", "OnlyGivenNumbers", "KeptWhenClosed"),
+            "DeliveredInView",
+        ),
+    ),
+    Invariant(
+        "StayingInOrder",
+        "a staying member has delivered the ABCASTs of the view in its final order",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.first(p, m, x), rivals(s, m, x), s.staying(p, view(m)))(s.prior(m, x))
+        ),
+        because=("RestInOrder", "EarlyIsPrior", "EarlyFirst", "InOrder", "DeliveredInView"),
+    ),
+)
+
+
+def _of_the_rest(p: Term, m: Term, k: Term) -> Sequence[Invariant]:
+    """What holds when p delivers m in a flush."""
+    return [
+        Invariant(
+            "InFlush",
+            "p is staying, and able to deliver m",
+            lambda s: And(s.staying(p, view(m)), s.able(p, m), causes_delivered(s, p, m)),
+            because=(*BASICS, "Marks", "Complete", "StayingIfComplete", "WaitsSuffice", "AbleIfAllGot"),
+        ),
+        Invariant(
+            "NextAreWaiting",
+            "p holds the messages that it is able to deliver next",
+            lambda s: forall(M)(
+                lambda x: given(s.able(p, x), view(x) == view(m), Not(s.delivered(p, x)), causes_delivered(s, p, x))(
+                    waiting(s, p, x), deliverable(s, p, x)
+                )
+            ),
+            because=("ToldInOrder", "SentInView", "Able", "NothingNew", "MessagesRetained", "WaitsForItsPast"),
+        ),
+        Invariant(
+            "FirstOfTheNext",
+            "m comes before the other messages that p is able to deliver next",
+            lambda s: forall(M)(
+                lambda x: given(s.able(p, x), waiting(s, p, x), deliverable(s, p, x), x != m)(s.prior(m, x))
+            ),
+            because=(
+                *("SameNumbers", "PriorByClock", "PriorByNumber", "OnlyOwnCausesUnnumbered", "RestBehind", "Early"),
+                "KnownIsKept",
+            ),
+        ),
+        Invariant(
+            "FirstOfAll",
+            "m comes before all other ABCASTs that p is still able to deliver",
+            lambda s: forall(M)(
+                lambda x: given(s.able(p, x), rivals(s, m, x), Not(s.delivered(p, x)), x != m)(s.prior(m, x))
+            ),
+            because=("SomethingIsNext", "CausesFirst", "PriorIsOrder", "Able", "NothingNew", "SentInView"),
+        ),
+    ]
+
+
+GUARANTEES = (
+    Invariant(
+        "WeakTotalOrder",
+        "the ABCASTs of all views have one order, in which each process has delivered those of the views it left",
+        lambda s: And(
+            forall(M)(lambda m: Not(in_order(s, m, m))),
+            forall(M, M, M)(
+                lambda m, x, y: given(s.ordered(m), s.ordered(x), s.ordered(y), in_order(s, m, x), in_order(s, x, y))(
+                    in_order(s, m, y)
+                )
+            ),
+            forall(P, M, M)(
+                lambda p, m, x: given(s.first(p, m, x), s.ordered(m), s.ordered(x), s.left(p, view(m)))(
+                    in_order(s, m, x)
+                )
+            ),
+        ),
+        because=("PriorIsOrder", "StayingInOrder", "InOrder", "LeftWhenStaying", "SentInView", "DeliveredInView"),
+    ),
+    Invariant(
+        "StrongTotalOrder",
+        "no two processes deliver two uniform ABCASTs in different orders, even if they crash or are excluded",
+        lambda s: forall(P, P, M, M)(
+            lambda p, q, m, x: given(s.first(p, m, x), s.ordered(m), s.ordered(x), s.uniform(m), s.uniform(x))(
+                Not(s.first(q, x, m))
+            )
+        ),
+        because=(
+            *("PriorIsOrder", "StayingInOrder", "NumberDecides", "Noted", "EarlyFirst", "Early", "InOrder"),
+            "DeliveredInView",
+        ),
+    ),
+    Invariant(
+        "UniformAgreement",
+        "if any process has delivered a uniform ABCAST, each destination delivers it before it leaves the view",
+        lambda s: forall(P, P, M)(
+            lambda p, q, m: given(s.delivered(p, m), s.ordered(m), s.uniform(m), s.to(m, q), s.left(q, view(m)))(
+                s.delivered(q, m)
+            )
+        ),
+        because=(
+            *("Noted", "AbleIfAllGot", "Drained", "LeftWhenStaying", "SentInView", "DeliveredInView", "Early"),
+            *("StayingIsFollowed", "VirtualSynchrony"),
+        ),
+    ),
+)
+
+PROOF = link(
+    SYSTEM,
+    f"{numbering.USES} first context able noted released kept prior",
+    name="total_order",
+    title="one order of ABCASTs, across views",
+    module="Abcast",
+    proves=(
+        "total order (VSProperties!WeakTotalOrder): there is one order of the ABCASTs of all views, in which each "
+        "process has delivered those of the views that it has left; and no two processes, even crashed or excluded "
+        "ones, deliver two uniform ABCASTs in different orders; what one of them delivers, all do that continue"
+    ),
+    abstracts="the packets that note and release a uniform message (it may be delivered once it is released)",
+    assumes=[
+        *assume(flush.PROOF, *BASICS, "MessagesRetained", "Marks", "Complete", "StayingIfComplete", "StayingIsBlocked"),
+        *assume(flush.PROOF, "NothingNew", "LeftWhenStaying"),
+        *assume(causal_order.PROOF, "Past", "WaitsForItsPast", "InOrder", "WaitsSuffice"),
+        *assume(virtual_synchrony.PROOF, "Able", "AbleIfAllGot", "SomethingIsNext", "Drained"),
+        *assume(virtual_synchrony.PROOF, "StayingIsFollowed", "VirtualSynchrony"),
+        *assume(
+            numbering.PROOF, "Numbers", "OnlyGivenNumbers", "Stamps", "Early", "NumbersAgree", "EarlyFirst", "NoGap"
+        ),
+        *assume(same_numbers.PROOF, "KnownIsKept", "SameNumbers", "OnlyOwnCausesUnnumbered"),
+    ],
+    facts={"NextOfRest": _of_the_rest},
+    invariants=INVARIANTS,
+    lemmas=LEMMAS,
+    guarantees=GUARANTEES,
+    small=((1, 2, 2, 3), (2, 2, 2, 3)),
+    planted={
+        "LosesNumbers": replacing(
+            deliver_rest,
+            "p delivers the remaining messages in the order of clocks, and ignores known numbers",
+            has_least_final_place,
+            lambda s, p, m, k: forall(M)(
+                lambda x: given(waiting(s, p, x), deliverable(s, p, x), x != m)(rivals(s, m, x), by_clock(m, x))
+            ),
+        ),
+        "NotesEarly": replacing(note, "p notes the number of m before it has delivered the causes of m", deliverable),
+        "ReleasesAtOnce": replacing(release, "a uniform message is released before all have noted it", all_noted),
+        "NumbersDiffer": "SameNumbers",
+    },
+)

@@ -1,0 +1,192 @@
+"""Proves virtual synchrony, and that no destination skips a cause, not even one of an earlier view.
+
+A member that completes a flush is `able` to deliver a message if it holds the message and all its causes for the
+member, and it installs the next view only when it has delivered all of these. What one staying member has seen, it has
+got with all its causes unless they are stable (`causal_order`). So have the other staying members (`flush`), and
+therefore each destination among them is able to deliver it.
+
+Spec: `spec/CbcastLists.tla`, `spec/ListProperties.tla`, `spec/proofs/PRVirtualSynchrony.tla`. Paper: Birman and Joseph
+1987, sections 2.4 and 3.1.
+"""
+
+from z3 import And, Not, Or
+
+from vsync.prove.chain import assume, link, replacing
+from vsync.prove.language import Invariant, Least, exists, forall, given
+from vsync.prove.multicasts import causal_order, flush
+from vsync.prove.multicasts.causal_order import BASICS
+from vsync.prove.multicasts.flush_actions import advance, nothing_deliverable
+from vsync.prove.multicasts.state import M, cause, causes_delivered, stable, view
+from vsync.prove.multicasts.system import SYSTEM
+from vsync.prove.sorts import P
+
+INVARIANTS = (
+    Invariant(
+        "Able",
+        "a member is able to deliver only messages for it that are settled, with their causes for it",
+        lambda s: And(
+            forall(P, M)(lambda p, m: given(s.able(p, m))(s.to(m, p), s.settled(p, m))),
+            forall(P, M, M)(lambda p, m, x: given(s.able(p, m), cause(s, m, x), s.to(x, p))(s.able(p, x))),
+        ),
+        because=("SentInView", "Past"),
+    ),
+    Invariant(
+        "Unable",
+        "if a member is not able to deliver a settled message for it, then a cause for it is not settled",
+        lambda s: forall(P, M)(
+            lambda p, m: given(s.settled(p, m), s.to(m, p), Not(s.able(p, m)))(
+                exists(M)(lambda x: And(cause(s, m, x), s.to(x, p), Not(s.settled(p, x))))
+            )
+        ),
+        because=("NothingNew",),
+    ),
+    Invariant(
+        "Drained",
+        "a member that has left a view has delivered all of it that it was able to",
+        lambda s: forall(P, M)(lambda p, m: given(s.able(p, m), s.left(p, view(m)))(s.delivered(p, m))),
+        because=(*BASICS, "Able", "NothingNew", "LeftWhenStaying", "SomethingIsNext", "WaitsForItsPast"),
+        also=("MessagesRetained", "StayingOnlyIfComplete"),
+    ),
+    Invariant(
+        "Sealed",
+        "when a member leaves a view, it has got all unstable messages of it that it has seen, with their causes",
+        lambda s: And(
+            forall(P, M)(
+                lambda p, x: given(s.sealed(p, x))(
+                    s.sent(x), s.left(p, view(x)), s.member(view(x), p), Or(s.got(p, x), stable(s, x))
+                )
+            ),
+            forall(P, M, M)(lambda p, m, x: given(s.sealed(p, m), cause(s, m, x))(s.sealed(p, x))),
+        ),
+        because=("ToldInOrder", "Seen", "Past", "SeenIsHeld"),
+    ),
+    Invariant(
+        "SeenThroughOthers",
+        "a message is in a causal past in a later view only through a member that had seen it when it left its view",
+        lambda s: And(
+            forall(P, M)(lambda p, x: given(s.seen(p, x), s.left(p, view(x)))(exists(P)(lambda r: s.sealed(r, x)))),
+            forall(M, M)(
+                lambda m, x: given(s.sent(m), s.past(m, x), view(x) != view(m))(exists(P)(lambda r: s.sealed(r, x)))
+            ),
+        ),
+        because=(*BASICS, "Seen"),
+    ),
+)
+
+LEMMAS = (
+    Invariant(
+        "SomethingIsNext",
+        "an undelivered message that a member is able to deliver is, or has as a cause, one that waits for nothing",
+        lambda s: forall(P, M)(
+            lambda p, m: given(s.able(p, m), Not(s.delivered(p, m)))(
+                exists(M)(
+                    lambda x: And(
+                        Or(x == m, cause(s, m, x)), s.able(p, x), Not(s.delivered(p, x)), causes_delivered(s, p, x)
+                    )
+                )
+            )
+        ),
+        because=("Able", "NothingNew", "SentInView", "Past"),
+        least=Least(
+            M,
+            (P, M),
+            lambda s, p, m, x: And(Or(x == m, cause(s, m, x)), s.able(p, x), Not(s.delivered(p, x))),
+            lambda s, y, x: And(s.sent(x), s.past(x, y)),
+        ),
+    ),
+    Invariant(
+        "AbleIfAllGot",
+        "a staying member is able to deliver a message for it that it has got with all its causes for it",
+        lambda s: forall(P, M)(
+            lambda p, m: given(
+                *(s.staying(p, view(m)), s.to(m, p), s.got(p, m)),
+                forall(M)(lambda x: given(cause(s, m, x), s.to(x, p))(s.got(p, x))),
+            )(s.able(p, m))
+        ),
+        because=("Unable", "NothingNew"),
+    ),
+    Invariant(
+        "SealedIsGot",
+        "a staying destination has got each message that some member had seen when it left the view",
+        lambda s: forall(P, P, M)(
+            lambda r, q, x: given(s.sealed(r, x), s.to(x, q), s.staying(q, view(x)))(s.got(q, x))
+        ),
+        because=("Sealed", "LeftWhenStaying", "SameMessages", "DeliveredInView"),
+    ),
+    Invariant(
+        "StayingIsFollowed",
+        "what a staying member has delivered in its view, each destination delivers before it leaves that view",
+        lambda s: forall(P, P, M)(
+            lambda p, q, m: given(
+                s.delivered(p, m), s.staying(p, view(m)), s.at(p, view(m)), s.to(m, q), s.left(q, view(m))
+            )(s.delivered(q, m))
+        ),
+        because=(
+            *("Seen", "Past", "SeenIsHeld", "SameMessages", "AbleIfAllGot", "Drained", "LeftWhenStaying"),
+            *("SentInView", "DeliveredInView"),
+        ),
+    ),
+)
+
+GUARANTEES = (
+    Invariant(
+        "NothingLost",
+        "a destination that leaves a view has delivered all of it in the causal past of anyone who has left it",
+        lambda s: forall(P, P, M)(
+            lambda p, q, x: given(s.seen(p, x), s.left(p, view(x)), s.to(x, q), s.left(q, view(x)))(s.delivered(q, x))
+        ),
+        because=(
+            *("SeenThroughOthers", "Sealed", "SealedIsGot", "AbleIfAllGot", "Drained", "LeftWhenStaying", "SentInView"),
+        ),
+    ),
+    Invariant(
+        "VirtualSynchrony",
+        "two processes that have left a view have delivered the same messages of it, among those addressed to both",
+        lambda s: forall(P, P, M)(
+            lambda p, q, m: given(s.delivered(p, m), s.left(p, view(m)), s.to(m, q), s.left(q, view(m)))(
+                s.delivered(q, m)
+            )
+        ),
+        because=("NothingLost", "Seen"),
+    ),
+    Invariant(
+        "ReliableCausal",
+        "a process that has delivered a message has delivered all for it in its causal past, also of earlier views",
+        lambda s: forall(P, M, M)(
+            lambda p, m, x: given(s.delivered(p, m), s.past(m, x), s.to(x, p))(s.delivered(p, x))
+        ),
+        because=(*BASICS, "CausesDelivered", "SeenThroughOthers", "NothingLost", "Past", "Seen"),
+    ),
+)
+
+PROOF = link(
+    SYSTEM,
+    f"{flush.USES} past after seen context able sealed",
+    name="virtual_synchrony",
+    title="the same deliveries in each view, and no cause skipped",
+    module="VirtualSynchrony",
+    proves=(
+        "virtual synchrony (ListProperties!VirtualSynchronyInv): processes that leave a view have delivered the same "
+        "messages of it among those addressed to both, including all that one of them multicast; and a destination "
+        "skips no cause of what it delivers, even one of an earlier view"
+    ),
+    abstracts="nothing beyond `flush` and `causal_order`",
+    assumes=[
+        *assume(flush.PROOF, *BASICS, "MessagesRetained", "NothingNew", "StayingOnlyIfComplete", "LeftWhenStaying"),
+        *assume(flush.PROOF, "SameMessages"),
+        *assume(causal_order.PROOF, "Seen", "Past", "WaitsForItsPast", "CausesDelivered", "SeenIsHeld"),
+    ],
+    invariants=INVARIANTS,
+    lemmas=LEMMAS,
+    guarantees=GUARANTEES,
+    small=((2, 2, 1), (2, 2, 2)),
+    planted={
+        "InstallsUndelivered": replacing(
+            advance,
+            "p installs a view before it has delivered all that it can",
+            lambda s, p, j, k: nothing_deliverable(s, p),
+        ),
+        "MessagesDiffer": "SameMessages",
+        "CausesNotHeld": "SeenIsHeld",
+    },
+)

@@ -1,0 +1,78 @@
+"""The chain of proofs holds, is refuted by each planted mistake, and is about the specification."""
+
+import json
+import re
+
+import pytest
+
+from support.promises import missing_keys
+from vsync.cli import main
+from vsync.locate import spec_file, spec_text
+from vsync.prove.induction import refute
+from vsync.prove.language import Proof
+from vsync.prove.proofs import MULTICASTS, PROOFS
+from vsync.prove.tla import module_name, write
+
+MISTAKES = [(proof.name, bug) for proof in PROOFS.values() for bug in proof.planted]
+SYSTEMS = {**PROOFS, MULTICASTS.name: MULTICASTS}
+
+
+@pytest.mark.slow
+def test_the_whole_chain_holds_and_both_solvers_say_so(capsys: pytest.CaptureFixture[str]) -> None:
+    """Each assumption is checked, a run takes every action, and cvc5 confirms each answer that needed z3."""
+    assert main(["dev", "prove", "--json"]) == 0
+    told = json.loads(capsys.readouterr().out)
+    assert missing_keys(told) == []
+    assert [proof["proof"] for proof in told["proofs"]] == list(PROOFS)
+    for proof in told["proofs"]:
+        answers = proof["answers"]
+        assert {answer["verdict"] for answer in answers} == {"holds"}
+        assert [a["about"] for a in answers if a["kind"] == "assumption"] == [a["formula"] for a in proof["assumes"]]
+        assert [a["about"] for a in answers if a["kind"] == "vacuity"] == ["a run takes every action"]
+        assert {answer["cvc5"] for answer in answers if answer["steps"]} == {"confirmed"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "bug"), MISTAKES)
+def test_each_planted_mistake_is_refuted(name: str, bug: str) -> None:
+    """By a small state; if the mistake is in an action, by a step of that action."""
+    answer = refute(PROOFS[name], bug)
+    assert answer is not None
+    assert answer.picture is not None
+    mistake = PROOFS[name].planted[bug]
+    assert isinstance(mistake, str) or answer.picture.action == mistake.name
+
+
+@pytest.mark.parametrize("proof", PROOFS.values(), ids=PROOFS)
+def test_a_link_rests_only_on_earlier_links_and_on_formulas_that_exist(proof: Proof) -> None:
+    """So the command checks all that a link assumes. Each link has at least two planted mistakes."""
+    earlier = list(PROOFS.values())[: list(PROOFS).index(proof.name)]
+    assert all(assumption.by in earlier for assumption in proof.assumes)
+    own = (*proof.invariants, *proof.lemmas, *proof.guarantees)
+    names = [each.name for each in (*proof.assumes, *own)]
+    assert len(set(names)) == len(names)
+    steps = [action.step(proof.state(), *action.arguments().values()) for action in proof.actions]
+    for each in (*own, *(fact for step in steps for fact in step.therefore)):
+        assert {*each.because, *each.also} <= set(names), each.name
+    assert len(proof.planted) >= 2
+
+
+def test_the_released_names_are_links() -> None:
+    """They remain arguments of the command."""
+    assert {"flush", "site_views", "causal_order", "total_order"} <= PROOFS.keys()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("proof", SYSTEMS.values(), ids=SYSTEMS)
+def test_the_modules_of_the_specification_are_those_that_are_proved(proof: Proof) -> None:
+    """What TLC compares with the specification is what z3 is asked about; `vsync dev prove --write` makes it so."""
+    assert spec_file(f"{module_name(proof)}.tla").read_text(encoding="utf-8") == write(proof)
+
+
+@pytest.mark.parametrize("proof", [PROOFS["site_views"], MULTICASTS], ids=lambda proof: proof.name)
+def test_actions_have_the_names_of_the_specification(proof: Proof) -> None:
+    """Each action is defined in the module that it names, or is a case of one that is (ProposeFirst)."""
+    for each in proof.actions:
+        module, _, operator = each.name.partition("!")
+        operator = re.sub(r"^(Propose|Testify)(First|Freely|Response|Acknowledgement)$", r"\1", operator)
+        assert re.search(rf"^{operator}\(", spec_text(module), re.MULTILINE), each.name

@@ -1,0 +1,62 @@
+"""`spec/Theorems.tla` states what the chain proves, and its formulas hold in random runs of the specification."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from vsync.engines.tlc import RandomRuns, Verdict, run_tlc
+from vsync.locate import spec_directory, spec_file
+from vsync.prove.proofs import PROOFS
+
+TEXT = spec_file("Theorems.tla").read_text(encoding="utf-8")
+THEOREM = re.compile(r"^THEOREM (\w+?)(?:Holds)? == Unbounded => \[\](\w+) +\\\* (\w+)$", re.MULTILINE)
+
+
+def test_each_theorem_is_a_guarantee_of_the_link_that_it_names() -> None:
+    """And the guarantees that no later link assumes are theorems, except for the order outside a flush."""
+    stated = {(link, name) for name, _, link in THEOREM.findall(TEXT)}
+    assert len(stated) == len(re.findall("^THEOREM", TEXT, re.MULTILINE))
+    proved = {(proof.name, each.name) for proof in PROOFS.values() for each in proof.guarantees}
+    assumed = {(each.by.name, each.name) for proof in PROOFS.values() for each in proof.assumes}
+    assert stated <= proved
+    assert proved - assumed - stated == {("numbering", "TotalOrder")}
+
+
+@pytest.mark.slow
+@pytest.mark.java
+@pytest.mark.parametrize(
+    ("inner", "bounds", "model", "variables", "bug"),
+    [
+        ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "vars", None),
+        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", None),
+        ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", "Deliverable <- Hasty"),
+    ],
+)
+def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, variables, bug) -> None:
+    """The bounded models take only steps of the unbounded specification. TLC needs an inner module as a file."""
+    [text] = re.findall(rf"^-+ MODULE {inner} -+$.*?^=+$", TEXT, re.MULTILINE | re.DOTALL)
+    (tmp_path / f"{inner}.tla").write_text(text)
+    helper = (
+        "Contested == AnyDoubts"
+        if bounds == "MCSiteViews"
+        else "Hasty(p, m, delivered) == p \\in m.to /\\ ~ HasDelivered(delivered, m.id)"
+    )
+    (tmp_path / "Stated.tla").write_text(
+        f"---- MODULE Stated ----\nEXTENDS {bounds}, {inner}\nStepsProp == [][AnyStep]_{variables}\n{helper}\n====\n"
+    )
+    constants = spec_file(f"{model}.cfg").read_text(encoding="utf-8").partition("SPECIFICATION")[0]
+    constants = re.sub(r" *Mortal = .*\n", "", constants) + (f"    {bug}\n" if bug else "")
+    invariants = " ".join(formula for _, formula, _ in THEOREM.findall(text))
+    (tmp_path / "Stated.cfg").write_text(
+        f"{constants}SPECIFICATION Spec\nPROPERTY StepsProp\nINVARIANTS {invariants}\n"
+    )
+    result = run_tlc(
+        tmp_path / "Stated.tla",
+        tmp_path / "Stated.cfg",
+        library=[spec_directory(), *(spec_directory() / "models").iterdir()],
+        random=RandomRuns(runs=5, steps=150, seed=1),
+        brief=True,
+    )
+    assert result.verdict is (Verdict.INVARIANT if bug else Verdict.HOLDS), result
+    assert not bug or result.violated in {"CausalAcrossPrimitives", "NoCauseSkippedInv"}
