@@ -44,6 +44,7 @@ PART = re.compile(r"(<!-- generated: ([^\n]+) -->\n).*?(<!-- end -->)", re.DOTAL
 API_PAGES = {
     "vsync.testing.callbacks": "callbacks",
     "vsync.testing": "testing",
+    "vsync.conform": "conform",
     "vsync.tools": "tools",
     "vsync.blocking": "tools",
     "vsync.check": "traces",

@@ -135,6 +135,7 @@ nav:
       - reference/api/tools.md
       - reference/api/testing.md
       - reference/api/traces.md
+      - reference/api/conform.md
       - reference/api/callbacks.md
       - reference/api/protocols.md
       - reference/commands.md

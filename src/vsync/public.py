@@ -39,6 +39,10 @@ APPLICATIONS: Final = {
     ),
     "vsync.testing.callbacks.fixtures": "MakesGroup simulated_group",
     "vsync.testing.callbacks.machine": "ApplicationMachine",
+    "vsync.conform": ALL,
+    "vsync.conform.moves": (
+        "Crash Delay Duplicate Flush Join Leave Lose Multicast Partition Reorder Settle Suspect Wait"
+    ),
     "vsync.check": ALL,
     "vsync.check.checker": "GuaranteeViolated TraceChecker check_events check_file",
     "vsync.check.results": "FirstEvents",
@@ -112,6 +116,10 @@ INTERNAL: Final = {
     "vsync.messages.SiteMessage": ALL,
     "vsync.wire.codec.Packets": ALL,
     "vsync.node.daemon.Daemon": "__init__.local __init__.network site",
+    "vsync.conform.Failure": "__init__ is_costly",
+    "vsync.conform.Report": "__init__",
+    "vsync.conform.RunResult": "__init__ made steps",
+    "vsync.conform.Settings": "guarantees possible_faults reaches used_features used_primitives",
     "vsync.node.Group": "__init__",
     "vsync.node.Node": "__init__.through",
     "vsync.protocols.state_transfer.inbox.Inbox": ALL,

@@ -57,6 +57,7 @@ DEV: Final = {
     "prove": "prove guarantees for any number of processes, with z3",
     "paths": "run TLC's paths through small models on the implementation",
     "mutants": "plant bugs in code and specification; see which checks find them",
+    "conformance": "let vsync conform test the reference and its mutants",
     "negatives": "corrupt valid traces, and compare the checker's verdicts with TLC's",
     "coverage": "find parts of code and specification that no run exercises",
     "cost": "count the messages that each kind of multicast takes",

@@ -9,10 +9,6 @@ With `--init`, only `file`.
 """
 
 import argparse
-import contextlib
-import os
-import tempfile
-from collections.abc import Iterator
 from pathlib import Path
 
 from rich.text import Text
@@ -25,10 +21,10 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
 from vsync.conform.levels import FAULTS, LEVELS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, check_program, run_scenario
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, check_program, no_hypothesis_folder, run_scenario
 from vsync.conform.starters import STARTERS, write_starter
 from vsync.errors import InputError
-from vsync.traces.format import TraceReader
+from vsync.traces.format import PRIMITIVES, TraceReader
 from vsync.traces.writer import write_whole
 
 DESCRIPTION = (
@@ -55,12 +51,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     add = parser.add_argument
     add("program", nargs="*", metavar="PROGRAM", help="after --: the program and its arguments")
-    add("--level", choices=LEVELS, metavar="LEVEL", help=f"what to test: {', '.join(LEVELS)}")
+    add("--level", choices=LEVELS, metavar="LEVEL", help=f"what to test, with a program: {', '.join(LEVELS)}")
     add("--init", choices=STARTERS, metavar="LANGUAGE", help=f"write a starter instead: {', '.join(STARTERS)}")
     add("--runs", type=positive, metavar="N", help=f"how many runs (default: {RUNS}; in real time {REAL_TIME_RUNS})")
     add("--seed", type=at_least(0), default=0, metavar="N", help="the first seed; each gives 100 runs (default: 0)")
     add("--nodes", type=positive, metavar="N", help="how many nodes a run begins with (default: 2 to 5)")
     add("--faults", metavar="LIST", help=f"none, or some of {', '.join(FAULTS)}, with commas (default: all)")
+    add("--primitives", metavar="LIST", help=f"request only some of {', '.join(PRIMITIVES)} (default: all)")
     add_profile_options(parser)
     add("--real-time", action="store_true", help="the program has its own timers and writes no done; no shrinking")
     patience = f"virtual time for progress after the faults (default: {DEFAULTS.patience_ms})"
@@ -89,7 +86,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
     runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
-    with _no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
+    with no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
         report = check_program(
             arguments.program,
             settings,
@@ -103,7 +100,8 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     files = save(report.failed, folder) if report.failed else {}
     if files:
         replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
-        terminal.show(Text(), Text(f"The picture is {files['picture']}, and all lines are in {files['steps']}."))
+        terminal.show(Text(), Text(f"Line numbers are those of {files['trace']}. The picture is {files['picture']}."))
+        terminal.show(Text(f"All inputs and outputs of the nodes are in {files['steps']}."))
         terminal.show(suggested({replay: "repeats this run"}, terminal.columns))
     if arguments.junit:
         write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
@@ -136,7 +134,8 @@ def _settings(arguments: argparse.Namespace) -> Settings:
     faults = arguments.faults
     return Settings(
         level=arguments.level,
-        faults=FAULTS if faults is None else () if faults == "none" else faults.replace(" ", ""),
+        faults=FAULTS if faults is None else () if faults == "none" else faults,
+        primitives=PRIMITIVES if arguments.primitives is None else arguments.primitives,
         nodes=arguments.nodes,
         profile=arguments.profile or PRIMARY,
         without=arguments.without or (),
@@ -157,16 +156,3 @@ def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         steps[command("vsync", "conform", "--level", level, "--", *starter.run)] = outcome
     terminal.show(Text(f"Wrote {path}."), Text(), suggested(steps, terminal.columns))
     return Outcome(exit=Exit.HOLDS, fields={"file": str(path)})
-
-
-@contextlib.contextmanager
-def _no_hypothesis_folder() -> Iterator[None]:
-    """Keep Hypothesis from leaving its cache in the user's directory."""
-    name = "HYPOTHESIS_STORAGE_DIRECTORY"
-    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
-        is_set_here = os.environ.setdefault(name, folder) == folder
-        try:
-            yield
-        finally:
-            if is_set_here:
-                del os.environ[name]

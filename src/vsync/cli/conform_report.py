@@ -57,7 +57,7 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     else:
         terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {RULES[failure.rule]}")))
         terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
-        terminal.show(Hanging("  - ", Text(f"However, {failure.sentence}.", style="bold")))
+        terminal.show(Text(f"But {failure.sentence}.", style="bold"))
 
 
 def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
@@ -113,10 +113,10 @@ def _coverage(report: Report) -> Iterator[Hanging]:
     parts = {
         "Faults": report.settings.possible_faults() or ["none"],
         "Features": report.features or ['none; with "reset", the processes would be reused, which is faster'],
-        "Exercised": [f"{name} in {runs}" for name, runs in report.exercised.items() if runs],
+        "Exercised (runs)": [f"{name} ({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
     }
-    return (Hanging(f"{heading + ':':15}", Text(", ".join(names))) for heading, names in parts.items() if names)
+    return (Hanging(f"{heading + ':':18}", Text(", ".join(names))) for heading, names in parts.items() if names)
 
 
 def _costs(report: Report) -> Table:

@@ -22,6 +22,7 @@ RULES: Final = {
     "MembershipPrecision": "Once the faults have ended, the running members install a view of just themselves.",
     "SafeLiveness": "Once the faults have ended, the multicasts before a flush are reported as safe.",
     "MembershipAccuracy": "Views are as given, or exclude only nodes that were suspected or asked to leave.",
+    "StatePreserved": "A joiner starts without the state only if all members that had it have failed.",
 }
 """What the harness checks beyond the guarantees of a trace."""
 
@@ -157,8 +158,6 @@ class Application:
             raise Misbehaviour(f"began the multicast of {message} before that of {first}, which was requested earlier")
         del member.requested[message]
         member.sent[message] = member.view.id if member.view else 0
-        if self._settings.level == "total" and primitive == "abcast":
-            primitive = "uniform"  # nobody crashes at this level
         self._record("multicast", member.name, message=message, primitive=primitive)
 
     def _install(self, member: Member, install: Install) -> None:
@@ -181,9 +180,12 @@ class Application:
         if install.state is None and not install.state_lost:
             raise Misbehaviour('joined without a state: its first install needs "state", or "state_lost": true')
         joiner.delivered.update(install.state or ())
-        donors = [m for m in self.in_group() if m.first_view < install.view.id and not (m.is_doubted or m.is_leaving)]
-        if install.state_lost and not donors:
+        holders = [m for m in self.in_group() if not (m.is_doubted or m.is_leaving)]
+        if install.state_lost and (joiner.is_doubted or not holders):
             self._has_state = False
+        elif install.state_lost and self._has_state:
+            sentence = f"{joiner.name} says that the state is lost, but the member {holders[0].name} has it"
+            self.breaches.append(Breach("StatePreserved", sentence))
 
     def _check_accuracy(self, member: Member, view: View) -> None:
         if self._settings.level == "views":

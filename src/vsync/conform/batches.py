@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import contextlib
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 import attrs
 import hypothesis
+from hypothesis import HealthCheck
 
+from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
 from vsync.conform.processes import Nodes
 from vsync.conform.repeatability import NotRepeatable, repeat
@@ -17,6 +19,7 @@ from vsync.conform.results import RunResult, play
 from vsync.conform.shrinking import prune, size
 from vsync.conform.strategies import scenarios
 
+DRAWS_AT_ONCE: Final = 10
 HYPOTHESIS_TRIES_MAX: Final = 100
 """How many smaller scenarios Hypothesis may offer, before `prune` takes over."""
 SHRINK_RUNS_MAX: Final = 600
@@ -69,6 +72,36 @@ class _Fails(Exception):
     """Tells Hypothesis that a scenario fails."""
 
 
+def each_scenario(
+    settings: Settings, features: Sequence[str], seed: int, count: int, test: Callable[[Scenario], object]
+) -> None:
+    """Let Hypothesis call `test` with about this many scenarios, and with smaller ones once it raises.
+
+    Hypothesis is started again after every few. Once its health checks are over, five of six examples would be slight
+    mutations of the one before, and those cost as much as new ones but find much less.
+    """
+    strategy = scenarios(settings, features)
+    options = hypothesis.settings(
+        hypothesis.settings.get_profile("default"),
+        max_examples=DRAWS_AT_ONCE,
+        phases=(hypothesis.Phase.generate, hypothesis.Phase.shrink),
+        database=None,
+        deadline=None,
+        derandomize=False,
+        report_multiple_bugs=False,
+        suppress_health_check=[each for each in HealthCheck if each is not HealthCheck.filter_too_much],
+        verbosity=hypothesis.Verbosity.quiet,
+    )
+
+    @options
+    @hypothesis.given(strategy)
+    def with_each(scenario: Scenario) -> None:
+        test(scenario)
+
+    for drawn in range(0, count, DRAWS_AT_ONCE):
+        hypothesis.seed(f"{seed} {drawn}")(with_each)()
+
+
 class Batch:
     """Searches for a failing run and shrinks it.
 
@@ -90,26 +123,13 @@ class Batch:
     def search(self, seed: int, runs: int) -> Tally:
         """Make this many runs, or fewer if one fails."""
 
-        @hypothesis.seed(seed)
-        @hypothesis.settings(
-            hypothesis.settings.get_profile("default"),
-            max_examples=2 * runs,  # a scenario that is drawn twice does not count
-            phases=(hypothesis.Phase.generate, hypothesis.Phase.shrink),
-            database=None,
-            deadline=None,
-            derandomize=False,
-            report_multiple_bugs=False,
-            suppress_health_check=list(hypothesis.HealthCheck),
-            verbosity=hypothesis.Verbosity.quiet,
-        )
-        @hypothesis.given(scenarios(self._settings, self._first.features))
         def test(scenario: Scenario) -> None:
             if self._try_smaller(scenario) if self.tally.failed else self._try_new(scenario, runs):
                 raise _Fails
 
         with self._noting_differences():
             with contextlib.suppress(_Enough, _Fails):
-                test()
+                each_scenario(self._settings, self._first.features, seed, 2 * runs, test)  # repeats do not count
             if self.tally.failed:
                 self._finish_shrinking()
             elif self._is_repeatable:
@@ -155,9 +175,6 @@ class Batch:
 
     def _found(self, failed: RunResult) -> None:
         self.tally.failed, self.tally.moves_found = failed, len(failed.made)
-        if self._may_shrink():
-            with self._noting_differences():
-                repeat(self._nodes, failed, fresh=True)
 
     def _may_shrink(self) -> bool:
         failure = self.tally.failed.failure if self.tally.failed else None
@@ -199,8 +216,9 @@ class Batch:
 
         if self._may_shrink():
             prune(best, is_better, keep_nodes=self._settings.nodes is not None)
-        if self.tally.shrink_runs and self.tally.failed and self._is_repeatable:
-            self.tally.failed = repeat(self._nodes, attrs.evolve(self.tally.failed, scenario=best()), fresh=True)
+        failed = self.tally.failed
+        if self._is_repeatable and failed and failed.failure and not failed.failure.is_costly:
+            self.tally.failed = repeat(self._nodes, attrs.evolve(failed, scenario=best()), fresh=True)
 
 
 def _applied(result: RunResult) -> Scenario:

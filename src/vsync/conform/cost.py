@@ -12,6 +12,7 @@ from vsync.conform.levels import Settings
 from vsync.conform.moves import Crash, Join, Move, Multicast, Scenario
 from vsync.conform.processes import Node, Nodes
 from vsync.conform.protocol import Output, read_output
+from vsync.conform.reference import Program
 from vsync.conform.results import RunResult, play
 
 COST_NODES: Final = 4
@@ -38,7 +39,7 @@ class Cost:
 
 def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iterator[tuple[RunResult, Cost]]:
     """Yield a run for each operation of the level, with its cost. That means nothing if the run has failed."""
-    operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.primitives(features)}  # type: ignore[arg-type]
+    operations: dict[str, Move] = {name: Multicast("n2", name) for name in settings.used_primitives(features)}  # type: ignore[arg-type]
     operations |= {"crash": Crash(f"n{COST_NODES}")} if "crash" in settings.possible_faults() else {}
     operations |= {"join": Join()} if settings.reaches("state") else {}
     for operation, move in operations.items():
@@ -62,8 +63,6 @@ class ReferenceNodes:
 
 class _ReferenceNode:
     def __init__(self, name: str) -> None:
-        from vsync.conform.reference import Program  # not with the package, since the module is also run as a script
-
         self.stderr = bytearray()
         self.last_lines: deque[bytes] = deque()
         self._name, self._program = name, Program()

@@ -13,7 +13,7 @@ import msgspec
 from vsync.check.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.conform.levels import Settings
-from vsync.conform.moves import Crash, Join, Multicast, Scenario
+from vsync.conform.moves import Join, Multicast, Scenario, Suspect
 from vsync.conform.protocol import VERSION
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
@@ -60,18 +60,19 @@ def explained(result: RunResult) -> tuple[Explanation, ...]:
 
 
 def told_moves(result: RunResult) -> Iterator[str]:
-    """Yield a line for each move of a run, with its time."""
+    """Yield a line for each move of a run, and each reaction of the harness, with its time."""
     for made in result.made:
         match move := made.move:
             case Multicast():
                 words = f"{move.node} multicasts {made.created} ({move.primitive})"
             case Join():
                 words = f"{made.created} starts, and joins"
-            case Crash() if not any(e["event"] == "crash" and e["process"] == move.node for e in result.events):
-                words = f"{move} (there is no such step)"
+            case Suspect() if result.settings.level == "views":
+                words = f"{move.node} is wrongly excluded, and runs for {move.ms} ms more"
             case _:
                 words = str(move)
         yield f"{made.at_ms:>5} ms  {words}"
+        yield from (f"{at_ms:>5} ms    ({sentence})" for at_ms, sentence in made.reactions)
 
 
 def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:

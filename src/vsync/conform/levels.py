@@ -10,6 +10,7 @@ import attrs
 from vsync.check.profiles import PRIMARY, PROFILES
 from vsync.check.results import selected
 from vsync.errors import InputError
+from vsync.traces.format import PRIMITIVES
 
 LEVELS: Final = {
     "fifo": "reliable FIFO multicast",
@@ -32,7 +33,9 @@ _WITHOUT_VIEWS: Final = {
     "causal": (*_FIFO, "Causal"),
     "total": (*_FIFO, "Causal", "WeakTotalOrder", "StrongTotalOrder"),
 }
-_NEEDS_FEATURE: Final = {
+_NEEDS: Final = {
+    "WeakTotalOrder": "abcast",
+    "ABCASTOrder": "abcast",
     "UniformAgreement": "uniform",
     "StrongTotalOrder": "uniform",
     "ReliableTotalOrder": "uniform",
@@ -43,7 +46,7 @@ _OF_SEVERAL_GROUPS: Final = ("FailureOrder", "CleanFailureAcrossGroups")
 
 
 def _names(names: Iterable[str]) -> tuple[str, ...]:
-    return tuple(name for name in names.split(",") if name) if isinstance(names, str) else tuple(names)
+    return tuple(names.replace(",", " ").split()) if isinstance(names, str) else tuple(names)
 
 
 @attrs.frozen(kw_only=True)
@@ -53,6 +56,7 @@ class Settings:
     Attributes:
         level: One of `fifo`, `causal`, `total`, `views`, `membership` and `state`.
         faults: The faults that may occur, as far as the level has them. By default, all.
+        primitives: The kinds of multicast that may be requested, as far as the level and the program have them.
         nodes: How many nodes a run begins with. By default, from 2 to 5.
         profile: What the program promises, as for `vsync check`.
         without: Guarantees that are not checked.
@@ -66,6 +70,7 @@ class Settings:
 
     level: str
     faults: tuple[str, ...] = attrs.field(default=FAULTS, converter=_names)
+    primitives: tuple[str, ...] = attrs.field(default=PRIMITIVES, converter=_names)
     nodes: int | None = None
     profile: str = PRIMARY
     without: tuple[str, ...] = attrs.field(default=(), converter=_names)
@@ -77,11 +82,15 @@ class Settings:
         for kind, names, known in (
             ("level", [self.level], LEVELS),
             ("fault", self.faults, FAULTS),
+            ("primitive", self.primitives, PRIMITIVES),
             ("profile", [self.profile], PROFILES),
         ):
             if unknown := [name for name in names if name not in known]:
                 raise InputError(f"unknown {kind} {unknown[0]!r}: choose from {', '.join(known)}")
         selected(self.without, None)
+        if not self.used_primitives(()):
+            needed = "cbcast or abcast" if self.reaches("total") else "cbcast"
+            raise InputError(f"the primitives of the level {self.level} must include {needed}")
         if self.nodes is not None and not 2 <= self.nodes <= NODES_MAX:
             raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
         if not (0 < self.patience_ms <= 3_600_000 and 0 < self.step_seconds <= 3_600):
@@ -98,25 +107,24 @@ class Settings:
 
     def used_features(self, declared: Iterable[str]) -> tuple[str, ...]:
         """Return those of a program's features that this level uses."""
+        declared = [name for name in declared if name in self.primitives or name not in PRIMITIVES]
         since = {"reset": "fifo", "uniform": "total", "gbcast": "views", "flush": "views", "leave": "membership"}
         return tuple(name for name, level in since.items() if name in declared and self.reaches(level))
 
-    def primitives(self, features: Iterable[str]) -> tuple[str, ...]:
+    def used_primitives(self, features: Iterable[str]) -> tuple[str, ...]:
         """Return the kinds of multicast that a program with these features is asked for."""
         optional = [name for name in self.used_features(features) if name in ("uniform", "gbcast")]
-        return ("cbcast", "abcast", *optional) if self.reaches("total") else ("cbcast",)
+        of_level = ("cbcast", "abcast", *optional) if self.reaches("total") else ("cbcast",)
+        return tuple(name for name in of_level if name in self.primitives)
 
     def guarantees(self, features: Iterable[str]) -> tuple[str, ...]:
         """Return the safety guarantees that are checked for a program with these features."""
-        used = {
-            "",
-            *self.used_features(features),
-            *(["uniform"] if self.profile != PRIMARY or self.level == "total" else []),
-        }
+        used = {"", *self.used_features(features), *self.used_primitives(features)}
+        used |= {"uniform"} if self.profile != PRIMARY and "abcast" in used else set()  # as these profiles order it
         left_out = {*self.without, *_OF_SEVERAL_GROUPS, *([] if self.reaches("state") else ["StateAtJoin"])}
         promised = PROFILES[self.profile]
         return tuple(
             name
             for name in _WITHOUT_VIEWS.get(self.level, promised)
-            if name in promised and name not in left_out and _NEEDS_FEATURE.get(name, "") in used
+            if name in promised and name not in left_out and _NEEDS.get(name, "") in used
         )

@@ -12,7 +12,7 @@ import functools
 import pickle
 import sys
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 import msgspec
@@ -36,16 +36,41 @@ BULK_MS: Final = 50
 Line = dict[str, Any]
 
 
-class ReferenceNode:
-    """One node. `handle` takes an input, and returns the lines of its step."""
+class Speaker:
+    """What any node does that speaks the protocol: it collects the lines of a step, and ends it."""
 
     def __init__(self, init: Line) -> None:
         self.name: str = init["node_id"]
-        self._level = init["level"]
-        self._who = _site_of(self.name)
-        self._process = self._who.process(MEMBER)
+        self.now_ms = 0
         self._out: list[Line] = []
-        self._now_ms = 0
+
+    def handle(self, source: str, body: Line, now_ms: int) -> list[Line]:
+        """Take one input, and return what the node writes."""
+        self._out, self.now_ms = [], now_ms
+        self.step(source, body)
+        self.tell("init_ok" if source == HARNESS and body["type"] == "init" else "done")
+        return self._out
+
+    def step(self, source: str, body: Line) -> None:
+        """Handle one input."""
+        raise NotImplementedError
+
+    def tell(self, kind: str, **fields: object) -> None:
+        """Write a line to the harness."""
+        self.send(HARNESS, kind, **fields)
+
+    def send(self, dest: str, kind: str, **fields: object) -> None:
+        """Write a line."""
+        self._out.append({"src": self.name, "dest": dest, "body": {"type": kind, **fields}})
+
+
+class ReferenceNode(Speaker):
+    """A site with a member of the group."""
+
+    def __init__(self, init: Line) -> None:
+        super().__init__(init)
+        self._who = site_of(self.name)
+        self._process = self._who.process(MEMBER)
         self._suspected: list[Address] = []
         self._state: list[str] = []
         self._joined_with: Line = {}
@@ -55,27 +80,24 @@ class ReferenceNode:
         self._blocks_had: dict[str, int] = {}  # by donor
         self._is_reviewing = False
         self._group: Address | None = None
-        self._contacts = tuple(_site_of(name) for name in init["node_ids"] if name != self.name)
+        self._contacts = tuple(site_of(name) for name in init["node_ids"] if name != self.name)
         self._is_joining = init["view"] is None
         if self._is_joining:
             self._site = Site(self._who, recording=False)
         else:
-            self._site = pickle.loads(_founders(len(init["node_ids"]))[self._who])
+            self._site = pickle.loads(founders(len(init["node_ids"]))[self._who])
             self._group = self._site.all_groups()[0].address
             self._given = self._site.agreed_view()
         self._linked = LinkedSite(self._site, recording=False, wide=True)
 
-    def handle(self, source: str, body: Line, now_ms: int) -> list[Line]:
-        """Take one input, and return what the node writes."""
-        self._out, self._now_ms = [], now_ms
+    def step(self, source: str, body: Line) -> None:
+        """Handle one input."""
         if source != HARNESS:
             self._packet(source, body)
         else:
             self._from_harness(body)
         if not self._site.ceased:
             self._catch_up()
-        self._tell("init_ok" if source == HARNESS and body["type"] == "init" else "done")
-        return self._out
 
     # -- Inputs ---------------------------------------------------------------------------------
 
@@ -83,7 +105,7 @@ class ReferenceNode:
         site, process = self._site, self._process
         match body["type"]:
             case "init":
-                self._tell("features", features=FEATURES)
+                self.tell("features", features=FEATURES)
                 self._call(site.join(self._contacts) if self._is_joining else [])
             case "multicast":
                 assert self._group is not None
@@ -97,10 +119,10 @@ class ReferenceNode:
             case "view":
                 self._give_view(body["view"])
             case "suspect":
-                self._suspected.append(_site_of(body["node"]))
+                self._suspected.append(site_of(body["node"]))
             case "trust":
-                self._suspected.remove(_site_of(body["node"]))
-                self._call(site.trust(_site_of(body["node"])))
+                self._suspected.remove(site_of(body["node"]))
+                self._call(site.trust(site_of(body["node"])))
             case "timer":
                 self._timer(body["timer"])
 
@@ -108,10 +130,10 @@ class ReferenceNode:
         before, agreed = self._given, self._site.agreed_view()
         assert before is not None
         assert agreed is not None
-        self._given = view = SiteView(id=given["id"], sites=tuple(map(_site_of, given["members"])))
+        self._given = view = SiteView(id=given["id"], sites=tuple(map(site_of, given["members"])))
         if agreed.id < view.id:
             coordinator = next(each for each in before.sites if each != self._who)
-            self._call(self._site.received(coordinator, Commitment(views=(before, view)), self._now_ms))
+            self._call(self._site.received(coordinator, Commitment(views=(before, view)), self.now_ms))
 
     def _timer(self, timer: str) -> None:
         if timer == REVIEW:
@@ -121,15 +143,15 @@ class ReferenceNode:
         elif timer == BULK:
             self._send_blocks()
         else:
-            self._perform(self._linked.timer_fired(timer, self._now_ms))
+            self._perform(self._linked.timer_fired(timer, self.now_ms))
 
     def _packet(self, source: str, body: Line) -> None:
         if body["type"] == "datagram":
-            self._perform(self._linked.datagram_received(base64.b64decode(body["data"]), self._now_ms))
+            self._perform(self._linked.datagram_received(base64.b64decode(body["data"]), self.now_ms))
         elif body["type"] == "block_ok":
             self._blocks.pop(body["key"], None)
         else:
-            self._send(source, "block_ok", key=body["key"])
+            self.send(source, "block_ok", key=body["key"])
             number = int(body["key"])
             if number > self._blocks_had.get(source, 0):
                 self._blocks_had[source] = number
@@ -149,24 +171,24 @@ class ReferenceNode:
         for suspect in self._suspected:
             view = site.agreed_view()
             if view and not site.ceased and suspect in view.sites and suspect not in site.suspected():
-                self._call(site.suspect(suspect, self._now_ms))
+                self._call(site.suspect(suspect, self.now_ms))
         if not self._is_reviewing and not set(site.suspected()) <= set(self._suspected):
             self._is_reviewing = True
-            self._tell("set_timer", timer=REVIEW, after_ms=REVIEW_MS)
+            self.tell("set_timer", timer=REVIEW, after_ms=REVIEW_MS)
 
     # -- Effects --------------------------------------------------------------------------------
 
     def _call(self, following: list[effects.SiteEffect]) -> None:
-        self._perform(self._linked.outgoing(following, self._now_ms))
+        self._perform(self._linked.outgoing(following, self.now_ms))
 
     def _perform(self, following: Iterable[object]) -> None:
         snapshots = []
         for effect in following:
             match effect:
                 case effects.SendDatagram(to=to, data=data):
-                    self._send(_name_of(to), "datagram", data=_text(data))
+                    self.send(name_of(to), "datagram", data=_text(data))
                 case effects.SetTimerFor(timer=timer):
-                    self._tell("set_timer", timer=timer.timer, after_ms=max(1, timer.min_ms))
+                    self.tell("set_timer", timer=timer.timer, after_ms=max(1, timer.min_ms))
                 case effects.ForProcess():
                     self._for_process(effect.effect)
                 case effects.TakeState():
@@ -178,10 +200,10 @@ class ReferenceNode:
                     self._joined_with = {"state_lost": True}
                 case effects.OpenBulk(to=to, blocks=bulk):
                     self._blocks_sent += 1
-                    self._blocks[str(self._blocks_sent)] = _name_of(to), " ".join(_text(encode(b)) for b in bulk)
+                    self._blocks[str(self._blocks_sent)] = name_of(to), " ".join(_text(encode(b)) for b in bulk)
                     self._send_blocks()
                 case effects.Cease():
-                    self._tell("excluded")
+                    self.tell("excluded")
         for asked, state in snapshots:
             self._call(self._site.state_taken(asked.process, asked.group, asked.view, state))
 
@@ -189,58 +211,53 @@ class ReferenceNode:
         match effect:
             case effects.RecordMulticast(message=ProcessMessage() as message):
                 self._unsafe.append(message)
-                self._tell("multicast_ok", message=message.payload[TEXT])
+                self.tell("multicast_ok", message=message.payload[TEXT])
             case effects.Deliver(message=ProcessMessage() as message):
                 self._state.append(str(message.payload[TEXT]))
-                self._tell("deliver", message=self._state[-1], sender=_name_of(message.id.sender))
+                self.tell("deliver", message=self._state[-1], sender=name_of(message.id.sender))
             case effects.InstallView(view=view, group=group):
                 assert group is not None
                 self._group = group
                 # The founders joined one by one, so the group's view with all of them has their number.
                 number = view.id - _founders_in(self._site) + 1
-                members = [_name_of(member) for member in view.members]
-                self._tell("install", view={"id": number, "members": members}, **self._joined_with)
+                members = [name_of(member) for member in view.members]
+                self.tell("install", view={"id": number, "members": members}, **self._joined_with)
                 self._joined_with = {}
             case effects.CompleteFlush(multicasts=int(multicasts)):
                 while self._unsafe and self._unsafe[0].id.number <= multicasts:
-                    self._tell("safe", message=self._unsafe.pop(0).payload[TEXT])
+                    self.tell("safe", message=self._unsafe.pop(0).payload[TEXT])
             case effects.Leave():
-                self._tell("left")
+                self.tell("left")
             case effects.Refuse():
-                self._tell("excluded")
+                self.tell("excluded")
 
     def _send_blocks(self) -> None:
         """Be the bulk channel, which real nodes have in a stream of its own: repeat until acknowledged."""
         for key, (joiner, blocks) in self._blocks.items():
-            if not self._site.is_outsider(_site_of(joiner)):
-                self._send(joiner, "block", key=key, blocks=blocks)
-                self._tell("set_timer", timer=BULK, after_ms=BULK_MS)
-
-    def _tell(self, kind: str, **fields: object) -> None:
-        self._send(HARNESS, kind, **fields)
-
-    def _send(self, dest: str, kind: str, **fields: object) -> None:
-        self._out.append({"src": self.name, "dest": dest, "body": {"type": kind, **fields}})
+            if not self._site.is_outsider(site_of(joiner)):
+                self.send(joiner, "block", key=key, blocks=blocks)
+                self.tell("set_timer", timer=BULK, after_ms=BULK_MS)
 
 
 class Program:
     """What one process of the program does with its input: each `init` makes a new node."""
 
-    def __init__(self) -> None:
-        self._node: ReferenceNode | None = None
+    def __init__(self, new_node: Callable[[Line], Speaker] = ReferenceNode) -> None:
+        self._new_node = new_node
+        self._node: Speaker | None = None
 
     def answer(self, text: bytes) -> bytes:
         """Return the lines of the step that this line begins."""
         line = msgspec.json.decode(text)
         if line["src"] == HARNESS and line["body"]["type"] == "init":
-            self._node = ReferenceNode(line["body"])
+            self._node = self._new_node(line["body"])
         assert self._node is not None, "the first input is init"
         return _ENCODER.encode_lines(self._node.handle(line["src"], line["body"], line["now_ms"]))
 
 
-def main() -> None:
+def main(new_node: Callable[[Line], Speaker] = ReferenceNode) -> None:
     """Speak the protocol on standard input and output."""
-    program = Program()
+    program = Program(new_node)
     for text in sys.stdin.buffer:
         sys.stdout.buffer.write(program.answer(text))
         sys.stdout.buffer.flush()
@@ -250,7 +267,7 @@ _ENCODER: Final = msgspec.json.Encoder()
 
 
 @functools.cache
-def _founders(count: int) -> dict[Address, bytes]:
+def founders(count: int) -> dict[Address, bytes]:
     """Return the sites of a new system, pickled, at the moment when each has a member in the group and all is quiet.
 
     The protocol gives the first view, but sites form a group by exchanging packets. So each node plays that exchange
@@ -286,11 +303,13 @@ def _founders_in(site: Site) -> int:
     return int(dict(group.configuration)["founders"]) if group else 1
 
 
-def _site_of(name: str) -> Address:
+def site_of(name: str) -> Address:
+    """Return the site of a node."""
     return Address.of_site(int(name[1:]))
 
 
-def _name_of(address: Address) -> str:
+def name_of(address: Address) -> str:
+    """Return the node of a site or a process."""
     return f"n{address.site}"
 
 

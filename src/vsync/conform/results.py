@@ -136,6 +136,7 @@ def _trace(
         source="vsync conform",
         configuration={CONFORM: run},
         profile=settings.profile,
+        complete=True,
         guarantees=settings.guarantees(features),
     )
     return encoded(header_fields(header)) + _ENCODER.encode_lines(events)
@@ -172,6 +173,8 @@ def _exercised_rules(run: Run) -> Iterator[str]:
     has_changed = any(member.view and member.view.id > 1 for member in group)
     if has_changed:
         yield "MembershipAccuracy"
+    if any(member.first_view > 1 for member in group):
+        yield "StatePreserved"
     if run.was_progress_due:
         yield from ["MulticastLiveness"] * any(member.sent for member in group)
         yield from ["MembershipPrecision"] * has_changed

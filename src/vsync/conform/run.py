@@ -57,6 +57,8 @@ class Made:
     at_ms: int
     move: Move
     created: str = ""
+    reactions: list[tuple[int, str]] = attrs.field(factory=list)
+    """What else the harness did before the next move, each with its time."""
 
 
 class Run:
@@ -128,7 +130,7 @@ class Run:
         active = [member.name for member in self.application.in_group() if not member.is_leaving]
         match move:
             case moves.Multicast(node=node, primitive=primitive):
-                return node in active and primitive in self.settings.primitives(features)
+                return node in active and primitive in self.settings.used_primitives(features)
             case moves.Flush(node=node):
                 return node in active and "flush" in features
             case moves.Leave(node=node):
@@ -216,6 +218,8 @@ class Run:
 
     def _stop(self, name: str, crash: moves.Crash | None = None) -> None:
         if self._members[name].is_running:
+            if crash is None or crash.when != "now":
+                self._react(f"{name} crashes" if crash else f"{name} is out of the group, and is stopped")
             self.application.stop(name, is_crash=crash is not None)
             self._after_fault(crash.ms if crash else 1, partial(self._detect, name))
 
@@ -233,6 +237,7 @@ class Run:
         members = tuple(name for name in latest.members if name != without)
         if members != latest.members:
             self.application.given.append(view := View(latest.id + 1, members))
+            self._react(f"the harness gives {view}")
             for name in members:
                 self._notify(name, "view", view=view)
 
@@ -256,6 +261,10 @@ class Run:
         if until_ms is not None and until_ms <= self.now_ms and self._members[suspect].is_running:
             del self._suspicions[name, suspect]
             self._notify(name, "trust", node=suspect)
+
+    def _react(self, sentence: str) -> None:
+        if self.made:
+            self.made[-1].reactions.append((self.now_ms, sentence))
 
     def _after_fault(self, ms: int, action: Callable[[], object]) -> None:
         self._faults_until_ms = max(self._faults_until_ms, self.now_ms + ms)

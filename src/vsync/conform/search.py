@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
+import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -180,12 +182,25 @@ def first_run(nodes: Processes, settings: Settings, scenario: Scenario) -> RunRe
     return result
 
 
+@contextlib.contextmanager
+def no_hypothesis_folder() -> Iterator[None]:
+    """Keep Hypothesis from leaving its cache in the user's directory."""
+    name = "HYPOTHESIS_STORAGE_DIRECTORY"
+    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
+        is_set_here = os.environ.setdefault(name, folder) == folder
+        try:
+            yield
+        finally:
+            if is_set_here:
+                del os.environ[name]
+
+
 def _first_scenario(settings: Settings) -> Scenario:
     """Return a scenario with something of everything, but no fault of the network."""
     names = node_names(settings.nodes or 4)
     moves: list[Move] = [Multicast(name, kind) for kind in ("cbcast", "abcast") for name in names[:3]]
     moves += [Multicast("n2", "uniform"), Multicast("n1", "gbcast"), Flush("n2"), Wait(2), Crash(names[-1]), Join()]
-    return Scenario(len(names), (*moves, Wait(3), Multicast("n1")))
+    return Scenario(len(names), (*moves, Wait(3), Multicast("n1"), Multicast("n2", "abcast")))
 
 
 def _fixed_runs(
@@ -229,6 +244,7 @@ def _search_elsewhere(words: list[str], folder: str, first: RunResult, differs: 
 
 def _rules(settings: Settings, features: Sequence[str]) -> list[str]:
     has = {"MulticastLiveness": True, "SafeLiveness": "flush" in settings.used_features(features)}
+    has["StatePreserved"] = settings.reaches("state")
     return [name for name in RULES if has.get(name, settings.reaches("views"))]
 
 

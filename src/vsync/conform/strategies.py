@@ -1,18 +1,21 @@
 """How Hypothesis draws scenarios.
 
-A scenario is a list of phrases. Most phrases are one move. The *directed* ones are several moves that together set up
-a case which single moves rarely reach, such as a message that only one survivor has; their nodes and times are drawn,
-too, and other phrases come before and after them.
+A scenario is a list of episodes, after each of which the group may settle. An episode is a few phrases. Most phrases
+are one move. The *directed* ones are several moves that together set up a case which single moves rarely reach, such
+as a message that only one survivor has; their nodes and times are drawn, too.
+
+Drawing keeps track of who is probably still in the group, so that few moves are skipped, and most runs keep a majority.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NamedTuple, TypeVar
 
+import attrs
 from hypothesis import strategies as st
 
-from vsync.conform.levels import Settings
+from vsync.conform.levels import JOINS_MAX, LEVELS, Settings
 from vsync.conform.moves import (
     ANY,
     FAULT_OF,
@@ -40,14 +43,43 @@ T = TypeVar("T")
 
 SHORT_MS: Final = (1, 2, 3, 4, 5, 6)
 FAULT_MS: Final = (2, 5, 10, 30, 100, 400)
+JOIN_MS: Final = range(1, 14)
+EPISODES_MAX: Final = 5
 DETECTION_MS: Final = (1, 1, 2, 3, 5, 20)
 
 
-class Choices:
-    """The choices of one phrase. The first of each is the simplest, towards which Hypothesis shrinks."""
+@attrs.define
+class Group:
+    """Who is probably in the group at this point of a scenario, oldest first, and how many nodes have started."""
 
-    def __init__(self, draw: st.DrawFn, names: Sequence[str], primitives: Sequence[Any]) -> None:
-        self._draw, self.names, self._primitives = draw, names, primitives
+    members: list[str]
+    started: int
+    started_max: int
+
+    def follow(self, moves: Sequence[Move]) -> None:
+        """Note who joins and fails by these moves. Somebody always remains."""
+        for move in moves:
+            if isinstance(move, Join) and self.started < self.started_max:
+                self.started += 1
+                self.members.append(node_names(self.started)[-1])
+            gone = [move.node] if isinstance(move, Crash | Suspect | Leave) else []
+            for name in move.side if isinstance(move, Partition) and move.suspected else gone:
+                if name in self.members and len(self.members) > 1:
+                    self.members.remove(name)
+
+
+class Choices:
+    """The choices of one episode. The first of each is the simplest, towards which Hypothesis shrinks."""
+
+    def __init__(self, draw: st.DrawFn, group: Group) -> None:
+        self._draw, self._group = draw, group
+        self.names = group.members
+        self.primitives: Sequence[Any] = ("cbcast",)
+
+    @property
+    def joiner(self) -> str:
+        """The node that would join next."""
+        return node_names(self._group.started + 1)[-1]
 
     def pick(self, options: Sequence[T]) -> T:
         """Choose one of the options."""
@@ -65,7 +97,7 @@ class Choices:
 
     def multicast(self, node: str) -> Multicast:
         """Choose the primitive of a multicast."""
-        return Multicast(node, self.pick(self._primitives))
+        return Multicast(node, self.pick(self.primitives))
 
     def move(self, *options: Move) -> Move:
         """Choose one of the moves."""
@@ -108,7 +140,12 @@ def _link_fault(c: Choices) -> list[Move]:
 
 def _partition(c: Choices) -> list[Move]:
     side = tuple(sorted(set(c.nodes(c.pick((1, 2))))))
-    return [Partition(side, c.pick(FAULT_MS), c.pick((False, True))), *c.pause()]
+    return [Partition(side, c.pick(FAULT_MS)), *c.pause()]
+
+
+def _noticed_partition(c: Choices) -> list[Move]:
+    side = tuple(sorted(set(c.nodes(c.pick((1, 2))))))
+    return [Partition(side, c.pick(FAULT_MS), suspected=True), *c.pause(), c.multicast(c.pick(c.names))]
 
 
 def _crash(c: Choices) -> list[Move]:
@@ -140,10 +177,6 @@ def _flush(c: Choices) -> list[Move]:
     return [c.multicast(node), Flush(node), *c.pause()]
 
 
-def _after_the_faults(c: Choices) -> list[Move]:
-    return [Settle(), c.multicast(c.pick(c.names))]
-
-
 # -- Directed phrases -------------------------------------------------------------------------------
 
 
@@ -158,7 +191,30 @@ def _answer_first(c: Choices) -> list[Move]:
     """A node gets the answer to a message before the message."""
     a, b, slow = c.nodes(3)
     first = c.multicast(a)
-    return [c.slow(a, slow), first, Wait(c.pick(SHORT_MS[:4])), Multicast(b, first.primitive)]
+    return [c.slow(a, slow), first, Wait(c.pick(SHORT_MS[:4])), c.move(Multicast(b, first.primitive), c.multicast(b))]
+
+
+def _straggler(c: Choices) -> list[Move]:
+    """A link stalls in the middle of a multicast that takes several rounds, and the other members continue."""
+    a, b, slow = c.nodes(3)
+    first, stall = Multicast(c.pick((a, b)), c.pick(c.primitives[-2:])), Delay(a, slow, c.pick((10, 30)))
+    return [first, *c.pause(3), stall, *c.pause(4), c.multicast(b), *c.moves([], [Wait(2), c.multicast(b)])]
+
+
+def _hasty_receiver(c: Choices) -> list[Move]:
+    """A node crashes at its next delivery, while a stalled multicast keeps it from delivering an ordered one."""
+    a, b, slow = c.nodes(3)
+    ordered = c.pick(c.primitives[1:3] or c.primitives)
+    stalled: list[Move] = [Multicast(a, ordered), Wait(1), Delay(a, slow, 30)]
+    return [*stalled, Multicast(b, ordered), Wait(c.pick(SHORT_MS[2:])), Multicast(b), Crash(slow, "deliver")]
+
+
+def _chain(c: Choices) -> list[Move]:
+    """A cause reaches a node only through two others."""
+    a, b, third, slow = c.nodes(4)
+    first = c.multicast(a)
+    answers = Multicast(b, first.primitive), Multicast(third, first.primitive)
+    return [c.slow(a, slow), *c.moves([], [c.slow(b, slow)]), first, Wait(3), answers[0], Wait(3), answers[1]]
 
 
 def _race(c: Choices) -> list[Move]:
@@ -204,62 +260,162 @@ def _busy_change(c: Choices) -> list[Move]:
     return [late, failure, *c.pause(), c.multicast(c.pick((a, b, gone))), *c.pause(3), c.multicast(c.pick((a, b)))]
 
 
+def _orphan(c: Choices) -> list[Move]:
+    """A message survives, but its cause is lost with the two members that had it."""
+    a, b, other = c.nodes(3)
+    first = c.multicast(a)
+    cut = c.moves([Crash(a, "send", (b,), 20)], [c.slow(a, other)])
+    return [*cut, first, Wait(c.pick((1, 3))), Crash(b, "send", (other,)), c.multicast(b), Crash(a), *c.pause()]
+
+
 def _coordinator_fails(c: Choices) -> list[Move]:
     """The oldest member fails at some point of a view change."""
-    gone, heard = c.pick(c.names[1:]), c.pick(c.names[1:])
-    return [Crash(gone), Wait(c.pick(SHORT_MS)), c.move(Crash("n1", "send", (heard,)), Suspect("n1", 100, heard))]
+    oldest, gone, heard = c.names[0], c.pick(c.names[1:]), c.pick(c.names[1:])
+    first = c.move(Crash(gone), Suspect(gone, 30, oldest))
+    return [first, Wait(c.pick(SHORT_MS)), c.move(Crash(oldest, "send", (heard,)), Suspect(oldest, 100, heard))]
 
 
 def _busy_join(c: Choices) -> list[Move]:
-    """Members multicast while a node joins, and one of them may be slow, or fail."""
+    """Members multicast while a node joins, and the state may be slow."""
     a, b = c.nodes(2)
-    donor = c.pick(("n1", b))
-    trouble: Sequence[list[Move]] = ([], [c.slow(donor, c.pick((ANY, c.names[-1])))], [Crash(donor, "install", (a,))])
-    return [
-        *(c.multicast(a), Join(), Wait(c.pick(range(1, 14))), c.multicast(b), *c.pick(trouble)),
-        *(*c.pause(), c.multicast(a), *c.pause()),
-    ]
+    slow = c.moves([], [c.slow(c.pick((c.names[0], b)), c.pick((c.joiner, ANY)))])
+    return [c.multicast(a), Join(), Wait(c.pick(JOIN_MS)), c.multicast(b), *slow, *c.pause(), c.multicast(a)]
 
 
-_NETWORK: Final[dict[Phrase, int]] = {
-    _multicast: 6, _wait: 2, _link_fault: 3, _partition: 1, _after_the_faults: 1, _overtaking: 1, _answer_first: 2,
-    _race: 2,
-}  # fmt: skip
-_FAILURES: Final[dict[Phrase, int]] = {
-    _crash: 1, _suspicion: 1, _late_news: 1, _interrupted: 2, _one_lacks_it: 2, _second_failure: 2, _busy_change: 2,
-}  # fmt: skip
+def _donor_fails(c: Choices) -> list[Move]:
+    """A member fails while one or two nodes join, perhaps just when it would give them the state."""
+    donor, other = c.pick((c.names[0], *c.names)), c.pick(c.names)
+    joins = c.moves([Join()], [Join(), *c.pause(2), Join()])
+    failure = c.moves([Crash(donor, "install", (other,))], [Wait(c.pick(JOIN_MS)), c.slow(donor, ANY), Crash(donor)])
+    return [c.multicast(other), *joins, *failure, *c.pause(), c.multicast(other)]
+
+
+def _joiner_fails(c: Choices) -> list[Move]:
+    """A node fails while it joins."""
+    return [Join(), Wait(c.pick(JOIN_MS)), c.move(Crash(c.joiner), Suspect(c.joiner, 30)), *c.pause()]
+
+
+def _last_words(c: Choices) -> list[Move]:
+    """A packet of a failed sender arrives at some point of the view change that excludes it."""
+    a, b, other = c.nodes(3)
+    stall = c.moves([], [Delay(other, b, 10)])
+    return [Delay(a, b, c.pick(SHORT_MS[1:])), *stall, Crash(a, "send", (b,)), c.multicast(a)]
+
+
+def _unfinished_race(c: Choices) -> list[Move]:
+    """The oldest member, which may be the sequencer, crashes before concurrent messages are ordered."""
+    oldest = c.names[0]
+    a, b = c.pick(c.names[1:]), c.pick(c.names[1:])
+    first = Multicast(a, c.pick(c.primitives[1:3] or c.primitives))
+    crash, again = c.move(Crash(oldest), Crash(oldest, "send", (a,))), c.moves([], [first])
+    return [first, Multicast(b, first.primitive), *again, *c.pause(2), crash]
+
+
+def _next_view_again(c: Choices) -> list[Move]:
+    """What the members remember of a quiet view must not spoil a failure in the next one."""
+    gone, a, b = c.nodes(3)
+    message = c.multicast(a)
+    quiet: list[Move] = [message, Wait(c.pick((10, 60))), Crash(gone), Settle()]
+    return [*quiet, Crash(a, "send", (b,)), message]
+
+
+def _new_generation(c: Choices) -> list[Move]:
+    """Both members of a group of two crash, while so many nodes join that a majority remains."""
+    a, b = c.names
+    crashes = c.moves(
+        [Crash(a), Wait(12), Crash(b)],
+        [Delay(a, c.joiner, 30), Wait(8), Crash(a), Crash(b)],
+        [Delay(ANY, a, 30), Delay(ANY, b, 30), *c.pause(2), Crash(a), Crash(b)],
+    )
+    return [Multicast(a, c.primitives[0]), *[Join()] * JOINS_MAX, Wait(c.pick(range(7, 15))), *crashes]
+
+
+class Kind(NamedTuple):
+    """A phrase, from which level or feature on it is drawn and how often, and how many members fail in it."""
+
+    phrase: Phrase
+    needs: str
+    weight: int
+    failures: int = 0
+
+
+KINDS: Final = (
+    Kind(_multicast, "fifo", 4),
+    Kind(_wait, "fifo", 1),
+    Kind(_link_fault, "fifo", 3),
+    Kind(_partition, "fifo", 1),
+    Kind(_overtaking, "fifo", 1),
+    Kind(_answer_first, "fifo", 2),
+    Kind(_chain, "causal", 1),
+    Kind(_race, "fifo", 2),
+    Kind(_straggler, "total", 2),
+    Kind(_late_news, "views", 1),
+    Kind(_crash, "views", 1, failures=1),
+    Kind(_suspicion, "views", 1, failures=1),
+    Kind(_noticed_partition, "views", 1, failures=1),
+    Kind(_interrupted, "views", 2, failures=1),
+    Kind(_one_lacks_it, "views", 3, failures=1),
+    Kind(_busy_change, "views", 2, failures=1),
+    Kind(_hasty_receiver, "views", 1, failures=1),
+    Kind(_last_words, "views", 2, failures=1),
+    Kind(_unfinished_race, "views", 1, failures=1),
+    Kind(_next_view_again, "views", 1, failures=2),
+    Kind(_second_failure, "views", 3, failures=2),
+    Kind(_orphan, "views", 1, failures=2),
+    Kind(_coordinator_fails, "membership", 3, failures=2),
+    Kind(_join, "state", 1),
+    Kind(_busy_join, "state", 3),
+    Kind(_donor_fails, "state", 3, failures=1),
+    Kind(_joiner_fails, "state", 1),
+    Kind(_leave, "leave", 1, failures=1),
+    Kind(_flush, "flush", 1),
+)
 
 
 def scenarios(settings: Settings, features: Sequence[str]) -> st.SearchStrategy[Scenario]:
     """Return the strategy for the scenarios of a level, for a program with these features."""
-    used = settings.used_features(features)
-    weights = dict(_NETWORK)
-    weights |= _FAILURES if settings.reaches("views") else {}
-    weights |= {_coordinator_fails: 1} if settings.reaches("membership") else {}
-    weights |= {_join: 2, _busy_join: 4} if settings.reaches("state") else {}
-    weights |= {phrase: 1 for name, phrase in (("leave", _leave), ("flush", _flush)) if name in used}
-    phrases = [phrase for phrase, weight in weights.items() for _ in range(weight)]
-    primitives = settings.primitives(features)
+    has = {*settings.used_features(features), *filter(settings.reaches, LEVELS)}
+    kinds = [kind for kind in KINDS if kind.needs in has for _ in range(kind.weight)]
+    primitives, faults = settings.used_primitives(features), settings.possible_faults()
     mixes = [*((primitive,) for primitive in primitives), primitives[:2], primitives, primitives]
-    sizes = (3, 4, 5, 4, 5, 3, 4, 2) if settings.reaches("views") else (3, 4, 3, 2, 5)
-    faults = settings.possible_faults()
+    sizes = (3, 4, 5, 4, 5, 3, 5, 2) if settings.reaches("views") else (3, 4, 3, 4, 2, 5)
 
     @st.composite
-    def phrase(draw: st.DrawFn, names: tuple[str, ...], mix: tuple[str, ...]) -> list[Move]:
-        choices = Choices(draw, names, mix)
-        return [_allowed(move, faults) for move in choices.pick(phrases)(choices)]
+    def episode(draw: st.DrawFn, group: Group) -> list[Move]:
+        choices = Choices(draw, group)
+        choices.primitives = choices.pick(mixes)
+        size, moves = len(group.members), list[Move]()
+        keeps_majority = settings.reaches("membership") and choices.pick(range(8)) < 7
+        staying = size // 2 + 1 if keeps_majority else 1
+        for _ in range(choices.pick((1, 2, 2, 3, 3, 4))):
+            spare = max(len(group.members) - staying, 0)
+            phrase = choices.pick([kind for kind in kinds if kind.failures <= spare]).phrase(choices)
+            group.follow(more := [_allowed(move, faults) for move in phrase])
+            moves += more
+        return [*moves, *choices.moves([], [Settle()], [Settle()], [Settle(), choices.multicast(group.members[0])])]
 
     @st.composite
     def scenario(draw: st.DrawFn) -> Scenario:
         nodes = settings.nodes or draw(st.sampled_from(sizes))
-        some = st.lists(phrase(node_names(nodes + settings.reaches("state")), draw(st.sampled_from(mixes))), max_size=8)
-        return Scenario(nodes, tuple(move for part in (*draw(some), *draw(some)) for move in part))
+        group = Group(list(node_names(nodes)), nodes, nodes + JOINS_MAX)
+        episodes = draw(st.lists(episode(group), min_size=1, max_size=EPISODES_MAX))
+        return Scenario(nodes, tuple(move for moves in episodes for move in moves))
 
-    return scenario()
+    @st.composite
+    def any_scenario(draw: st.DrawFn) -> Scenario:
+        choices = Choices(draw, Group(list(node_names(2)), 2, 2 + JOINS_MAX))
+        choices.primitives = primitives
+        if settings.reaches("state") and settings.nodes in (None, 2) and choices.pick(range(8)) == 7:
+            return Scenario(2, tuple(_new_generation(choices)))
+        return draw(scenario())
+
+    return any_scenario()
 
 
 def _allowed(move: Move, faults: Sequence[str]) -> Move:
-    """Return a delay in place of a fault of a link that may not occur."""
+    """Return the nearest thing to a move whose fault may not occur."""
     if isinstance(move, Lose | Reorder) and FAULT_OF[type(move)] not in faults:
         return Delay(move.source, move.dest, move.ms)
+    if isinstance(move, Suspect) and "suspicion" not in faults:
+        return Crash(move.node)
     return move

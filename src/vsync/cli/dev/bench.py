@@ -6,6 +6,8 @@
   traces. The start of the JVM is included.
 - `simulate`: service events of simulated runs, with and without recorded protocol events.
 - `hypothesis`: steps of the tests' state machine for CBCAST.
+- `conform`: steps of the harness of `vsync conform`, with the program of `--program` or else this project's site: for
+  playing scenarios alone, and for a whole search, which also draws and checks them.
 - `machines`: the throughput of three sites in one process, with no network between them.
 - `live`: three real nodes, as processes of this host: throughput and latency. With `--peers FOLDER`, other systems take
   turns with them.
@@ -19,8 +21,9 @@ and `live`. For `live` they alternate in short pairs (`vsync.dev.live.paired`), 
 Real nodes are measured in wall-clock time, TLC in both wall-clock and CPU time, and the rest in CPU time. A low speed
 is not a violation. If a part cannot be measured, the others still are.
 
-JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis` and `machines`, as far as they were measured:
-objects with the fields of the classes in `vsync.dev.bench`, and their ratios and rates; of `machines`, a list of them.
+JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis`, `conform` and `machines`, as far as they
+were measured: objects with the fields of the classes in `vsync.dev.bench`, and their ratios and rates; of `conform`,
+one for `playing` and one for `search`; of `machines`, a list of them.
 `live` and `transfer` have lists, too, of the classes in `vsync.dev.live`. With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each.
@@ -31,6 +34,7 @@ Spec: TraceService.
 import argparse
 import asyncio
 import itertools
+import shlex
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -43,8 +47,10 @@ from rich.table import Table
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
+from vsync.conform.levels import LEVELS
 from vsync.dev.bench import machines
 from vsync.dev.bench.alone import ProcessCost
+from vsync.dev.bench.conform import harness_speeds
 from vsync.dev.bench.host import this_host
 from vsync.dev.bench.measures import (
     Batch,
@@ -55,6 +61,7 @@ from vsync.dev.bench.measures import (
     simulated,
     tlc_in_batch,
 )
+from vsync.dev.conformance.survey import REFERENCE
 from vsync.dev.live import peers
 from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
 from vsync.dev.live.paired import Ratio
@@ -64,7 +71,8 @@ from vsync.dev.tools.live import AT_ONCE, rates
 from vsync.errors import EngineError
 
 DESCRIPTION = (
-    "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of three sites "
+    "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of the "
+    "conformance harness, of three sites "
     "without a network, of three real nodes, of a state transfer, and of the tools beside raw multicasts. The report "
     "names the processor."
 )
@@ -128,6 +136,10 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         metavar="N",
         help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside)",
     )
+    command.add_argument(
+        "--program", dest="node", metavar="COMMAND", help="for conform: the program (default: the site)"
+    )
+    command.add_argument("--level", choices=LEVELS, default="views", metavar="LEVEL", help="its level (default: views)")
     command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
     command.add_argument(
         "--megabytes",
@@ -141,7 +153,7 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         type=positive,
         default=100,
         metavar="N",
-        help="number of examples of the state machine (default: 100)",
+        help="number of examples of the state machine, and of runs of conform (default: 100)",
     )
 
 
@@ -332,6 +344,20 @@ def _tools(arguments: argparse.Namespace, meter: Meter) -> Part:
     return rows, {"tools": medians, "tools_ranges": ranges}
 
 
+def _conform(arguments: argparse.Namespace, meter: Meter) -> Part:
+    speeds = harness_speeds(
+        shlex.split(arguments.node) if arguments.node else REFERENCE, arguments.level, arguments.examples
+    )
+    rows = [
+        (f"conform, {what}: steps", _speed(each.per_cpu_second), f"by the clock: {_speed(each.per_second)}")
+        for what, each in speeds.items()
+    ]
+    rates = {
+        what: {"per_second": each.per_second, "per_cpu_second": each.per_cpu_second} for what, each in speeds.items()
+    }
+    return rows, {"conform": {what: attrs.asdict(each) | rates[what] for what, each in speeds.items()}}
+
+
 def _rate(rate: Rate) -> dict[str, Any]:
     return attrs.asdict(rate) | {"per_second": rate.per_second}
 
@@ -353,6 +379,7 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "tlc": _tlc,
     "simulate": _simulate,
     "hypothesis": _hypothesis,
+    "conform": _conform,
     "machines": _machines,
     "live": _live,
     "transfer": _transfer,
