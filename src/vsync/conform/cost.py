@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 import attrs
@@ -12,7 +12,7 @@ from vsync.conform.levels import Settings
 from vsync.conform.moves import Crash, Join, Move, Multicast, Scenario
 from vsync.conform.processes import Node, Nodes
 from vsync.conform.protocol import Output, read_output
-from vsync.conform.reference import Program
+from vsync.conform.reference import Line, Program, ReferenceNode, Speaker
 from vsync.conform.results import RunResult, play
 
 COST_NODES: Final = 4
@@ -51,21 +51,24 @@ def cost_runs(nodes: Nodes, settings: Settings, features: Sequence[str]) -> Iter
 
 
 class ReferenceNodes:
-    """Copies of the reference that run in this process."""
+    """Copies of the reference, or of a variant of it, that run in this process."""
+
+    def __init__(self, new_node: Callable[[Line], Speaker] = ReferenceNode) -> None:
+        self._new_node = new_node
 
     def start(self, names: Iterable[str]) -> dict[str, Node]:
         """Return a new copy for each name."""
-        return {name: _ReferenceNode(name) for name in names}
+        return {name: _Copy(name, Program(self._new_node)) for name in names}
 
     def end_run(self, *, keep: bool) -> None:
         """Do nothing, because no copy is used twice."""
 
 
-class _ReferenceNode:
-    def __init__(self, name: str) -> None:
+class _Copy:
+    def __init__(self, name: str, program: Program) -> None:
         self.stderr = bytearray()
         self.last_lines: deque[bytes] = deque()
-        self._name, self._program = name, Program()
+        self._name, self._program = name, program
 
     def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
         return [read_output(text, self._name) for text in self._program.answer(line).splitlines()]

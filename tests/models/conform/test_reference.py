@@ -1,0 +1,147 @@
+"""The harness passes the project's own site at every level, and finds what is planted in it.
+
+The nodes run in this process here, through the same lines. `vsync dev conformance` runs them as processes.
+"""
+
+import itertools
+
+import pytest
+
+from vsync.conform import Scenario, Settings, reference
+from vsync.conform.batches import Batch, each_scenario
+from vsync.conform.cost import ReferenceNodes
+from vsync.conform.levels import LEVELS
+from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Partition, Settle, Suspect, Wait
+from vsync.conform.reference import ReferenceNode
+from vsync.conform.results import play
+from vsync.dev.conformance.mutant import program_for
+from vsync.dev.conformance.textbook import TextbookNode
+from vsync.dev.mutants.catalogue import CODE
+
+pytestmark = pytest.mark.slow
+
+
+def search(settings, runs, node=ReferenceNode):
+    nodes = ReferenceNodes(node)
+    first = play(nodes, settings, Scenario(3, (Multicast("n1"),)))
+    return Batch(nodes, first, is_repeatable=True, on_run=lambda _: None).search(0, runs)
+
+
+def run(level, nodes, *moves, node=ReferenceNode):
+    return play(ReferenceNodes(node), Settings(level=level, patience_ms=1000), Scenario(nodes, moves))
+
+
+def rewriting(kind, change):
+    """Return a node that passes its outputs of one type through `change`, which may drop them by returning None."""
+
+    class Rewriting(ReferenceNode):
+        def tell(self, told, **fields):
+            if (new := change(self, fields) if told == kind else fields) is not None:
+                super().tell(told, **new)
+
+    return Rewriting
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_the_site_passes(level):
+    tally = search(Settings(level=level), 25)
+    assert (tally.failed and tally.failed.failure, tally.nondeterminism, tally.runs) == (None, "", 25)
+    assert tally.exercised["MulticastLiveness"] > 12
+
+
+@pytest.mark.parametrize("profile", ["partitionable", "same-view"])
+def test_the_site_passes_weaker_profiles(profile):
+    """These order every ABCAST uniformly, which a plain one is not."""
+    assert search(Settings(level="views", profile=profile, primitives=["cbcast", "uniform"]), 12).failed is None
+
+
+def test_the_textbook_protocol_passes():
+    assert search(Settings(level="state", primitives=["cbcast"]), 15, TextbookNode).failed is None
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [
+        ("forwards_nothing", Settings(level="views")),
+        ("orders_by_the_first_proposal", Settings(level="total")),
+        ("forgets_early", Settings(level="state", primitives=["cbcast"])),
+    ],
+)
+def test_a_mutant_is_found_and_shrunk(name, settings):
+    for count in range(2, 6):
+        reference.founders(count)
+    with CODE[name].applied():
+        failed = search(settings, 300, program_for(name)).failed
+    assert failed.failure.kind == "safety"
+    assert len(failed.made) <= 8
+    assert play(ReferenceNodes(program_for(name)), settings, failed.scenario).failure is None
+
+
+def test_most_scenarios_are_new():
+    """Hypothesis must not spend the runs on slight mutations of one scenario."""
+    drawn = []
+    each_scenario(Settings(level="views"), (), 0, 50, drawn.append)
+    new = [len({*b.moves} - {*a.moves}) > max(2, len({*b.moves}) / 2) for a, b in itertools.pairwise(drawn)]
+    assert sum(new) > len(new) / 2
+
+
+@pytest.mark.parametrize(
+    ("rule", "level", "moves", "kind", "change"),
+    [
+        ("MulticastLiveness", "fifo", [Multicast("n1")], "deliver", lambda n, f: None if n.name == "n1" else f),
+        ("MembershipPrecision", "membership", [Crash("n3")], "install", lambda n, f: None),
+        ("MembershipPrecision", "state", [Join()], "install", lambda n, f: None if n.name == "n4" else f),
+        ("MembershipPrecision", "membership", [Leave("n3")], "left", lambda n, f: None),
+        ("SafeLiveness", "views", [Multicast("n1"), Flush("n1")], "safe", lambda n, f: None),
+        ("StateAtJoin", "state", [Multicast("n1"), Join()], "install", lambda n, f: f | {"state": []}),
+        ("StatePreserved", "state", [Join()], "install", lambda n, f: {"view": f["view"], "state_lost": True}),
+        ("Protocol", "state", [Join()], "install", lambda n, f: {"view": f["view"]}),
+    ],
+)
+def test_each_rule_of_the_harness_can_fail(rule, level, moves, kind, change):
+    assert run(level, 3, *moves).failure is None
+    assert run(level, 3, *moves, node=rewriting(kind, change)).failure.rule == rule
+
+
+@pytest.mark.parametrize("level", ["views", "membership"])
+def test_a_view_may_not_exclude_a_node_without_cause(level):
+    def without_n2(node, fields):
+        return {"view": {"id": 2, "members": ["n1"]}} if node.name == "n1" else None
+
+    result = play(
+        ReferenceNodes(rewriting("install", without_n2)),
+        Settings(level=level, profile="fifo", patience_ms=100),
+        Scenario(3, (Crash("n3"),)),
+    )
+    assert result.failure.rule == "MembershipAccuracy"
+
+
+def test_a_node_may_not_escape_by_calling_itself_excluded():
+    quitter = rewriting("deliver", lambda node, fields: node.tell("excluded") if node.name == "n2" else fields)
+    assert run("views", 3, Multicast("n1"), node=quitter).failure.rule == "MembershipAccuracy"
+
+
+def test_progress_is_demanded_unless_the_majority_may_be_lost():
+    blocked = run("membership", 3, Crash("n2"), Crash("n3"), Multicast("n1", "abcast"))
+    assert (blocked.failure, "MulticastLiveness" in blocked.exercised) == (None, False)
+    one_by_one = run("membership", 5, Crash("n5"), Crash("n4"), Settle(), Crash("n3"), Multicast("n1", "abcast"))
+    assert "MulticastLiveness" in one_by_one.exercised
+    even_split = run("membership", 4, Partition(("n1", "n2"), 50, suspected=True), Wait(5), Multicast("n1", "abcast"))
+    assert "MulticastLiveness" in even_split.exercised
+
+
+def test_a_crash_in_a_step_lets_only_some_packets_out():
+    result = run("views", 3, Crash("n1", "send", ("n2",), 20), Multicast("n1"))
+    delivered = {event["process"]: event["at_ms"] for event in result.events if event["event"] == "deliver"}
+    assert delivered["n2"] == 1
+    assert delivered["n3"] > 20
+
+
+def test_a_wrongly_excluded_node_runs_on_until_it_is_stopped():
+    result = run("views", 3, Partition(("n3",), 40), Suspect("n3", 30), Wait(10), Multicast("n3"))
+    assert [(e["event"], e["at_ms"]) for e in result.events if e["process"] == "n3"][1:] == [
+        ("multicast", 10),
+        ("deliver", 10),
+        ("crash", 30),
+    ]
+    assert result.failure is None

@@ -1,0 +1,145 @@
+"""A program that does not start, crashes, hangs, floods or writes something else is told so, and nothing is left."""
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from support.command_line import as_process, needs_proc, unwrapped
+from vsync.conform import Scenario, Settings, protocol, run_scenario
+from vsync.conform.moves import Multicast
+
+pytestmark = pytest.mark.slow
+
+ON_PAYLOAD = "    def on_payload(self, sender, payload):\n"
+ONE_MESSAGE = Scenario(2, (Multicast("n1"),))
+CHILDREN = (
+    "for own in (False, True): "
+    "open('pids', 'a').write(f\"{subprocess.Popen(['sleep', '60'], start_new_session=own).pid} {os.getpid()} \")"
+)
+
+
+def on_delivery(statement):
+    return ON_PAYLOAD, f"{ON_PAYLOAD}        {statement}\n"
+
+
+def is_running(pid):
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    except OSError:
+        return False
+
+
+def assert_all_end(pids):
+    assert pids
+    deadline = time.monotonic() + 30
+    while any(map(is_running, pids)):
+        assert time.monotonic() < deadline, [*filter(is_running, pids)]
+        time.sleep(0.02)
+
+
+@pytest.mark.parametrize(
+    ("statement", "sentence", "detail"),
+    [
+        ("raise KeyError('lost')", "exited with code 1", "KeyError: 'lost'"),
+        ("os.kill(os.getpid(), 9)", "was ended by signal 9", '"type": "data"'),
+        ("print('debugging')", "not JSON. Write one message a line, and anything else to standard error", "debugging"),
+        ("sys.stdout.flush(); os.write(1, b'\\xff\\xfe\\n')", "not JSON", "\ufffd"),
+        ("print('[' * 100000)", 'not an object with "src"', "[[["),
+        ("self.tell('delivered')", 'unknown type "delivered" to c1. Did you mean "deliver"?', "delivered"),
+        ("self.tell('deliver', message=1, sender=sender)", "invalid deliver: Expected `str`, got `int`", "deliver"),
+        ("self.tell('set_timer', timer='t', after_ms=0)", "invalid set_timer", "after_ms"),
+        ("self.tell('error', code=13, text='no handler')", "replied with an error: no handler", "error"),
+        ("self.tell('init_ok')", "ended this step with init_ok, but it must end with done", "init_ok"),
+        ("self.tell('multicast_ok', message='m1')", "which it was not asked for", "multicast_ok"),
+        ("self.tell('install', view={'id': 2, 'members': ['n2']})", "never changes at the level fifo", "install"),
+        ("self.tell('left')", "there is no leave to answer", "left"),
+        ("write('n1', 'n2', {})", 'with "src": "n1"', "n1"),
+        ("write(self.me, 'n9', {})", 'a packet to "n9", but the nodes are n1, n2', "Its last input"),
+        ("write(self.me, 'n1', 3)", '"body" is not an object', "3"),
+        ("while True: write(self.me, sender, {})", "floods its output", "body"),
+        ("while True: sys.stdout.write('x' * 9999)", "a line of more than 1 MiB", "xxx..."),
+    ],
+)
+def test_a_mistake_is_named_with_its_node_and_last_lines(program, statement, sentence, detail):
+    failure = run_scenario(program(on_delivery(statement)), Settings(level="fifo"), ONE_MESSAGE).failure
+    assert failure.kind == "protocol"
+    assert failure.sentence.startswith("n2 ")
+    assert sentence in failure.sentence
+    assert detail in "\n".join(failure.details)
+    assert max(map(len, failure.details)) < 250
+
+
+@pytest.mark.parametrize("statement", ["time.sleep(60)", "while True: print('again', file=sys.stderr)"])
+def test_a_hang_ends_at_the_step_timeout(program, statement):
+    result = run_scenario(program(on_delivery(statement)), Settings(level="fifo", step_seconds=1.5), ONE_MESSAGE)
+    assert "n2 did not write done within 1.5 s" in result.failure.sentence
+    assert len(result.stderr["n2"]) <= 1 << 20
+
+
+def test_a_line_after_done_is_refused(program):
+    done = "os.write(1, 2 * (json.dumps({'src': self.me, 'dest': 'c1', 'body': {'type': 'done'}}) + '\\n').encode())"
+    failure = run_scenario(program(on_delivery(done)), Settings(level="fifo"), ONE_MESSAGE).failure
+    assert "a line after the done" in failure.sentence
+
+
+def test_packets_that_cause_more_packets_end_the_run(program, monkeypatch):
+    monkeypatch.setattr(protocol, "RUN_STEPS_MAX", 300)
+    command = program(on_delivery("self.links.send(sender, payload); self.links.send(sender, payload); return"))
+    assert "flood the network" in run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure.sentence
+
+
+def test_a_packet_larger_than_a_pipe_arrives(program):
+    command = program(('{"message": message})', '{"message": message, "padding": "x" * 500_000})'))
+    assert run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure is None
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        (["./missing"], "cannot start ./missing (No such file or directory): check the path"),
+        (["./node.py"], "make it executable, or put its interpreter before it"),
+        (["node.py"], "write ./node.py"),
+        ([sys.executable, "-S", "-c", "import nothing"], "did not start: n1 exited with code 1"),
+    ],
+)
+def test_a_program_that_does_not_start_gives_no_verdict(vsync, program, words, message):
+    program()
+    assert vsync("conform", "--level", "fifo", "--", *words) == 2
+    assert message in unwrapped(vsync.err)
+    assert "-c" not in words or "No module named 'nothing'" in vsync.err
+
+
+def test_a_run_in_which_the_program_crashes_is_shrunk(vsync, program):
+    command = program(on_delivery("assert sender != 'n2', 'not from n2'"))
+    assert vsync("conform", "--level", "fifo", "--json", "--", *command) == 1
+    failure = vsync.json["failure"]
+    assert failure["moves"] == [{"move": "multicast", "node": "n2", "primitive": "cbcast"}]
+    assert "not from n2" in Path(failure["files"]["n1"]).read_text()
+
+
+@needs_proc
+def test_the_children_of_a_program_end_with_it(program):
+    assert run_scenario(program(on_delivery(CHILDREN)), Settings(level="fifo"), ONE_MESSAGE).failure is None
+    assert_all_end(Path("pids").read_text().split())
+
+
+@needs_proc
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_no_process_is_left_if_the_harness_is_stopped(program, number):
+    """The node hangs and has a child, so neither would notice that its input has ended."""
+    child = CHILDREN.replace("(False, True)", "(False,)")
+    command = program(on_delivery(f"{child}\n        open('hangs', 'w'); time.sleep(60)"))
+    words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--", *command)
+    harness = subprocess.Popen(words, stderr=subprocess.PIPE, text=True, env=os.environ | {"TMPDIR": os.getcwd()})
+    while not Path("hangs").exists():
+        assert harness.poll() is None
+        time.sleep(0.05)
+    harness.send_signal(number)
+    errors = harness.communicate(timeout=60)[1]
+    assert number == signal.SIGKILL or (harness.returncode == 2 and "stopped by Ctrl-C" in errors)
+    assert_all_end(Path("pids").read_text().split())

@@ -1,0 +1,189 @@
+"""`vsync conform` as its users run it."""
+
+import json
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from support.command_line import unwrapped
+from vsync.conform import Settings, assert_conforms, check_program
+from vsync.conform.starters import STARTERS
+from vsync.errors import InputError
+from vsync.locate import traces_directory
+
+pytestmark = pytest.mark.slow
+
+TRACE = "conform-failure/run.jsonl"
+NO_RESET = ('features=["reset"]', "features=[]")
+SENT = '{"message": message})'
+OWN_TIMER = (
+    ('            node.tell("done")\n', ""),
+    ("import sys\n", "import sys\nLOCK = threading.RLock()\n"),
+    ("    print(json.dumps({", "    with LOCK: print(json.dumps({"),
+    ('"body": body}))', '"body": body}), flush=True)'),
+    (
+        'write(self.me, HARNESS, {"type": "set_timer", "timer": "resend", "after_ms": RESEND_MS})',
+        "threading.Timer(0.02, lambda: (LOCK.acquire(), self.resend(), LOCK.release())).start()",
+    ),
+    ("        line = json.loads(text)\n", "        LOCK.acquire()\n        line = json.loads(text)\n"),
+    ("        sys.stdout.flush()\n", "        LOCK.release()\n"),
+)
+
+
+@pytest.mark.parametrize("language", STARTERS)
+def test_a_starter_passes_the_first_level_and_fails_the_second(vsync, tmp_path, monkeypatch, language):
+    starter = STARTERS[language]
+    if not shutil.which(tool := (starter.build or starter.run)[0]):
+        pytest.skip(f"{tool} is not installed")
+    monkeypatch.chdir(tmp_path)
+    assert vsync("conform", "--init", language) == 0
+    if starter.build:
+        subprocess.run(starter.build, check=True)
+    assert vsync("conform", "--level", "fifo", "--runs", "30", "--json", "--", *starter.run) == 0
+    assert (vsync.json["runs"], vsync.json["deterministic"]) == (30, True)
+    assert all(vsync.json["exercised"].values())
+    assert vsync("conform", "--level", "causal", "--json", "--", *starter.run) == 1
+    assert vsync.json["failure"]["rule"] == "Causal"
+    assert len(vsync.json["failure"]["moves"]) <= 5
+    assert vsync("conform", "--init", language) == 2
+    assert "already exists" in vsync.err
+
+
+def test_a_failure_is_explained_drawn_and_repeated(vsync, program):
+    command = program()
+    assert vsync("conform", "--level", "causal", "--junit", "report.xml", "--", *command) == 1
+    report = vsync.out
+    assert vsync("explain", TRACE) == 1
+    assert vsync.out.partition("\n\n")[0] in report
+    assert "Causal" in Path("conform-failure/run.html").read_text()
+    failed = [test.get("name") for test in ElementTree.parse("report.xml").iterfind(".//testcase[failure]")]
+    assert failed == ["Causal"]
+    assert vsync("replay", TRACE, "--json", "--", *command) == 1
+    assert vsync.json["as_recorded"]
+    assert vsync("replay", TRACE, "--", sys.executable, "-m", "vsync.conform.reference") == 0
+    assert "the run passes. It failed Causal when it was recorded." in vsync.out
+    assert not Path(".hypothesis").exists()
+
+    assert "node.py" not in Path(TRACE).read_text()
+    assert vsync("replay", TRACE) == 2
+    assert "name the program" in vsync.err
+    header, _, events = Path(TRACE).read_text().partition("\n")
+    for wrong, message in (('"ms":-', "does not describe a run"), ('"command":["false"],"ms":', "unknown field")):
+        Path("edited.jsonl").write_text(header.replace('"ms":', wrong) + "\n" + events)
+        assert vsync("replay", "edited.jsonl", "--", *command) == 2
+        assert message in vsync.err
+
+
+def test_replay_takes_no_program_for_another_trace(vsync):
+    assert vsync("replay", next((traces_directory() / "bad").rglob("*.jsonl")), "--", "./node") == 2
+    assert "is not a run of vsync conform" in vsync.err
+
+
+def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
+    assert vsync("conform", "--level", "fifo", "--runs", "10", "--junit", "report.xml", "--", *program()) == 0
+    assert "NoDuplication (" in vsync.out
+    assert "reference cbcast 3 3 1 1" in unwrapped(vsync.out)
+    suites = ElementTree.parse("report.xml").getroot()
+    assert (suites.get("tests"), suites.get("failures")) == ("6", "0")
+    assert not Path("conform-failure").exists()
+
+
+def test_the_profile_and_the_faults_decide_what_is_demanded(vsync, program):
+    command = program()
+    assert vsync("conform", "--level", "total", "--without", "Causal", "--json", "--", *command) == 1
+    assert vsync.json["failure"]["rule"] == "WeakTotalOrder"
+    assert vsync("conform", "--level", "total", "--profile", "fifo", "--runs", "20", "--", *command) == 0
+    command = program(("            self.links.resend()", "            pass"))
+    assert (
+        vsync("conform", "--level", "fifo", "--faults", "delay,reorder,duplicate", "--runs", "20", "--", *command) == 0
+    )
+    assert vsync("conform", "--level", "fifo", "--", *command) == 1
+    assert "MulticastLiveness is broken" in vsync.out
+    assert "never delivers m1" in vsync.out
+
+
+def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
+    command = program((SENT, '{"message": message, "id": random.random()})'))
+    assert vsync("conform", "--level", "causal", "--json", "--", *command) == 1
+    assert vsync.json["deterministic"] is False
+    assert '"id"' in vsync.json["nondeterminism"]
+    assert vsync.json["failure"]["shrink_runs"] == 0
+    assert vsync("conform", "--level", "fifo", "--runs", "5", "--", *command) == 0
+    assert "The program is not deterministic" in vsync.out
+
+
+def test_state_that_leaks_between_runs_is_noticed(program):
+    leak = (
+        ("RESEND_MS = 20\n", "RESEND_MS = 20\nIDS = iter(range(10**9))\n"),
+        (SENT, SENT[:-2] + ', "id": next(IDS)})'),
+    )
+    report = check_program(program(*leak), Settings(level="fifo"), runs=6)
+    assert "declares the feature reset" in report.failed.failure.sentence
+    report = check_program(program(*leak, NO_RESET), Settings(level="fifo"), runs=6)
+    assert report.passed
+    assert not report.nondeterminism
+
+
+def test_a_program_with_real_timers_is_tested_without_shrinking(program):
+    command = program(*OWN_TIMER)
+    assert check_program(command, Settings(level="fifo", real_time=True, nodes=2), runs=5).passed
+    report = check_program(command, Settings(level="total", real_time=True, without=["Causal"], nodes=3))
+    assert (report.failed.failure.rule, report.shrink_runs) == ("WeakTotalOrder", 0)
+
+
+@pytest.mark.sockets
+def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
+    from distributed import LocalCluster
+
+    command, settings = program(), Settings(level="fifo", nodes=2, faults=["delay"])
+    here = check_program(command, settings, runs=110)
+    on_cores = check_program(command, settings, runs=110, cores=2)
+    with LocalCluster(n_workers=1, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
+        on_cluster = check_program(command, settings, runs=110, scheduler=cluster.scheduler_address)
+    assert here.runs == 110
+    assert (
+        (here.steps, here.exercised) == (on_cores.steps, on_cores.exercised) == (on_cluster.steps, on_cluster.exercised)
+    )
+
+
+def test_the_pytest_helper_fails_with_the_smallest_run(program):
+    assert assert_conforms(program(), "fifo", runs=5).runs == 5
+    with pytest.raises(AssertionError, match=r"(?s)Causal: .*multicasts m2.*vsync replay out/run.jsonl -- "):
+        assert_conforms(program(), "causal", output="out")
+    assert json.loads(Path("out/run.jsonl").read_text().splitlines()[0])["source"] == "vsync conform"
+    with pytest.raises(InputError, match="list of words"):
+        assert_conforms("python node.py", "fifo")
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("--level fifo", "give a level and a program"),
+        ("-- ./node", "give a level and a program"),
+        ("--level fifo --faults los -- ./node", "unknown fault 'los'"),
+        ("--level fifo --nodes 1 -- ./node", "from 2 to 9"),
+        ("--level fifo --primitives abcast -- ./node", "must include cbcast"),
+        ("--level fifo --step-timeout nan -- ./node", "more than 0"),
+        ("--level fifo --without Casual -- ./node", "unknown guarantee Casual"),
+        ("--level fifo --junit missing/report.xml -- ./node", "no such folder"),
+        ("--level fifo --rusn 3 -- ./node", "Did you mean --runs?"),
+    ],
+)
+def test_wrong_arguments_are_refused_before_anything_starts(vsync, words, message):
+    assert vsync("conform", *words.split()) == 2
+    assert message in vsync.err
+
+
+def test_options_after_the_dashes_belong_to_the_program(vsync, program):
+    command = program(("    node = None\n", "    node = None\n    assert sys.argv[1:] == ['--level', '--', '-h']\n"))
+    assert vsync("conform", "--level", "fifo", "--runs", "1", "--", *command, "--level", "--", "-h") == 0
+
+
+def test_without_hypothesis_the_command_says_how_to_get_it(vsync, program, monkeypatch):
+    monkeypatch.setitem(sys.modules, "hypothesis", None)
+    assert vsync("conform", "--level", "fifo", "--", *program()) == 2
+    assert 'pip install "hypothesis' in vsync.err

@@ -1,0 +1,72 @@
+"""The page, the schema and the harness describe the same protocol."""
+
+import json
+import re
+
+import jsonschema
+import pytest
+
+from vsync.conform import Scenario, Settings, protocol
+from vsync.conform.cost import ReferenceNodes
+from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Settle, Suspect
+from vsync.conform.repeatability import output_line
+from vsync.conform.results import play
+from vsync.locate import PACKAGE, docs_directory
+
+SCHEMA = json.loads((PACKAGE / "conform" / "schema.json").read_text())
+PAGE = (docs_directory() / "reference" / "conform-protocol.md").read_text()
+INPUTS, OUTPUTS = (SCHEMA["$defs"][name]["$defs"] for name in ("inputs", "outputs"))
+
+
+def is_valid(line, direction):
+    schema = {"$defs": SCHEMA["$defs"], "$ref": f"#/$defs/{direction}"}
+    return jsonschema.Draft202012Validator(schema).is_valid(json.loads(line))
+
+
+def test_the_page_names_every_type_field_and_feature():
+    jsonschema.Draft202012Validator.check_schema(SCHEMA)
+    assert set(OUTPUTS) == set(protocol.TYPES) - {"error"}
+    fields = {field for body in (INPUTS | OUTPUTS).values() for field in body["properties"]}
+    assert [
+        name for name in (*INPUTS, *OUTPUTS, *fields, *protocol.FEATURES) if not re.search(f'[`"]{name}[`"]', PAGE)
+    ] == []
+
+
+def test_the_example_of_the_page_is_valid():
+    lines = re.findall(r"^([<>]) (\{.*)$", PAGE, re.MULTILINE)
+    assert lines
+    assert all(is_valid(line, "input" if sign == ">" else "output") for sign, line in lines)
+
+
+@pytest.mark.slow
+def test_the_lines_of_real_runs_are_valid_and_have_every_input():
+    moves = (Multicast("n1"), Flush("n1"), Join(), Settle(), Suspect("n2", 1, "n3"), Leave("n3"), Settle(), Crash("n4"))
+    samples = {}
+    for level in ("views", "state"):
+        for step in play(ReferenceNodes(), Settings(level=level), Scenario(4, moves)).steps:
+            lines = [("input", step.line), *(("output", output_line(step.node, each)) for each in step.outputs)]
+            samples |= {
+                (direction, *json.loads(line)["body"], json.loads(line)["body"]["type"]): line
+                for direction, line in lines
+            }
+    assert {key[-1] for key in samples if key[0] == "input"} >= set(INPUTS)
+    assert [line for key, line in samples.items() if not is_valid(line, key[0])] == []
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        {},
+        {"type": "deliver", "message": "m1"},
+        {"type": "deliver", "message": "", "sender": "n1"},
+        {"type": "set_timer", "timer": "t", "after_ms": 0.5},
+        {"type": "install", "view": {"id": 0, "members": ["n1"]}},
+        {"type": "install", "view": {"id": 2, "members": []}},
+        {"type": "install", "view": {"id": 2, "members": ["n1", "n1"]}},
+    ],
+)
+def test_the_schema_and_the_harness_reject_the_same(body):
+    line = json.dumps({"src": "n1", "dest": "c1", "body": body}).encode()
+    assert not is_valid(line, "output")
+    with pytest.raises(protocol.Misbehaviour):
+        protocol.read_output(line, "n1")
