@@ -116,7 +116,7 @@ INTERNAL: Final = {
     "vsync.messages.SiteMessage": ALL,
     "vsync.wire.codec.Packets": ALL,
     "vsync.node.daemon.Daemon": "__init__.local __init__.network site",
-    "vsync.conform.Failure": "__init__ is_costly",
+    "vsync.conform.Failure": "__init__ is_costly needs_earlier_runs",
     "vsync.conform.Report": "__init__",
     "vsync.conform.RunResult": "__init__ made steps",
     "vsync.conform.Settings": "guarantees possible_faults reaches used_features used_primitives",

@@ -14,16 +14,23 @@ from pathlib import Path
 from rich.text import Text
 
 from vsync.check.profiles import PRIMARY
-from vsync.cli.conform_report import failure_as_json, junit_of, report_as_json, show_failure, show_report
+from vsync.cli.conform_report import (
+    failure_as_json,
+    junit_of,
+    junit_of_error,
+    report_as_json,
+    show_failure,
+    show_report,
+)
 from vsync.cli.layout import command, suggested
 from vsync.cli.options import add_profile_options, at_least, positive, refuse_beside
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
 from vsync.conform.levels import FAULTS, LEVELS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, check_program, no_hypothesis_folder, run_scenario
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, no_hypothesis_folder, run_scenario
 from vsync.conform.starters import STARTERS, write_starter
-from vsync.errors import InputError
+from vsync.errors import InputError, VsyncError
 from vsync.traces.format import PRIMITIVES, TraceReader
 from vsync.traces.writer import write_whole
 
@@ -85,24 +92,21 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         raise InputError(f"{folder} is not a folder: name another with --output")
     if arguments.junit and not Path(arguments.junit).parent.is_dir():
         raise InputError(f"{arguments.junit}: there is no such folder: create it, or name another file")
-    runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
-    with no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
-        report = check_program(
-            arguments.program,
-            settings,
-            runs=runs,
-            seed=arguments.seed,
-            cores=arguments.cores or 1,
-            scheduler=arguments.dask,
-            on_progress=lambda count: meter.advance(count) if count else meter.note("shrinking"),
-        )
+    try:
+        report = _search(arguments, settings, terminal)
+    except VsyncError as error:
+        if arguments.junit:  # or else CI would show an older report
+            write_whole(Path(arguments.junit), junit_of_error(str(error), settings.level, command(*arguments.program)))
+        raise
     show_report(report, terminal)
     files = save(report.failed, folder) if report.failed else {}
-    if files:
-        replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
+    if report.failed and report.failed.failure:
         terminal.show(Text(), Text(f"Line numbers are those of {files['trace']}. The picture is {files['picture']}."))
         terminal.show(Text(f"All inputs and outputs of the nodes are in {files['steps']}."))
-        terminal.show(suggested({replay: "repeats this run"}, terminal.columns))
+        replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
+        effect = "makes the same moves again" if settings.real_time or report.nondeterminism else "repeats this run"
+        if not report.failed.failure.needs_earlier_runs:
+            terminal.show(suggested({replay: effect}, terminal.columns))
     if arguments.junit:
         write_whole(Path(arguments.junit), junit_of(report, command(*arguments.program)))
     fields = {"program": arguments.program, **report_as_json(report, files)}
@@ -130,9 +134,23 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
     return Outcome(exit=Exit.VIOLATED if result.failure else Exit.HOLDS, fields={**fields, "failure": failure})
 
 
+def _search(arguments: argparse.Namespace, settings: Settings, terminal: Terminal) -> Report:
+    runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
+    with no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
+        return check_program(
+            arguments.program,
+            settings,
+            runs=runs,
+            seed=arguments.seed,
+            cores=arguments.cores or 1,
+            scheduler=arguments.dask,
+            on_progress=lambda count: meter.advance(count) if count else meter.note("shrinking"),
+        )
+
+
 def _settings(arguments: argparse.Namespace) -> Settings:
     faults = arguments.faults
-    return Settings(
+    settings = Settings(
         level=arguments.level,
         faults=FAULTS if faults is None else () if faults == "none" else faults,
         primitives=PRIMITIVES if arguments.primitives is None else arguments.primitives,
@@ -143,6 +161,11 @@ def _settings(arguments: argparse.Namespace) -> Settings:
         step_seconds=arguments.step_timeout,
         real_time=arguments.real_time,
     )
+    if faults and (absent := [name for name in settings.faults if name not in settings.possible_faults()]):
+        raise InputError(
+            f"the level {settings.level} has no fault {absent[0]!r}: leave it out, or test the level views"
+        )
+    return settings
 
 
 def _init(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:

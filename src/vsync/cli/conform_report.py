@@ -1,5 +1,6 @@
 """The result of `vsync conform` for people, as JSON and as JUnit XML."""
 
+import textwrap
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -27,14 +28,21 @@ def show_report(report: Report, terminal: Terminal) -> None:
     """Print the verdict; then the failing run, or what was exercised and what it cost."""
     level = f"Level {report.settings.level} ({LEVELS[report.settings.level]})"
     if report.failed:
-        terminal.show(Text(f"{level}: failed in run {report.runs}.", style="bold red"))
+        failure = report.failed.failure
+        is_leak = failure and failure.needs_earlier_runs
+        when = f"when an earlier run was repeated after run {report.runs}" if is_leak else f"in run {report.runs}"
+        terminal.show(Text(f"{level}: failed {when}.", style="bold red"))
+        if failure and failure.is_costly and not is_leak:
+            terminal.show(Text("A run that hangs or floods is not shrunk, because each try would take long."))
         if report.shrink_runs:
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
         show_failure(report.failed, terminal)
     else:
         size = f"{counted(report.runs, 'run')} with {report.steps:,} steps, in {report.seconds:.1f} s"
-        terminal.show(Text(f"{level}: passed {size}.", style="green"), Text())
-        terminal.show(*_coverage(report))
+        idle = sum(not runs for runs in report.exercised.values())
+        but = f" Not exercised: {idle} of {len(report.exercised)} guarantees." if idle else ""
+        terminal.show(Text.assemble((f"{level}: passed {size}.", "green"), (but, "yellow")), Text())
+        terminal.show(*_coverage(report, terminal.columns))
         terminal.show(Text(), _costs(report))
     if report.nondeterminism:
         terminal.show(Text(), Text(_nondeterminism(report), style="yellow"))
@@ -85,7 +93,9 @@ def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:
 def failure_as_json(result: RunResult) -> dict[str, Any]:
     """Return a failing run as JSON."""
     assert result.failure is not None
-    return attrs.asdict(result.failure, filter=lambda field, _: field.name != "is_costly") | {
+    return attrs.asdict(
+        result.failure, filter=lambda field, _: field.name not in ("is_costly", "needs_earlier_runs")
+    ) | {
         "nodes": result.scenario.nodes,
         "moves": [msgspec.to_builtins(made.move) for made in result.made],
         "steps": len(result.steps),
@@ -96,6 +106,11 @@ def failure_as_json(result: RunResult) -> dict[str, Any]:
 def junit_of(report: Report, program: str) -> str:
     """Return the report as JUnit XML: one suite, with a test for the protocol and for each guarantee and rule."""
     return junit_text("vsync conform", [(f"{program}: {report.settings.level}", _test_cases(report))])
+
+
+def junit_of_error(error: str, level: str, program: str) -> str:
+    """Return JUnit XML which says why there is no result."""
+    return junit_text("vsync conform", [(f"{program}: {level}", [(PROTOCOL_RULE, "error", error.splitlines())])])
 
 
 def _test_cases(report: Report) -> Iterator[TestCase]:
@@ -109,14 +124,18 @@ def _test_cases(report: Report) -> Iterator[TestCase]:
             yield (name, "", []) if runs else (name, "skipped", ["not checked: no run exercised it"])
 
 
-def _coverage(report: Report) -> Iterator[Hanging]:
+def _coverage(report: Report, columns: int) -> Iterator[Text]:
     parts = {
         "Faults": report.settings.possible_faults() or ["none"],
         "Features": report.features or ['none; with "reset", the processes would be reused, which is faster'],
-        "Exercised (runs)": [f"{name} ({runs})" for name, runs in report.exercised.items() if runs],
+        "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
     }
-    return (Hanging(f"{heading + ':':18}", Text(", ".join(names))) for heading, names in parts.items() if names)
+    for heading, names in parts.items():
+        lines = textwrap.wrap(
+            ", ".join(names), columns, initial_indent=f"{heading + ':':18}", subsequent_indent=" " * 18
+        )
+        yield from (Text(line.replace("\N{NO-BREAK SPACE}", " ")) for line in lines)
 
 
 def _costs(report: Report) -> Table:

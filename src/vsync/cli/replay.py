@@ -17,6 +17,7 @@ import argparse
 import sys
 from collections.abc import Iterator
 from itertools import chain
+from pathlib import Path
 from typing import Any
 
 import attrs
@@ -72,6 +73,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     refuse_alone(arguments, "--step", ["--actions", "--variables"], why="only then are the moves shown")
+    if arguments.program and (saved := Path(arguments.file, "run.jsonl")).is_file():  # the folder of vsync conform
+        arguments.file = str(saved)
     pager = _pager(arguments)
     steps: list[dict[str, Any]] = []
     with open_trace(arguments.file) as reader:

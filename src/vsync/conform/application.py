@@ -126,6 +126,8 @@ class Application:
             raise Misbehaviour(f"floods the application: a run may have {RUN_EVENTS_MAX:,} events", is_costly=True)
         match output:
             case Deliver(message=message, sender=sender):
+                if early := [other for other, each in self.members.items() if message in each.requested]:
+                    raise Misbehaviour(f"delivered {message} before {early[0]} wrote multicast_ok for it")
                 member.delivered.add(message)
                 self._record("deliver", name, message=message, sender=sender)
             case MulticastOk(message=message):

@@ -82,25 +82,25 @@ class NodeProcess:
             self._poll.register(descriptor, select.POLLIN)
         self._unread = b""  # the beginning of a line
         self._unsent = b""
+        self._lines_read = self._bytes_read = 0  # in this step, with blank lines
 
     def step(self, line: bytes, seconds: float, *, is_init: bool = False) -> list[Output]:
         """Give the node an input, and return its outputs up to the end of the step. Raises Misbehaviour."""
         self.send(line)
         end, other = (InitOk, Done) if is_init else (Done, InitOk)
         outputs: list[Output] = []
-        deadline, size = time.monotonic() + seconds, 0
+        deadline, self._lines_read, self._bytes_read = time.monotonic() + seconds, 0, 0
         while (left := deadline - time.monotonic()) > 0:
             for text in self.lines(left):
                 if outputs and type(outputs[-1]) is end:
                     self.last_lines.append(text)
                     raise Misbehaviour(f"wrote a line after the {_word(end)} that ends its step")
                 outputs.append(output := self.read(text))
-                size += len(text)
                 if type(output) is other:
                     raise Misbehaviour(f"ended this step with {_word(other)}, but it must end with {_word(end)}")
             if outputs and type(outputs[-1]) is end:
                 return outputs
-            if len(outputs) > STEP_LINES_MAX or size > STEP_BYTES_MAX:
+            if self._lines_read > STEP_LINES_MAX or self._bytes_read > STEP_BYTES_MAX:
                 limits = f"{STEP_LINES_MAX:,} lines or {STEP_BYTES_MAX >> 20} MiB"
                 raise Misbehaviour(f"floods its output: it wrote more than {limits} in one step", is_costly=True)
         if self._unread:
@@ -136,6 +136,8 @@ class NodeProcess:
                 self.send(b"")
             elif data := os.read(descriptor, _CHUNK):
                 *lines, self._unread = (self._unread + data).split(b"\n")
+                self._lines_read += len(lines)
+                self._bytes_read += len(data)
                 if max(len(self._unread), len(lines[0]) if lines else 0) > LINE_BYTES_MAX:
                     self.last_lines.append(lines[0] if lines else self._unread)
                     raise Misbehaviour(f"wrote a line of more than {LINE_BYTES_MAX >> 20} MiB", is_costly=True)
@@ -257,7 +259,9 @@ def _word(end: type) -> str:
 
 
 def _why_not_started(program: str, error: OSError) -> str:
-    if isinstance(error, FileNotFoundError) and Path(program).is_file():
+    if Path(program).is_dir():
+        remedy = "this is a folder, so name the program in it"
+    elif isinstance(error, FileNotFoundError) and Path(program).is_file():
         remedy = "check its first line, after #!" if os.sep in program else f"write ./{program}"
     elif isinstance(error, FileNotFoundError):
         remedy = "check the path, and that the program is built"

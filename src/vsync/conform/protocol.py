@@ -191,5 +191,5 @@ def _what_is_wrong(text: bytes, error: Exception) -> str:
     if not isinstance(kind, str):
         return f'wrote a body without a "type" to {HARNESS}'
     similar = difflib.get_close_matches(kind, TYPES, n=1)
-    hint = f'Did you mean "{similar[0]}"?' if similar else f"The types are {', '.join(TYPES)}"
+    hint = f'The nearest type is "{similar[0]}"' if similar else f"The types are {', '.join(TYPES)}"
     return f'wrote the unknown type "{kind[:40]}" to {HARNESS}. {hint}'

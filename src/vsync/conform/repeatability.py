@@ -41,7 +41,9 @@ def repeat(nodes: Nodes, earlier: RunResult, *, fresh: bool) -> RunResult:
         "one. Let init forget everything, including counters, or do not declare reset"
     )
     details = tuple(first_difference(new[0].steps, used.steps, ("new process", "used process")).splitlines())
-    failure = Failure(kind="protocol", rule=PROTOCOL_RULE, sentence=sentence, details=details, is_costly=True)
+    failure = Failure(
+        kind="protocol", rule=PROTOCOL_RULE, sentence=sentence, details=details, is_costly=True, needs_earlier_runs=True
+    )
     raise NotRepeatable(difference, attrs.evolve(used, failure=failure))
 
 

@@ -36,6 +36,7 @@ class Failure:
         sentence: What happened.
         details: For the last kind, the node's last input and its last lines.
         is_costly: Whether repeating the run takes long, as after a hang or a flood.
+        needs_earlier_runs: Whether it shows only in processes that were used before, so that no replay has it.
     """
 
     kind: Literal["safety", "accuracy", "progress", "protocol"]
@@ -43,6 +44,7 @@ class Failure:
     sentence: str
     details: tuple[str, ...] = ()
     is_costly: bool = False
+    needs_earlier_runs: bool = False
 
 
 @attrs.frozen(kw_only=True)

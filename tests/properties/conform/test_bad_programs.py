@@ -50,7 +50,7 @@ def assert_all_end(pids):
         ("print('debugging')", "not JSON. Write one message a line, and anything else to standard error", "debugging"),
         ("sys.stdout.flush(); os.write(1, b'\\xff\\xfe\\n')", "not JSON", "\ufffd"),
         ("print('[' * 100000)", 'not an object with "src"', "[[["),
-        ("self.tell('delivered')", 'unknown type "delivered" to c1. Did you mean "deliver"?', "delivered"),
+        ("self.tell('delivered')", 'unknown type "delivered" to c1. The nearest type is "deliver"', "delivered"),
         ("self.tell('deliver', message=1, sender=sender)", "invalid deliver: Expected `str`, got `int`", "deliver"),
         ("self.tell('set_timer', timer='t', after_ms=0)", "invalid set_timer", "after_ms"),
         ("self.tell('error', code=13, text='no handler')", "replied with an error: no handler", "error"),
@@ -62,6 +62,7 @@ def assert_all_end(pids):
         ("write(self.me, 'n9', {})", 'a packet to "n9", but the nodes are n1, n2', "Its last input"),
         ("write(self.me, 'n1', 3)", '"body" is not an object', "3"),
         ("while True: write(self.me, sender, {})", "floods its output", "body"),
+        ("while True: print()", "floods its output", "Its last input"),
         ("while True: sys.stdout.write('x' * 9999)", "a line of more than 1 MiB", "xxx..."),
     ],
 )
@@ -79,6 +80,12 @@ def test_a_hang_ends_at_the_step_timeout(program, statement):
     result = run_scenario(program(on_delivery(statement)), Settings(level="fifo", step_seconds=1.5), ONE_MESSAGE)
     assert "n2 did not write done within 1.5 s" in result.failure.sentence
     assert len(result.stderr["n2"]) <= 1 << 20
+
+
+def test_a_delivery_needs_multicast_ok(program):
+    command = program(('        self.tell("multicast_ok", message=message)\n', ""))
+    failure = run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure
+    assert failure.sentence == "n1 delivered m1 before n1 wrote multicast_ok for it"
 
 
 def test_a_line_after_done_is_refused(program):
@@ -104,12 +111,14 @@ def test_a_packet_larger_than_a_pipe_arrives(program):
         (["./missing"], "cannot start ./missing (No such file or directory): check the path"),
         (["./node.py"], "make it executable, or put its interpreter before it"),
         (["node.py"], "write ./node.py"),
+        (["./starter"], "this is a folder"),
         ([sys.executable, "-S", "-c", "import nothing"], "did not start: n1 exited with code 1"),
     ],
 )
 def test_a_program_that_does_not_start_gives_no_verdict(vsync, program, words, message):
     program()
-    assert vsync("conform", "--level", "fifo", "--", *words) == 2
+    assert vsync("conform", "--level", "fifo", "--junit", "report.xml", "--", *words) == 2
+    assert 'errors="1"' in Path("report.xml").read_text()
     assert message in unwrapped(vsync.err)
     assert "-c" not in words or "No module named 'nothing'" in vsync.err
 

@@ -62,7 +62,7 @@ def test_a_failure_is_explained_drawn_and_repeated(vsync, program):
     assert "Causal" in Path("conform-failure/run.html").read_text()
     failed = [test.get("name") for test in ElementTree.parse("report.xml").iterfind(".//testcase[failure]")]
     assert failed == ["Causal"]
-    assert vsync("replay", TRACE, "--json", "--", *command) == 1
+    assert vsync("replay", "conform-failure", "--json", "--", *command) == 1
     assert vsync.json["as_recorded"]
     assert vsync("replay", TRACE, "--", sys.executable, "-m", "vsync.conform.reference") == 0
     assert "the run passes. It failed Causal when it was recorded." in vsync.out
@@ -116,13 +116,14 @@ def test_a_program_that_is_not_deterministic_is_told_so(vsync, program):
     assert "The program is not deterministic" in vsync.out
 
 
-def test_state_that_leaks_between_runs_is_noticed(program):
+def test_state_that_leaks_between_runs_is_noticed(vsync, program):
     leak = (
         ("RESEND_MS = 20\n", "RESEND_MS = 20\nIDS = iter(range(10**9))\n"),
         (SENT, SENT[:-2] + ', "id": next(IDS)})'),
     )
-    report = check_program(program(*leak), Settings(level="fifo"), runs=6)
-    assert "declares the feature reset" in report.failed.failure.sentence
+    assert vsync("conform", "--level", "fifo", "--runs", "6", "--", *program(*leak)) == 1
+    assert "declares the feature reset" in vsync.out
+    assert "vsync replay" not in vsync.out
     report = check_program(program(*leak, NO_RESET), Settings(level="fifo"), runs=6)
     assert report.passed
     assert not report.nondeterminism
@@ -165,6 +166,7 @@ def test_the_pytest_helper_fails_with_the_smallest_run(program):
         ("--level fifo", "give a level and a program"),
         ("-- ./node", "give a level and a program"),
         ("--level fifo --faults los -- ./node", "unknown fault 'los'"),
+        ("--level fifo --faults crash -- ./node", "has no fault 'crash'"),
         ("--level fifo --nodes 1 -- ./node", "from 2 to 9"),
         ("--level fifo --primitives abcast -- ./node", "must include cbcast"),
         ("--level fifo --step-timeout nan -- ./node", "more than 0"),

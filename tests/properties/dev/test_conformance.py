@@ -1,0 +1,20 @@
+"""The commands that test and measure the conformance harness, with the nodes as processes."""
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+
+def test_the_survey_finds_a_mutant(vsync):
+    assert vsync("dev", "conformance", "delivers_again", "--json") == 0
+    assert vsync.json["rows"][0]["rule"]
+    assert vsync("dev", "conformance", "nothing") == 2
+
+
+def test_the_benchmark_counts_steps(vsync, tmp_path):
+    assert vsync("conform", "--init", "python", "--output", tmp_path) == 0
+    bench = ("dev", "bench", "conform", "--program", f"python3 -S {tmp_path / 'node.py'}", "--examples", "10", "--json")
+    assert vsync(*bench, "--level", "fifo") == 0
+    assert min(each["steps"] for each in vsync.json["conform"].values()) > 100
+    assert vsync(*bench, "--level", "views") == 2
+    assert "fails the level views" in vsync.err
