@@ -1,0 +1,3 @@
+module conform-node
+
+go 1.21
