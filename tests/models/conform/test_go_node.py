@@ -1,0 +1,76 @@
+"""A program in Go, written from the manual and the specification alone, passes; each bug planted in it is found and shrunk.
+
+`VSYNC_GO_RUNS` sets how many runs the correct program makes at each level. `pytest -n0 -s` prints the rows of the
+manual's table of these bugs.
+"""
+
+import os
+import shutil
+import subprocess
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from vsync.conform import Settings, assert_conforms, check_program, run_scenario
+
+pytestmark = pytest.mark.slow
+
+SOURCE = Path(__file__).with_name("go")
+BUGS = tomllib.loads((SOURCE / "bugs.toml").read_text())
+RUNS = int(os.environ.get("VSYNC_GO_RUNS", "0"))
+
+
+def copy_source(folder, bug=None):
+    folder.mkdir()
+    for file in SOURCE.glob("*.go"):
+        shutil.copy(file, folder)
+    if bug:
+        text = (folder / bug["file"]).read_text()
+        assert text.count(bug["old"]) == 1, f"bugs.toml: {bug['old']!r} must occur once in {bug['file']}"
+        (folder / bug["file"]).write_text(text.replace(bug["old"], bug["new"]))
+
+
+@pytest.fixture(scope="module")
+def programs(tmp_path_factory):
+    """A folder with the program `correct` and one for each bug, from one call of the compiler."""
+    if not shutil.which("go"):
+        pytest.skip("the program is written in Go, and Go is not installed")
+    module = tmp_path_factory.mktemp("go")
+    shutil.copy(SOURCE / "go.mod", module)
+    for name, bug in {"correct": None, **BUGS}.items():
+        copy_source(module / name, bug)
+    subprocess.run(["go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "bin/", "./..."], cwd=module, check=True)
+    return module / "bin"
+
+
+@pytest.mark.parametrize(
+    ("level", "runs", "rules"),
+    [
+        ("fifo", 10, ["FIFO"]),
+        ("causal", 10, ["Causal"]),
+        ("total", 20, ["WeakTotalOrder"]),
+        ("views", 60, ["VirtualSynchrony", "ReliableCausal", "WeakTotalOrder", "MembershipPrecision"]),
+    ],
+)
+def test_the_program_passes(programs, level, runs, rules):
+    """The program is deterministic and passes each level, in runs that exercise what the level adds."""
+    report = assert_conforms([programs / "correct"], level, runs=RUNS or runs)
+    assert not report.nondeterminism
+    assert [rule for rule in [*rules, "MulticastLiveness"] if not report.exercised[rule]] == []
+
+
+@pytest.mark.parametrize("name", BUGS)
+def test_a_planted_bug_is_found(programs, name):
+    """The default settings find the bug and shrink its run to a few moves, which the correct program passes."""
+    bug, settings, before = BUGS[name], Settings(level=BUGS[name]["level"]), os.times()
+    report = check_program([programs / name], settings)
+    seconds = sum(os.times()[:4]) - sum(before[:4])
+    assert not report.passed, f"{report.runs} runs have not found a program that {bug['mistake']}"
+    run = report.failed
+    row = [bug["mistake"], f"`{bug['level']}`", run.failure.rule, report.runs, len(run.made), len(run.steps)]
+    print("\n|", " | ".join(map(str, row)), f"| {seconds:.1f} |")
+    assert run.failure.rule in bug["breaks"]
+    assert len(run.made) <= 10
+    assert run_scenario([programs / name], settings, run.scenario).failure == run.failure
+    assert run_scenario([programs / "correct"], settings, run.scenario).failure is None
