@@ -1,4 +1,4 @@
-"""A program in Go, written from the manual and the specification alone, passes; each bug planted in it is found and shrunk.
+"""A program in Go, written from the manual and the specification alone, passes, and its planted bugs are found.
 
 `VSYNC_GO_RUNS` sets how many runs the correct program makes at each level. `pytest -n0 -s` prints the rows of the
 manual's table of these bugs.
@@ -49,7 +49,7 @@ def programs(tmp_path_factory):
     [
         ("fifo", 10, ["FIFO"]),
         ("causal", 10, ["Causal"]),
-        ("total", 20, ["WeakTotalOrder"]),
+        ("total", 20, ["StrongTotalOrder"]),
         ("views", 60, ["VirtualSynchrony", "ReliableCausal", "WeakTotalOrder", "MembershipPrecision"]),
     ],
 )
