@@ -771,7 +771,7 @@ Unsaid(p, n) ==
 (* delivered.                                                               *)
 Concerned(message, g) ==
     UNION {Members(x.views[g]) :
-        x \in UNION {{y \in Range(log[q]) : y.entry.message = message} : q \in Process}}
+        x \in UNION {{log[q][i] : i \in {j \in DOMAIN log[q] : history[q][j].message = message}} : q \in Process}}
 
 (* Every destination that has failed without one of these messages of p is  *)
 (* no longer a member, as far as p has been told. So p may rely on all      *)
@@ -779,8 +779,8 @@ Concerned(message, g) ==
 NobodyMissed(p, n) ==
     \A x \in Range(Unsaid(p, n)) : \A g \in x.to \cap Group :
         \A q \in Members(directory[SiteOf[p]][g]) \cap Concerned(x.entry.message, g) :
-            \/ q \notin failed /\ SiteOf[q] \notin crashed
-            \/ \E y \in Range(log[q]) : y.entry.event = "deliver" /\ y.entry.message = x.entry.message
+            q \in failed \/ SiteOf[q] \in crashed =>
+                \E i \in Places(q, "deliver") : history[q][i].message = x.entry.message
 
 (* The entry of p that this multicast of its own is stable.                 *)
 SaidSafe(p, x) ==
