@@ -6,6 +6,7 @@ as the multicast protocols accept it.
 
 ``run`` is the one way through. It dispatches effects depth first: what follows from an effect comes before the next.
 
+Spec: System, SystemGroups and SystemSites, which connect the modules in the same way.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
 

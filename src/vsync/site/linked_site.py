@@ -19,7 +19,7 @@ All sites that knew the excluded one may have been replaced by then. Its heartbe
 to their addresses, and the sites there dismiss it. So a driver sends each datagram to the node of its destination,
 whichever incarnation runs there.
 
-Spec: Link, which refines the FIFO channels that SiteViews and Gbcast assume.
+Spec: Link, which refines the FIFO channels that System assumes.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
 

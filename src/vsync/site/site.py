@@ -4,6 +4,7 @@ A site agrees with the other sites on their views, multicasts to them, keeps the
 which of its own processes have crashed. This module has its inputs, ``queries`` what a driver may ask it, and
 ``layers`` what happens inside.
 
+Spec: System.
 Paper: Birman and Joseph 1987, sections 2.1 and 4.
 """
 

@@ -1,0 +1,45 @@
+---------------------------- MODULE MCSystem_Bugs ----------------------------
+(****************************************************************************)
+(* Planted bugs in the connections between the layers of System. Each       *)
+(* replaces a definition that no single module has, so the models of those  *)
+(* modules cannot find it.                                                  *)
+(****************************************************************************)
+EXTENDS MCSystem
+
+(* MCSystem_OffersAccepted: the flush begins as soon as a site has accepted *)
+(* a proposal, before that is committed. Two sites flush towards different  *)
+(* views of one number.                                                     *)
+(*                                                                          *)
+(* MCSystem_OffersUnstored: the same, with persistent votes. A site has     *)
+(* acted on a view that its witness does not know.                          *)
+OffersAccepted(s) ==
+    IF accepted[s] = Views!NoProposal \/ knownViews[s] = <<>> THEN knownViews[s]
+    ELSE Append(knownViews[s], accepted[s].view)
+
+(* MCSystem_ForgetsPredecessor: a site forgets all views before the one     *)
+(* that its multicast layer has installed. A site that joins in that view   *)
+(* may still need the one before.                                           *)
+ForgetsPredecessor(s) ==
+    {i \in DOMAIN knownViews[s] : i < current[s] /\ ~ Views!IsForgotten(knownViews[s][i])}
+
+(* MCSystem_OwnChangesFirst: a site applies its own changes before those of *)
+(* the other GBCASTs that end the epoch.                                    *)
+OwnChangesFirst(s, ids) ==
+    LET isOwn(id) == id[1] = s
+        list == SelectSeq(ids, isOwn) \o Without(ids, Range(SelectSeq(ids, isOwn)))
+        upTo[i \in 0..Len(list)] == IF i = 0 THEN <<>> ELSE upTo[i - 1] \o ContentOf(list[i]).changes
+    IN  upTo[Len(list)]
+
+(* MCSystem_BeginsWhileClosing: the groups layer fixes the destinations of  *)
+(* a multicast while the multicast layer is closing the epoch.              *)
+BeginsWhileClosing(s, kind, to) == ~ Casts!Blocked(s)
+
+(* MCSystem_SkipsOwnDelivery: a CBCAST that the multicast layer delivers as *)
+(* it begins is not handed to the groups.                                   *)
+SkipsOwnDelivery(s, kind, to) == FALSE
+
+(* MCSystem_SnapshotsAfterFailure: the site of a failed process, which      *)
+(* misses updates, takes a snapshot for a joiner as long as the group has   *)
+(* not removed it.                                                          *)
+SnapshotsAfterFailure(p, view) == view
+=============================================================================
