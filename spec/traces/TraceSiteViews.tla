@@ -7,7 +7,7 @@
 (* Python: src/vsync/engines/recorded/site_views.py generates the module    *)
 (* RecordedTraces from the traces.                                          *)
 (****************************************************************************)
-EXTENDS SiteViews, RecordedTraces, TLC
+EXTENDS TraceSiteViewsSteps, RecordedTraces, TLC
 
 CONSTANT
     Telling        \* whether to report where each trace stops, and why
@@ -30,12 +30,6 @@ WrittenOffHere   == Traces[trace].writtenOff
 ArrivingHere(sent, q, s) ==
     IF q \in Witnesses THEN DOMAIN sent[q][s] ELSE {1} \cap DOMAIN sent[q][s]
 
-(* A witness has answered the recorded question, of those in flight.        *)
-AnswersAsRecorded(e) ==
-    \E i \in DOMAIN net[e.q][e.s] : \E packet \in {net[e.q][e.s][i]} :
-        /\ e.asked = <<Len(packet.views), packet.ballot, packet.proposal>>
-        /\ net'[e.q][e.s] = Removed(net[e.q][e.s], i)
-
 (* What distinguishes the states: a step leaves no choice.                  *)
 Position == <<trace, line>>
 
@@ -54,45 +48,6 @@ TraceInit ==
     /\ net      = Quiet(Site)
     /\ decided  = {}
     /\ history  = [s \in Site |-> <<>>]
-
-(* The recorded step, by its name and arguments.                            *)
-Step(e) ==
-    CASE e.action = "SiteViews!Suspect"  -> Suspect(e.s, e.sites)
-      [] e.action = "SiteViews!Trust"    -> Trust(e.s, e.sites)
-      [] e.action = "SiteViews!Ask"      -> Ask(e.s, e.change)
-      [] e.action = "SiteViews!Propose"  -> Propose(e.s, e.view)
-      [] e.action = "SiteViews!TakeOver" -> TakeOver(e.s)
-      [] e.action = "SiteViews!Reconsider" -> Reconsider(e.s)
-      [] e.action = "SiteViews!Commit"   -> Commit(e.s)
-      [] e.action = "SiteViews!ReceiveReport"   -> ReceiveReport(e.s, e.q)
-      [] e.action = "SiteViews!Respond"         -> Respond(e.s, e.q)
-      [] e.action = "SiteViews!ReceiveResponse" -> ReceiveResponse(e.s, e.q)
-      [] e.action = "SiteViews!Acknowledge"     -> Acknowledge(e.s, e.q)
-      [] e.action = "SiteViews!ReceiveAcknowledgement" ->
-            ReceiveAcknowledgement(e.s, e.q)
-      [] e.action = "SiteViews!Refuse"          -> Refuse(e.s, e.q)
-      [] e.action = "SiteViews!ReceiveRefusal"  -> ReceiveRefusal(e.s, e.q)
-      [] e.action = "SiteViews!Install"         -> Install(e.s, e.q)
-      [] e.action = "SiteViews!Inform"          -> Inform(e.s, e.q)
-      [] e.action = "SiteViews!Dismiss"         -> Dismiss(e.s, e.q)
-      [] e.action = "SiteViews!Summon"          -> Summon(e.s, e.q)
-      [] e.action = "SiteViews!Testify"         -> Testify(e.s, e.q) /\ AnswersAsRecorded(e)
-      [] e.action = "SiteViews!Overrule"        -> Overrule(e.s)
-      [] e.action = "SiteViews!Discard"         -> Discard(e.s, e.q)
-      [] e.action = "SiteViews!Forget"          -> Forget(e.s)
-      [] e.action = "SiteViews!Cease"           -> Cease(e.s, e.q)
-      [] e.action = "SiteViews!Crash"           -> Crash(e.s)
-
-(* The variables whose values after the step differ from the recorded ones. *)
-Differing(e) ==
-    IF e.action = "SiteViews!Crash" THEN {}
-    ELSE {x \in {<<"known",    IF e.known = NoSiteView THEN known'[e.s] = <<>>
-                               ELSE known'[e.s] # <<>> /\ Last(known'[e.s]) = e.known>>,
-                 <<"wanted",   wanted'[e.s]   = e.wanted>>,
-                 <<"promised", promised'[e.s] = e.promised>>,
-                 <<"accepted", accepted'[e.s] = e.accepted>>,
-                 <<"found",    found'[e.s]    = e.found>>,
-                 <<"replies",  replies'[e.s]  = e.replies>>} : ~ x[2]}
 
 CheckLine ==
     /\ line < Len(Traces[trace].lines)

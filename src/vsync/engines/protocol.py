@@ -1,13 +1,15 @@
 """Checks the protocol events of traces: TLC replays the recorded steps on the specification.
 
-Each Trace module of the specification checks the steps of one protocol: ``TraceSiteViews`` agreement on views,
-``TraceGbcast`` multicasts of sites, ``TraceCbcast`` multicasts of processes, ``TraceGroups`` process groups,
-``TraceStateTransfer`` state transfer, ``TraceLink`` links, and ``TraceFailureDetector`` failure detectors. The package
-``recorded`` has a writer for each, which turns steps into TLA+. One run of TLC checkers many traces. A trace is
-accepted if the specification allows each step with its arguments, and the step gives the variables their recorded
-values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ.
+``TraceSystem`` checks the steps of whole sites against the composed specification: agreement on views, multicasts and
+process groups together. Of a trace with only one of these layers, ``TraceSiteViews`` checks agreement on views,
+``TraceGbcast`` multicasts of sites, and ``TraceCbcast`` multicasts of processes. ``TraceStateTransfer`` checks state
+transfer, ``TraceLink`` links, and ``TraceFailureDetector`` failure detectors. The package ``recorded`` has a writer for
+each, which turns steps into TLA+. One run of TLC checks many traces.
 
-Spec: TraceCbcast, TraceFailureDetector, TraceGbcast, TraceGroups, TraceLink, TraceSiteViews, TraceStateTransfer.
+A trace is accepted if the specification allows each step with its arguments, and the step gives the variables their
+recorded values. For rejected traces, a second run of TLC finds the first forbidden line and the variables that differ.
+
+Spec: TraceCbcast, TraceFailureDetector, TraceGbcast, TraceLink, TraceSiteViews, TraceStateTransfer, TraceSystem.
 """
 
 from __future__ import annotations
@@ -27,10 +29,10 @@ from attrs import frozen
 from vsync.engines.recorded.cbcast import TRACE_CBCAST
 from vsync.engines.recorded.failure_detector import TRACE_FAILURE_DETECTOR
 from vsync.engines.recorded.gbcast import TRACE_GBCAST
-from vsync.engines.recorded.groups import TRACE_GROUPS
 from vsync.engines.recorded.link import TRACE_LINK
 from vsync.engines.recorded.site_views import TRACE_SITE_VIEWS
 from vsync.engines.recorded.state_transfer import TRACE_STATE_TRANSFER
+from vsync.engines.recorded.system import TRACE_SYSTEM, is_of_whole_sites
 from vsync.engines.recorded.tools import TRACE_TOOLS
 from vsync.engines.recorded.writing import Line, Steps, Writer
 from vsync.engines.tlc import Verdict, run_tlc
@@ -42,14 +44,17 @@ OnEvaluated = Callable[[Sequence[Evaluated]], None]
 
 #: The writers, one for each Trace module of the protocols; the tools have one more.
 WRITERS: Final = (
-    TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_GROUPS, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
+    TRACE_SYSTEM, TRACE_SITE_VIEWS, TRACE_GBCAST, TRACE_STATE_TRANSFER, TRACE_CBCAST, TRACE_LINK,
     TRACE_FAILURE_DETECTOR,
 )  # fmt: skip
-BATCH_LINES_MAX: Final = 40_000
+BATCH_LINES_MAX: Final = 25_000
 COUNTED_LINES_MAX: Final = 1_000
-"""The batch size for runs with coverage, which need more memory for each line."""
+"""The batch size for runs with coverage. TLC then keeps a copy of the traces for each use that the module makes of
+them. TraceSystem has few uses, and takes ten times as many lines."""
+BRIEF_LINES_MAX: Final = 12_000
+"""For more lines than these, the optimizing compiler of the JVM saves more time than it takes."""
 HEAP_MB: Final = 3072
-_PRINTED = re.compile(r'<<\s*"(accepted|passed|differs)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>')
+_PRINTED = re.compile(r'<<\s*"(accepted|passed|differs|breaks)",\s*(\d+)(?:,\s*(\d+))?(?:,\s*\{([^}]*)\})?\s*>>')
 
 
 @frozen(kw_only=True)
@@ -122,6 +127,8 @@ class Recorded:
 
 def _parts(writer: Writer, trace: Sequence[Line]) -> list[Recorded]:
     """Split a trace into the parts that a module checks separately; for most modules that is one."""
+    if writer in (TRACE_SITE_VIEWS, TRACE_GBCAST) and is_of_whole_sites(trace):
+        return []
     steps = writer.steps(trace)
     return [Recorded(writer, part) for part in ([steps] if isinstance(steps, Steps) else steps)]
 
@@ -151,8 +158,9 @@ def _check_in_batches(
     on_evaluated: OnEvaluated | None,
 ) -> None:
     """Check the steps of one module, with as many traces in each run of TLC as fit into its heap."""
-    lines_max = COUNTED_LINES_MAX if on_evaluated else BATCH_LINES_MAX
     while pending:
+        counted_max = COUNTED_LINES_MAX * (10 if pending[0].writer is TRACE_SYSTEM else 1)
+        lines_max = counted_max if on_evaluated else BATCH_LINES_MAX
         batch: list[Recorded] = []
         size = 0
         while pending and (not batch or size + len(pending[0].lines) <= lines_max):
@@ -182,7 +190,10 @@ def _explain(batch: list[Recorded], timeout_seconds: float | None, stop: threadi
         of_trace = [(what, number, names) for what, index, number, names in printed if index == trace]
         line = recorded.lines[max((number for what, number, _ in of_trace if what == "passed"), default=0)]
         differing = sorted({name for what, _, names in of_trace if what == "differs" for name in names})
-        if differing:
+        broken = sorted({name for what, _, names in of_trace if what == "breaks" for name in names})
+        if broken:
+            recorded.rejected = line, f"the step is possible, but violates: {', '.join(broken)}"
+        elif differing:
             recorded.rejected = line, f"the step is possible, but leaves other values in: {', '.join(differing)}"
         else:
             recorded.rejected = line, "the specification does not allow this step here"
@@ -211,7 +222,7 @@ def _run(
             library=module_folders(),
             stop=stop,
             coverage=on_evaluated is not None,
-            brief=True,
+            brief=sum(len(recorded.lines) for recorded in batch) <= BRIEF_LINES_MAX,
         )
     if result.verdict is Verdict.EVALUATION_ERROR:
         raise InputError(

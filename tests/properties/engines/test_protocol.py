@@ -12,6 +12,7 @@ import pytest
 
 from vsync.engines.agreement import _missing_argument, check_by_spec
 from vsync.engines.protocol import ProtocolResult, check_protocol_with_tlc
+from vsync.engines.recorded.groups import GroupNames
 from vsync.errors import InputError
 from vsync.locate import traces_directory
 from vsync.sim.configuration import Configuration
@@ -97,6 +98,7 @@ def test_recorded_good_traces_are_accepted(results: dict[str, list[ProtocolResul
 def test_forbidden_traces_are_rejected_at_their_line(results: dict[str, list[ProtocolResult]]) -> None:
     """Every trace in traces/forbidden is rejected, by the module and at the line that its header names."""
     kinds = {"site_views", "flush", "cbcast", "gbcast", "groups", "state_transfer", "link", "failure_detector"}
+    kinds |= {"system"}
     assert {path.parent.name for path in FORBIDDEN} == kinds
     for path, verdict in zip(FORBIDDEN, results["forbidden"], strict=True):
         assert not verdict.accepted, path.name
@@ -122,6 +124,15 @@ def test_a_changed_variable_is_found_where_it_is(
     """A trace with one wrong value is rejected at exactly that line, for that variable."""
     assert [verdict.line for verdict in results["changed"]] == [line for _, line in changed]
     assert all("leaves other values" in verdict.reason for verdict in results["changed"])
+
+
+def test_groups_are_numbered_by_their_addresses() -> None:
+    """A process that gets views of two groups at once sees them in that order, whichever group was created first."""
+    names = GroupNames()
+    for g in ("g10.1.1", "g3.1.2", "g2.1.2"):
+        names.created({"g": g, "name": g, "credentials": ""})
+    names.number_groups()
+    assert names.group("g2.1.2") < names.group("g3.1.2") < names.group("g10.1.1")
 
 
 def test_a_trace_without_protocol_events_has_nothing_to_check() -> None:

@@ -13,7 +13,7 @@ import pytest
 from vsync.actions import ACTIONS
 from vsync.engines.protocol import WRITERS, check_protocol_with_tlc
 from vsync.errors import InputError
-from vsync.locate import spec_file, spec_text
+from vsync.locate import spec_text
 from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
@@ -133,7 +133,7 @@ TRACE_MODULES = {
     "Flush": "TraceCbcast",
     "Cbcast": "TraceCbcast",
     "SiteViews": "TraceSiteViews",
-    "Groups": "TraceGroups",
+    "Groups": "TraceSystem",
     "Link": "TraceLink",
     "FailureDetector": "TraceFailureDetector",
 }
@@ -175,14 +175,14 @@ def test_what_is_called_a_part_exists_and_is_no_action(module: str) -> None:
 @pytest.mark.parametrize("module", sorted(TRACE_MODULES))
 def test_each_action_can_be_checked_in_a_trace(module: str) -> None:
     """The Trace module of a module knows exactly its registered actions."""
-    text = spec_file(f"{TRACE_MODULES[module]}.tla").read_text(encoding="utf-8")
+    text = spec_text(TRACE_MODULES[module])
     checked = set(re.findall(rf'"({module}!\w+)"', text))
     assert checked == {name for name in (*ACTIONS, *ENVIRONMENT_ACTIONS) if name.startswith(f"{module}!")}
 
 
 def checked_actions() -> set[str]:
     """The actions that some Trace module knows."""
-    texts = (spec_file(f"{writer.module}.tla").read_text(encoding="utf-8") for writer in WRITERS)
+    texts = (spec_text(writer.module) for writer in WRITERS)
     return {name for text in texts for name in re.findall(r'"(\w+!\w+)"', text)}
 
 

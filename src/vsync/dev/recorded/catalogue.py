@@ -8,7 +8,8 @@ import vsync.dev.recorded.gbcast
 import vsync.dev.recorded.groups
 import vsync.dev.recorded.link
 import vsync.dev.recorded.site_views
-import vsync.dev.recorded.state_transfer  # noqa: F401 (each module registers its recipes)
+import vsync.dev.recorded.state_transfer
+import vsync.dev.recorded.system  # noqa: F401 (each module registers its recipes)
 from vsync.dev.recorded.recipes import FORBIDDEN, RUNS, Recipe
 
 

@@ -1,6 +1,6 @@
 """Runs in which processes join groups and leave them, and mistakes of Groups.
 
-Spec: TraceGroups.
+Spec: TraceSystem.
 """
 
 from __future__ import annotations

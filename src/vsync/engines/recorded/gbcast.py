@@ -27,6 +27,8 @@ from vsync.engines.recorded.writing import (
 )
 from vsync.errors import InputError
 
+MODULES: Final = ("Flush", "CbcastLists", "Abcast", "Gbcast")
+
 #: The actions that TraceGbcast checks, with the arguments that it needs.
 _ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
     "Flush!Receive": ("q", "carried"),
@@ -82,7 +84,7 @@ _SMALL: Final[dict[str, Any]] = {"lent": [], "awaited": []}
 def _member_steps(trace: Sequence[Line]) -> Steps:
     """The steps of Gbcast and the protocols below it, with the agreed views of the sites."""
     names = Names()
-    taken = actions(trace, ("Flush", "CbcastLists", "Abcast", "Gbcast"), "site")
+    taken = actions(trace, MODULES, "site")
     members = {line["site"] for _, line in taken}
     recorded_crashes = {line["site"] for _, line in taken if line["action"] == "Flush!Crash"}
     for number, line in actions(trace, ("SiteViews",), "site"):
@@ -93,7 +95,7 @@ def _member_steps(trace: Sequence[Line]) -> Steps:
     steps = []
     for number, line in sorted(taken, key=lambda step: step[0]):
         try:
-            steps.append((number, _member_step(line, names, before.get(line["site"], _INITIAL))))
+            steps.append((number, record(member_step(line, names, before.get(line["site"])))))
         except (AttributeError, KeyError, TypeError, ValueError) as error:
             raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
         before[line["site"]] = line.get("variables", {})
@@ -124,8 +126,8 @@ def _views_of_sites(trace: Sequence[Line], taken: list[tuple[int, Line]]) -> lis
     return [views[k] for k in sorted(views)]
 
 
-def _member_step(line: Line, names: Names, before: Mapping[str, Any]) -> str:
-    """A step as a TLA+ record, with the variables that it changes."""
+def member_step(line: Line, names: Names, before: Mapping[str, Any] | None) -> dict[str, Any]:
+    """The fields of a step, with the variables that differ from those of the site's previous step, if any."""
     action, arguments = line["action"], line["arguments"]
     fields: dict[str, Any] = {
         "action": f'"{action}"',
@@ -137,13 +139,13 @@ def _member_step(line: Line, names: Names, before: Mapping[str, Any]) -> str:
         fields |= _argument(name, arguments, names)
     now = {}
     if action != "Flush!Crash":
-        variables, before = _SMALL | line["variables"], _SMALL | dict(before)
+        variables, before = _SMALL | line["variables"], _SMALL | dict(before or _INITIAL)
         now = {
             name: _variable(name, variables[name], before[name], names)
             for name in _INITIAL
             if variables[name] != before[name]
         }
-    return record(fields | {"now": record(now) if now else "[x \\in {} |-> 0]"})
+    return fields | {"now": record(now) if now else "[x \\in {} |-> 0]"}
 
 
 def _argument(name: str, arguments: Mapping[str, Any], names: Names) -> dict[str, Any]:

@@ -35,18 +35,23 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
     steps = []
     for number, line in found:
         try:
-            steps.append((number, _site_step(line, names)))
+            steps.append((number, site_step(line, names)))
         except (KeyError, TypeError, ValueError) as error:
             raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
-    clients = frozenset(names.clients)
-    prologue = (
-        f"founders |-> {names.sequence(initial or ())}, witnesses |-> {names.set(_marked(trace, WITNESSES))}, "
-        f"writtenOff |-> {names.set(_marked(trace, EVICTED))}, earlier |-> {_earlier(names)}"
+    fields = prologue(trace, names)
+    return Steps(prologue=fields, processes=len(names.numbers), clients=frozenset(names.clients), steps=steps)
+
+
+def prologue(trace: Sequence[Line], names: Names) -> str:
+    """The fields that say which sites are the first ones, witnesses, evicted, or incarnations of one host."""
+    return (
+        f"founders |-> {names.sequence(initial_sites(trace) or ())}, "
+        f"witnesses |-> {names.set(marked(trace, WITNESSES))}, "
+        f"writtenOff |-> {names.set(marked(trace, EVICTED))}, earlier |-> {_earlier(names)}"
     )
-    return Steps(prologue=prologue, processes=len(names.numbers), clients=clients, steps=steps)
 
 
-def _marked(trace: Sequence[Line], label: str) -> list[str]:
+def marked(trace: Sequence[Line], label: str) -> list[str]:
     """The sites that the marks with this label name."""
     return sorted({site for line in trace if line.get("label") == label for site in line.get("sites", ())})
 
@@ -57,7 +62,8 @@ def _earlier(names: Names) -> str:
     return set_of(f"<<{sites[one]}, {sites[other]}>>" for one in sites for other in sites if earlier(one, other))
 
 
-def _site_step(line: Line, names: Names) -> str:
+def site_step(line: Line, names: Names) -> str:
+    """A step as a TLA+ record, with the variables that it leaves."""
     arguments, variables = line["arguments"], line["variables"]
     other = arguments.get("q")
     fields = {

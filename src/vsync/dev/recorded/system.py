@@ -1,0 +1,77 @@
+"""Mistakes in the connections between the layers of a site. In each, every layer takes only steps that it may take.
+
+Spec: TraceSystem.
+"""
+
+from __future__ import annotations
+
+from vsync.dev.recorded.draft import Draft, Line
+from vsync.dev.recorded.groups import killed, site_crashes_and_returns
+from vsync.dev.recorded.recipes import BEGINNING, tampered
+
+
+@tampered(
+    "system/flushes_before_it_is_told",
+    killed,
+    "a site begins the flush of a view that another site has installed, but its own has not",
+    BEGINNING,
+)
+def flushes_before_it_is_told(trace: Draft) -> Line:
+    """The second site forwards its messages one step too early."""
+    install = trace.first("SiteViews!Install", by="2.1")
+    step = trace.next_of(install, "Flush")
+    trace.move(step, before=install)
+    return step
+
+
+@tampered(
+    "system/forgets_before_the_flush",
+    site_crashes_and_returns,
+    "a site forgets a view before its multicast protocols have installed the one that allows it",
+    BEGINNING,
+)
+def forgets_before_the_flush(trace: Draft) -> Line:
+    """No site lacks the view, but this one cannot know that yet."""
+    step = trace.first("SiteViews!Forget", by="2.1")
+    installs = trace.all("Gbcast!InstallNext", by="2.1")
+    trace.move(step, before=[each for each in installs if trace.place(each) < trace.place(step)][-1])
+    return step
+
+
+@tampered(
+    "system/sends_by_another_primitive",
+    killed,
+    "a process asks for an ABCAST, and its site sends a CBCAST",
+    BEGINNING,
+)
+def sends_by_another_primitive(trace: Draft) -> Line:
+    """The groups record the other primitive, and the step of the multicast protocols contradicts it."""
+    asked = trace.first("Groups!Multicast")
+    asked["arguments"]["kind"] = "abcast"
+    return trace.next_of(asked, "Abcast")
+
+
+@tampered(
+    "system/hands_up_before_delivery",
+    killed,
+    "the groups get a request that the multicast protocols have received, but not delivered",
+    BEGINNING,
+)
+def hands_up_before_delivery(trace: Draft) -> Line:
+    """The two steps change places."""
+    step = trace.first("Groups!ReceiveRequest")
+    trace.move(step, before=trace.first("Abcast!DeliverAtOnce", by=step["site"]))
+    return step
+
+
+@tampered(
+    "system/applies_a_view_before_the_flush_ends",
+    killed,
+    "the groups apply a site view before the multicast protocols have installed it",
+    BEGINNING,
+)
+def applies_a_view_before_the_flush_ends(trace: Draft) -> Line:
+    """The two steps change places."""
+    step = trace.all("Groups!ApplySites", by="1.1")[1]
+    trace.move(step, before=trace.all("Gbcast!InstallNext", by="1.1")[1])
+    return step

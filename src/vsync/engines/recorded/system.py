@@ -1,0 +1,177 @@
+"""Writes the steps of whole sites for TraceSystem: those of SiteViews, the multicast protocols and Groups together.
+
+In the specification, a site carries out the effects of a step before any other site takes one. In the merged logs of
+real nodes, the lines of other sites may come between. Such an effect depends on no other site, so its line is moved up
+to the step that caused it.
+
+Spec: TraceSystem.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final, TypeVar
+
+from vsync.engines.recorded import gbcast, groups, site_views
+from vsync.engines.recorded.writing import (
+    Line,
+    Steps,
+    Writer,
+    actions,
+    initial_sites,
+    record,
+    truth,
+    what_is_wrong,
+)
+from vsync.errors import InputError
+from vsync.protocols.site_views import WITNESSES
+
+_LAYERS: Final = {"SiteViews": "views", **dict.fromkeys(gbcast.MODULES, "casts"), "Groups": "groups"}
+#: The steps of Groups that take what the multicast protocols have handed up.
+_UPCALLS: Final = frozenset(
+    f"Groups!{name}"
+    for name in ("Deliver", "Kill", "ReceiveRequest", "ReceiveWelcome", "Inform", "ApplyChanges", "ApplySites")
+)
+#: The steps of Groups after which the multicast protocols begin a multicast.
+_DOWNCALLS: Final = frozenset(
+    f"Groups!{name}" for name in ("Multicast", "AskToJoin", "AskAgain", "AskToKill", "TellDirectory", "Welcome")
+)
+#: The steps with which an initial site installs view 1.
+_STARTS: Final = ("Flush!Forward", "Gbcast!InstallNext", "Groups!ApplySites")
+#: The steps that stop all layers of a site. The multicast protocols record that too, as Flush!Crash.
+_STOPS: Final = ("SiteViews!Crash", "SiteViews!Cease")
+
+Numbered = tuple[int, Line]
+T = TypeVar("T")
+
+
+def is_of_whole_sites(trace: Sequence[Line]) -> bool:
+    """Whether the trace has the steps of process groups, and of the multicast protocols below them."""
+    return bool(actions(trace, ("Groups",), "site") and actions(trace, gbcast.MODULES, "site"))
+
+
+def _system_steps(trace: Sequence[Line]) -> Steps | list[Steps]:
+    """The steps of all layers, with the sites of the first view and the names of the groups."""
+    if not is_of_whole_sites(trace):
+        return []
+    initial = initial_sites(trace)
+    if initial is None:
+        raise InputError("the steps of sites can be checked only if the trace has its move `found`")
+    run = _Run(trace, initial)
+    lines = _with_effects_in_place(actions(trace, tuple(_LAYERS), "site"))
+    _each(run.survey, lines)
+    run.names.number_groups()
+    steps = [(number, step) for number, written in _each(run.write, lines) for step in written]
+    names = run.names
+    return Steps(
+        prologue=f"{site_views.prologue(trace, names.sites)}, names |-> {names.of_groups()}",
+        processes=len(names.sites.numbers),
+        groups=len(names.groups.numbers),
+        clients=frozenset(names.sites.clients),
+        steps=steps,
+    )
+
+
+def _each(read: Callable[[Line], T], lines: list[Numbered]) -> list[tuple[int, T]]:
+    """Returns what ``read`` makes of each line. Raises InputError with the number of one that it cannot read."""
+    results = []
+    for number, line in lines:
+        try:
+            results.append((number, read(line)))
+        except (AttributeError, KeyError, TypeError, ValueError, IndexError, InputError) as error:
+            raise InputError(f"line {number} is not a valid step of a site: {what_is_wrong(error)}") from error
+    return results
+
+
+def _with_effects_in_place(lines: list[Numbered]) -> list[Numbered]:
+    """Returns the lines with each one that carries out an effect right behind the step of its site that caused it."""
+    chains: list[list[Numbered]] = []
+    last: dict[str, list[Numbered]] = {}
+    stops = {line["site"]: [(number, line)] for number, line in reversed(lines) if line["action"] in _STOPS}
+    for number, line in lines:
+        site, action = line["site"], line["action"]
+        chain = last.get(site)
+        if site in stops and action == "Flush!Crash":
+            stops[site].append((number, line))
+        elif site in stops and number == stops[site][0][0]:
+            chains.append(stops[site])
+            last.pop(site, None)
+        elif action.startswith("SiteViews!"):
+            chains.append([(number, line)])
+        elif chain and (action in _UPCALLS or chain[-1][1]["action"] in _DOWNCALLS):
+            chain.append((number, line))
+        else:
+            last[site] = [(number, line)]
+            chains.append(last[site])
+    return [each for chain in chains for each in chain]
+
+
+class _Run:
+    """Writes the lines of one trace. ``survey`` has to see all of them before ``write`` gets the first."""
+
+    def __init__(self, trace: Sequence[Line], initial: Sequence[str]) -> None:
+        self.names = groups.GroupNames()
+        self.witnesses = site_views.marked(trace, WITNESSES)
+        self.starts = {(site, action) for site in initial for action in _STARTS}
+        self.before: dict[tuple[str, str], Mapping[str, Any]] = {}  # the last variables, by site and layer
+        self.ended: dict[str, tuple[int, int]] = {}  # the view and the epoch that each site has ended last
+        self.changes: dict[tuple[int, int], Any] = {}  # the changes that were applied at the end of each
+
+    def survey(self, line: Line) -> None:
+        """Notes what the earlier lines need to know of this one."""
+        if line["action"] == "Gbcast!End":
+            self.ended[line["site"]] = int(line["variables"]["current"]), int(line["variables"]["epoch"]) - 1
+        elif line["action"] == "Groups!ApplyChanges" and line["site"] in self.ended:
+            self.changes.setdefault(self.ended[line["site"]], line["arguments"]["changes"])
+        elif line["action"] == "Groups!Create":
+            self.names.created(line["arguments"])
+
+    def write(self, line: Line) -> list[str]:
+        """Returns the steps of a line: one, after one more if it takes the packet of a witness."""
+        site, action, sites = line["site"], line["action"], self.names.sites
+        layer = _LAYERS[action.partition("!")[0]]
+        starts = (site, action) in self.starts
+        self.starts.discard((site, action))
+        steps = [(layer, starts, self._step(layer, line))]
+        if layer == "views" and (q := line["arguments"].get("q")) in self.witnesses:
+            steps.insert(0, ("witness", False, record({"action": '""', "q": sites(q)})))
+        self.before[site, layer] = line.get("variables", {})
+        return [
+            record({"layer": f'"{name}"', "s": sites(site), "starts": truth(is_start), "step": step})
+            for name, is_start, step in steps
+        ]
+
+    def _step(self, layer: str, line: Line) -> str:
+        before = self.before.get((line["site"], layer))
+        if layer == "views":
+            return site_views.site_step(line, self.names.sites)
+        if layer == "groups":
+            return groups.group_step(line, self.names, before)
+        fields = gbcast.member_step(line, self.names.sites, before)
+        if line["action"] == "Gbcast!MulticastAlone":
+            epoch = int(line["variables"]["current"]), int(line["variables"]["epoch"])
+            fields["epoch"] = self.names.changes(self.changes.get(epoch, ()))
+        return record(fields)
+
+
+TRACE_SYSTEM: Final = Writer(
+    module="TraceSystem",
+    steps=_system_steps,
+    constants={
+        "Process": "ProcessHere",
+        "Site": "RecordedProcesses",
+        "FirstSites": "NoSites",
+        "SiteOf": "SiteOfHere",
+        "GroupList": "GroupListHere",
+        "Admits": "AdmitsHere",
+    },
+    replaced={
+        "Earlier": "[SiteViewsDefinitions] EarlierHere",
+        "Remembers": "[SiteViewsDefinitions] RemembersHere",
+        "WrittenOff": "[SiteViewsDefinitions] WrittenOffHere",
+        "Named": "[Groups] NamedHere",
+        "CausalPast": "[VSProperties] NoCauses",
+        "InTurn": "[Gbcast] InTurnByPlace",
+    },
+    view="Position",
+)
