@@ -87,6 +87,7 @@ nav:
       - concepts/liveness.md
       - concepts/comparison.md
       - concepts/specification.md
+      - concepts/composition.md
       - concepts/verification.md
       - concepts/proofs.md
       - concepts/glossary.md
