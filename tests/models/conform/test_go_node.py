@@ -49,7 +49,7 @@ def programs(tmp_path_factory):
     [
         ("fifo", 10, ["FIFO"]),
         ("causal", 10, ["Causal"]),
-        ("total", 20, ["StrongTotalOrder"]),
+        ("total", 20, ["WeakTotalOrder"]),
         ("views", 60, ["VirtualSynchrony", "ReliableCausal", "WeakTotalOrder", "MembershipPrecision"]),
     ],
 )
