@@ -2,7 +2,7 @@
 (****************************************************************************)
 (* What is proved of the protocols, for any finite number of sites, views   *)
 (* and messages, any destination lists, any crashes and suspicions, and any *)
-(* network that forges and corrupts nothing.                                *)
+(* delay, loss and reordering of packets.                                   *)
 (*                                                                          *)
 (* The proofs are inductive invariants, checked by z3 and cvc5 with         *)
 (* `vsync dev prove`. They form one chain, in which each link assumes only  *)
@@ -60,6 +60,9 @@ THEOREM NoReturn == Unbounded => []NoReturnInv                      \* site_view
 ------------------------- MODULE TheoremsOfMulticasts --------------------------
 EXTENDS Abcast, ListProperties
 
+(* Links deliver a packet at most once. One that is lost never arrives.     *)
+ASSUME Guarantee \in {"fifo", "unordered"}
+
 (* The next view may be any that the two theorems above allow.              *)
 AnyView ==
     \E next \in SUBSET Process : \E order \in Orders(next \ Members(LastView)) :
@@ -77,14 +80,13 @@ AnyStep ==
         \/ AnyMulticast(p)
         \/ AbcastReact(p) /\ UNCHANGED lists
         \/ Acknowledgements(p) /\ UNCHANGED <<numbering, lists>>
-        \/ /\ \/ AnyView \/ Crash(p) \/ \E q \in Process : Lose(p, q)
-              \/ net' \in Faulty(net) /\ UNCHANGED <<world, flushing, history>>
+        \/ /\ AnyView \/ Crash(p) \/ \E q \in Process : Lose(p, q)
            /\ UNCHANGED <<ordering, numbering, lists>>
 
 Unbounded == AbcastInit /\ lists = {} /\ [][AnyStep]_<<vars, ordering, numbering, lists>>
 
 (* The theorems speak of histories only. m and x are identifiers.           *)
-Sending(m)     == At(CHOOSE e \in Happened("multicast") : At(e).message = m)
+Sending(m)      == At(CHOOSE e \in Happened("multicast") : At(e).message = m)
 DeliveriesOf(p) == {history[p][i].message : i \in Places(p, "deliver")}
 
 (* p has installed a later view than that in which m was multicast.         *)

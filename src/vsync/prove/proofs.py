@@ -22,7 +22,8 @@ TRUSTED = (
     "that the flush runs between the sites, and is told of exactly the views that they install",
     "that any two majorities of a view share a site, and that a finite partial order has a minimal element",
     "that a site with a data directory stores its votes before it sends them, and never loses or reverts them",
-    "that processes fail only by stopping, and that packets are neither forged nor corrupted",
+    "that processes fail only by stopping, and that links neither forge, corrupt nor duplicate packets",
+    "that the theorems in spec/Theorems.tla say of histories what the guarantees of the same names say of relations",
     "z3 (and cvc5, where it confirms), and the code that writes the questions",
 )
 """What the chain as a whole rests on, and no link proves."""

@@ -11,6 +11,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from support.multicast_models import OrderingSearch
 from vsync.actions import ACTIONS
+from vsync.cli import main
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, View
@@ -156,3 +157,16 @@ def test_a_machine_can_be_copied() -> None:
     copy = pickle.loads(pickle.dumps(machine))
     assert copy.queue() == machine.queue() != []
     assert copy.multicast("n", None, "abcast") == machine.multicast("n", None, "abcast")
+
+
+@pytest.mark.parametrize("keeps", [True, False])
+def test_the_plain_machine_keeps_the_only_source_of_a_number(
+    keeps: bool, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """Random searches do not get this far, so its decision runs in the scenario. Without the rule, the order breaks."""
+    monkeypatch.setattr(IndexedMulticast, "next_action", GbcastMachine.next_action)
+    monkeypatch.setattr(IndexedMulticast, "forgettable", GbcastMachine.forgettable)
+    if not keeps:
+        monkeypatch.setattr(IndexedMulticast, "names_number", lambda self, m: False)
+    assert main(["scenario", "abcast/bystander_keeps_a_number"]) == (0 if keeps else 1)
+    assert ("WeakTotalOrder is violated" in capsys.readouterr().out) != keeps

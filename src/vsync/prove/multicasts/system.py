@@ -1,7 +1,8 @@
 """The multicast system: its actions, its axioms, and what it assumes of the site views.
 
 The sequence of views is rigid. For a run of the whole stack it is the sequence that the sites have decided by the end
-of the run: `decided_views` says how to read it from a state of the proof `site_views`.
+of the run: `decided_views` says how to read it from a state of the proof `site_views`. What is decided or installed
+there stays so, and therefore the last state of a run has every view that a process was told of.
 
 Spec: `spec/proofs/PRMulticasts.tla`.
 """
