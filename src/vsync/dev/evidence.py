@@ -45,7 +45,7 @@ class Behaviour:
 
 
 class Evidence:
-    """The evidence in the specification at `directory`. In the rows, bold marks what CI runs."""
+    """The evidence in the specification at `directory`. In the rows, bold marks what CI runs, as it does every proof."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
@@ -77,7 +77,7 @@ class Evidence:
                 _marked(", ".join(refined) or "yes", _any_in_ci(refining)) if refining else "no",
                 _marked("yes", _any_in_ci(composed)) if composed else "no",
                 self._traces(each),
-                ", ".join(f"`{proof.name}`" for proof in self._proofs(each)) or "no",
+                ", ".join(f"**`{proof.name}`**" for proof in self._proofs(each)) or "no",
             )
 
     def bounds(self) -> Iterator[Row]:
@@ -151,7 +151,7 @@ class Evidence:
         return {path.stem: self._modules(path) for path in sorted((self._directory / "traces").glob("Trace*.tla"))}
 
     def _proofs(self, behaviour: Behaviour) -> Iterator[Proof]:
-        named = (PROOFS[name] for name in behaviour.proofs if name in PROOFS)
+        named = (PROOFS[name] for name in behaviour.proofs)
         return (proof for proof in named if any(re.search(behaviour.proved, each.name) for each in proof.actions))
 
     def _largest(self, models: Iterable[Model]) -> str:

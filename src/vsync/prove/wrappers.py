@@ -8,11 +8,16 @@ There are two questions: the invariants and the guarantees hold initially, and t
 that satisfies the invariants. Each planted mistake must violate the second at the same sizes. One run finds them all,
 because most of Apalache's time goes into translating the assumed invariants.
 
-A table of `apalache.toml` may give the sizes; a sort that it leaves out has two elements:
+What earlier proofs establish is assumed before and after the step. The module's own `Next` says so, but would have
+Apalache translate it for each action. So the wrapper takes the actions, and then a second step that changes nothing and
+needs those assumptions. As a premise of all invariants they would make one query, which is too hard for the solver.
+
+A table of `apalache.toml` may give the sizes. A sort that it leaves out has the size of the largest small state in
+which z3 looks for counterexamples (`Proof.small`):
 
     [APProveSiteViews]
     proof = "site_views"
-    sizes = { View = 3, Ballot = 4 }
+    sizes = { Process = 3 }
     tuples = { answered = 3 }        # before the step, this relation has at most so many tuples
 
 Apalache compares a tuple with each one that a set may contain. So `tuples` makes a relation of many columns affordable.
@@ -37,12 +42,12 @@ from vsync.prove.tla import module_name, write
 __all__ = ["proof_models"]
 
 SIZE: Final = 2
-"""The number of elements of a sort, unless the table of the proof gives another."""
+"""The number of elements of a sort, unless the proof or its table gives another."""
 
-_ONLY_AFTER_THE_STEP: Final = "--tuning-options=search.invariant.mode=after:search.invariantFilter=1->.*"
-"""Has Apalache translate the invariants once for all actions, and not check the state in which it assumes them."""
-_AT_FIRST: Final = Question(AT_FIRST, "Init", "Invariants", 0)
-_STEP: Final = Question(STEP, "Assumed", "Invariants", 1, (_ONLY_AFTER_THE_STEP,))
+_ONLY_AFTER_THE_STEP: Final = "--tuning-options=search.invariant.mode=after:search.invariantFilter=2->.*"
+"""Has Apalache translate the invariants once for all actions, and check them only in the last state."""
+_AT_FIRST: Final = Question(AT_FIRST, "Init", "Claim", 0)
+_STEP: Final = Question(STEP, "Before", "Claim", 2, (_ONLY_AFTER_THE_STEP,))
 _KEYS: Final = ("proof", "sizes", "tuples", "verdict", "apalache", "digest")
 
 
@@ -104,12 +109,19 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
         )
 
 
+def _written_out(proof: Proof) -> list[str]:
+    """Returns the planted mistakes that need a module: those that replace an action, or leave out an axiom."""
+    return [bug for bug, mistake in proof.planted.items() if isinstance(mistake, Action) or mistake in proof.axioms]
+
+
 def _variants(proof: Proof) -> dict[str, str]:
-    """Returns a module for each planted mistake, with the axioms and the actions that it concerns."""
+    """Returns a module for each of those mistakes, with little else, because Apalache type-checks all of it."""
     module, variants = module_name(proof), {}
-    for bug, mistake in proof.planted.items():
-        actions = [mistake] if isinstance(mistake, Action) else proof.actions
-        text = write(attrs.evolve(proof.with_bug(bug), actions=actions, invariants=(), lemmas=(), guarantees=()))
+    for bug in _written_out(proof):
+        mistake = proof.planted[bug]
+        bare = attrs.evolve(proof.with_bug(bug), assumes=(), invariants=(), lemmas=(), guarantees=())
+        only = {"actions": [mistake], "axioms": {}} if isinstance(mistake, Action) else {"actions": proof.actions[-1:]}
+        text = write(attrs.evolve(bare, **only))
         variants[f"{module}_{bug}"] = text.replace(f" MODULE {module} ", f" MODULE {module}_{bug} ", 1)
     return variants
 
@@ -123,14 +135,15 @@ def _bounds(proof: Proof, name: str, table: Any) -> _Bounds:
         if not isinstance(given, dict) or any(type(number) is not int or number < 1 for number in given.values()):
             raise InputError(f"{name}: {key} is {given!r}, but must be a table of numbers above 0")
     sizes, tuples = table.get("sizes", {}), table.get("tuples", {})
+    defaults = proof.small[-1] if proof.small else [SIZE] * len(proof.sorts)
     return _Bounds(
-        sizes={sort.name: sizes.get(sort.name, SIZE) for sort in proof.sorts},
+        sizes={sort.name: sizes.get(sort.name, size) for sort, size in zip(proof.sorts, defaults, strict=True)},
         tuples={relation.name: tuples[relation.name] for relation in proof.relations if relation.name in tuples},
     )
 
 
 def _wrapper(proof: Proof, name: str, bounds: _Bounds, system: Sequence[str]) -> str:
-    """Returns the typed module around that of a proof; `system` has the lines that define Assumed and Next."""
+    """Returns the typed module around that of a proof; `system` has the lines that define the questions."""
     rigid = [relation for relation in proof.relations if relation.rigid]
     lines = [f"---- MODULE {name} ----", "EXTENDS Apalache", ""]
     for sort in proof.sorts:
@@ -138,49 +151,89 @@ def _wrapper(proof: Proof, name: str, bounds: _Bounds, system: Sequence[str]) ->
         lines.append(f"{sort.name}Sort == {{{', '.join(elements)}}}")
     declared = [("CONSTANT", constant.name, _type([constant.sort])) for constant in proof.constants]
     declared += [("CONSTANT", f"{relation.name}Tuples", f"Set({_type(relation.sorts)})") for relation in rigid]
+    declared += [
+        ("CONSTANT", f"{each.name}Values", f"{_type(each.sorts)} -> {_type([each.result])}") for each in proof.functions
+    ]
     declared += [("VARIABLE", relation.name, f"Set({_type(relation.sorts)})") for relation in proof.variables]
+    declared += [("VARIABLE", "stage", "Str")]
     for word, each, its_type in declared:
         lines += [word, f"    \\* @type: {its_type};", f"    {each}"]
     for relation in rigid:
-        columns = [f"column{number}" for number, _ in enumerate(relation.sorts, 1)]
-        lines += [
-            f"\\* @type: ({', '.join(_type([sort]) for sort in relation.sorts)}) => Bool;",
-            f"{relation.name}({', '.join(columns)}) == {_tuple(columns)} \\in {relation.name}Tuples",
-        ]
+        lines += _operator(relation.name, relation.sorts, "Bool", f"{{}} \\in {relation.name}Tuples")
+    for function in proof.functions:
+        lines += _operator(function.name, function.sorts, _type([function.result]), f"{function.name}Values[{{}}]")
     constants = [f"{constant.name} \\in {constant.sort.name}Sort" for constant in proof.constants]
     constants += [_any_value(f"{relation.name}Tuples", relation, bounds) for relation in rigid]
+    constants += [f"{f.name}Values \\in [{_product(f.sorts)} -> {f.result.name}Sort]" for f in proof.functions]
+    claimed = (*proof.invariants, *proof.lemmas, *proof.guarantees)
     lines += [
         f"Proved == INSTANCE {module_name(proof)}",
         *_list("Constants", constants or ["TRUE"]),
-        *_list("Invariants", [f"Proved!{each.name}Inv" for each in (*proof.invariants, *proof.guarantees)]),
+        *_list("Claim", [f'stage = "after" => Proved!{each.name}Inv' for each in claimed]),
     ]
     return "\n".join([*lines, *system, "====", ""])
 
 
+def _operator(name: str, sorts: Sequence[Sort], result: str, body: str) -> list[str]:
+    """Returns the lines of a typed operator; in `body`, {} stands for the tuple of its arguments."""
+    columns = [f"column{number}" for number, _ in enumerate(sorts, 1)]
+    return [
+        f"\\* @type: ({', '.join(_type([sort]) for sort in sorts)}) => {result};",
+        f"{name}({', '.join(columns)}) == {body.format(_tuple(columns))}",
+    ]
+
+
 def _as_proved(proof: Proof, bounds: _Bounds) -> list[str]:
     return [
-        *_list("Init", ["Proved!Init", "Proved!Axioms"]),
-        *_list("Assumed", [*_any_state(proof, bounds), "Proved!Axioms"]),
-        *_list("Next", ["Proved!Next"]),
+        *_induction(proof, [*_any_state(proof, bounds), "Proved!Axioms"], _actions(proof), dropped={}, kept=()),
+        *_list("Init", ['stage = "after"', "Proved!Init", "Proved!Axioms", "Established"]),
     ]
 
 
 def _with_mistakes(proof: Proof, bounds: _Bounds) -> list[str]:
     """Returns the lines of a system that has one of the planted mistakes, chosen at the start."""
-    lacks_axiom = [bug for bug, mistake in proof.planted.items() if not isinstance(mistake, Action)]
-    assumed = [
+    dropped = {bug: mistake for bug, mistake in proof.planted.items() if isinstance(mistake, str)}
+    lacks_axiom = [bug for bug, name in dropped.items() if name in proof.axioms]
+    before = [
         f"{PLANTED} \\in {_strings(proof.planted)}",
         *_any_state(proof, bounds),
         f"{PLANTED} \\notin {_strings(lacks_axiom)} => Proved!Axioms",
         *(f'{PLANTED} = "{bug}" => With{bug}!Axioms' for bug in lacks_axiom),
     ]
-    steps = [f'{PLANTED} = "{bug}" /\\ UNCHANGED {PLANTED} /\\ With{bug}!Next' for bug in proof.planted]
+    steps = [([bug], f"With{bug}!{each.operator}") for bug, each in proof.planted.items() if isinstance(each, Action)]
+    steps += [([*dropped], action) for action in _actions(proof) if dropped]
+    actions = [f"{PLANTED} \\in {_strings(bugs)} /\\ {action}" for bugs, action in steps]
     return [
         *("", "VARIABLE", "    \\* @type: Str;", f"    {PLANTED}", f"Mistake == {PLANTED}"),
-        *(f"With{bug} == INSTANCE {module_name(proof)}_{bug}" for bug in proof.planted),
-        *_list("Assumed", assumed),
-        *_list("Next", steps, "\\/"),
+        *(f"With{bug} == INSTANCE {module_name(proof)}_{bug}" for bug in _written_out(proof)),
+        *_induction(proof, before, actions, dropped=dropped, kept=[PLANTED]),
     ]
+
+
+def _induction(
+    proof: Proof, before: Sequence[str], actions: Sequence[str], *, dropped: Mapping[str, str], kept: Sequence[str]
+) -> list[str]:
+    """Returns the definitions of Before and Next.
+
+    `dropped` has the assumption that each planted mistake leaves out, and `kept` the variables that never change.
+    """
+    assumed = [
+        " \\/ ".join([*(f'{PLANTED} = "{bug}"' for bug in dropped if dropped[bug] == name), f"Proved!{name}Inv"])
+        for name in (each.name for each in proof.assumes)
+    ]
+    unchanged = [f"UNCHANGED {relation.name}" for relation in proof.variables]
+    return [
+        *_list("Established", assumed or ["TRUE"]),
+        *_list("Before", ['stage = "before"', *before, "Established"]),
+        *_list("Actions", actions, "\\/"),
+        *_list("Act", ['stage = "before"', 'stage\' = "acted"', "Actions"]),
+        *_list("Assume", ['stage = "acted"', 'stage\' = "after"', "Established", *unchanged]),
+        *_list("Next", ["(Act \\/ Assume)", *(f"UNCHANGED {name}" for name in kept)]),
+    ]
+
+
+def _actions(proof: Proof) -> list[str]:
+    return [f"Proved!{action.operator}" for action in proof.actions]
 
 
 def _any_state(proof: Proof, bounds: _Bounds) -> list[str]:
@@ -200,11 +253,14 @@ def _strings(names: Iterable[str]) -> str:
 def _any_value(name: str, relation: Relation, bounds: _Bounds) -> str:
     """Returns the formula that gives a relation any value within the bounds."""
     if relation.name not in bounds.tuples:
-        product = " \\X ".join(f"{sort.name}Sort" for sort in relation.sorts)
-        return f"{name} \\in SUBSET ({product})"
+        return f"{name} \\in SUBSET ({_product(relation.sorts)})"
     parts = [f"tuple[{place}]" for place, _ in enumerate(relation.sorts, 1)] if len(relation.sorts) > 1 else ["tuple"]
     typed = " /\\ ".join(f"{part} \\in {sort.name}Sort" for part, sort in zip(parts, relation.sorts, strict=True))
     return f"{name} = Gen({bounds.tuples[relation.name]}) /\\ (\\A tuple \\in {name} : {typed})"
+
+
+def _product(sorts: Sequence[Sort]) -> str:
+    return " \\X ".join(f"{sort.name}Sort" for sort in sorts)
 
 
 def _type(sorts: Sequence[Sort]) -> str:

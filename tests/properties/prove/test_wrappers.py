@@ -36,7 +36,7 @@ def test_each_proof_is_checked_as_it_is_written_with_all_its_invariants_and_mist
         for model in (holds, planted):
             texts = model.input().texts
             assert texts[module_name(proof)] == model.module.read_text(encoding="utf-8")
-            checked = texts[model.name].partition("Invariants ==")[2].partition("\n\n")[0]
+            checked = texts[model.name].partition("Claim ==")[2].partition("\n\n")[0]
             assert all(f"!{each.name}Inv" in checked for each in (*proof.invariants, *proof.guarantees))
             bounds.add(tuple(line for line in texts[model.name].splitlines() if "Sort" in line))
         assert len(bounds) == 1
