@@ -45,7 +45,7 @@ class Behaviour:
 
 
 class Evidence:
-    """The evidence in the specification at `directory`. In the rows, bold marks what CI runs, as it does every proof."""
+    """The evidence in the specification at `directory`. Bold marks what CI runs, which includes all proofs."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
@@ -123,7 +123,7 @@ class Evidence:
             for model in self.models
             if model.checks == checks
             and (checks == behaviour.module or behaviour.module in self._modules(model.module))
-            and re.search(behaviour.models, f"{model.name} {model.config.read_text(encoding='utf-8')}")
+            and re.search(behaviour.models, f"{model.name} {model.note} {model.config.read_text(encoding='utf-8')}")
         ]
 
     def _refined_by(self, model: Model) -> Iterator[str]:
