@@ -41,7 +41,7 @@ APPLICATIONS: Final = {
     "vsync.testing.callbacks.machine": "ApplicationMachine",
     "vsync.conform": ALL,
     "vsync.conform.moves": (
-        "Crash Delay Duplicate Flush Join Leave Lose Multicast Partition Reorder Settle Suspect Wait"
+        "Crash Delay Duplicate Flush Join Leave Lose Moment Move Ms Multicast Partition Reorder Settle Suspect Wait"
     ),
     "vsync.check": ALL,
     "vsync.check.checker": "GuaranteeViolated TraceChecker check_events check_file",
@@ -116,9 +116,9 @@ INTERNAL: Final = {
     "vsync.messages.SiteMessage": ALL,
     "vsync.wire.codec.Packets": ALL,
     "vsync.node.daemon.Daemon": "__init__.local __init__.network site",
-    "vsync.conform.Failure": "__init__ is_costly needs_earlier_runs",
-    "vsync.conform.Report": "__init__",
-    "vsync.conform.RunResult": "__init__ made steps",
+    "vsync.conform.Failure": "is_costly needs_earlier_runs",
+    "vsync.conform.RunResult": "made steps __init__.made __init__.steps",
+    "vsync.conform.moves.Move": ALL,
     "vsync.conform.Settings": "guarantees possible_faults reaches used_features used_primitives",
     "vsync.node.Group": "__init__",
     "vsync.node.Node": "__init__.through",

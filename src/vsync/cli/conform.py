@@ -42,8 +42,8 @@ DESCRIPTION = (
 )
 EXAMPLES = (
     "vsync conform --init python",
-    "vsync conform --level causal -- python3 node.py",
-    "vsync conform --level views --faults delay,crash -- ./node",
+    "vsync conform --level fifo --runs 20 -- python3 node.py",
+    "vsync conform --level fifo --runs 20 --faults delay,loss -- python3 node.py",
 )
 EXIT_CODES = {
     0: "every run has passed",

@@ -18,7 +18,9 @@ ANY: Final = "*"
 MOVES_MAX: Final = 1_000
 
 Ms = Annotated[int, Meta(ge=1, le=60_000)]
+"""A duration in milliseconds, from 1 to 60,000."""
 Moment = Literal["now", "send", "deliver", "install"]
+"""When a node crashes: at once, or in its next step that sends, delivers or installs something."""
 
 
 class _Move(Struct, frozen=True, tag_field="move", tag=str.lower, forbid_unknown_fields=True):
@@ -82,7 +84,7 @@ class _OnLink(_Move, frozen=True):
     ms: Ms
 
     @property
-    def link(self) -> str:
+    def _link(self) -> str:
         source = "" if self.source == ANY else f" from {self.source}"
         return source + ("" if self.dest == ANY else f" to {self.dest}")
 
@@ -93,28 +95,28 @@ class Delay(_OnLink, frozen=True):
     def __str__(self) -> str:
         if self.source == HARNESS:
             return f"views and suspicions for {self.dest} are held back for {self.ms} ms"
-        return f"packets{self.link} are held back for {self.ms} ms"
+        return f"packets{self._link} are held back for {self.ms} ms"
 
 
 class Lose(_OnLink, frozen=True):
     """What is sent on a link within `ms` is lost."""
 
     def __str__(self) -> str:
-        return f"packets{self.link} are lost for {self.ms} ms"
+        return f"packets{self._link} are lost for {self.ms} ms"
 
 
 class Reorder(_OnLink, frozen=True):
     """The next packet on a link takes `ms` longer, and others overtake it."""
 
     def __str__(self) -> str:
-        return f"the next packet{self.link} is {self.ms} ms late"
+        return f"the next packet{self._link} is {self.ms} ms late"
 
 
 class Duplicate(_OnLink, frozen=True):
     """The next packet on a link arrives a second time, `ms` later."""
 
     def __str__(self) -> str:
-        return f"the next packet{self.link} arrives again after {self.ms} ms"
+        return f"the next packet{self._link} arrives again after {self.ms} ms"
 
 
 class Partition(_Move, frozen=True):
@@ -164,6 +166,7 @@ class Suspect(_Move, frozen=True):
 
 LinkFault = Delay | Lose | Reorder | Duplicate
 Move = Multicast | Flush | Join | Leave | Wait | Settle | LinkFault | Partition | Crash | Suspect
+"""Any move."""
 
 FAULT_OF: Final[dict[type, str]] = {
     Delay: "delay",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import tempfile
 from collections.abc import Iterator
+from itertools import combinations
 from pathlib import Path
 from typing import Any, Final, Literal
 
@@ -109,7 +110,9 @@ def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
         features=run.features,
         stderr=stderr,
         check_result=check_result,
-        exercised=() if failure else (*check_result.with_status(Status.HELD), *_exercised_rules(run)),
+        exercised=()
+        if failure
+        else tuple(dict.fromkeys((*check_result.with_status(Status.HELD), *_exercised_rules(run)))),
         failure=failure,
         packets=run.packets,
         delays=run.delays,
@@ -173,6 +176,9 @@ def _protocol_failure(run: Run, error: BadNode) -> Failure:
 def _exercised_rules(run: Run) -> Iterator[str]:
     group = run.application.in_group()
     has_changed = any(member.view and member.view.id > 1 for member in group)
+    abcasts = {event["message"] for event in run.application.events if event.get("primitive") == "abcast"}
+    if any(len(abcasts & one.delivered & other.delivered) > 1 for one, other in combinations(group, 2)):
+        yield "WeakTotalOrder"  # the checker compares the survivors of a complete trace, but counts only view changes
     if has_changed:
         yield "MembershipAccuracy"
     if any(member.first_view > 1 for member in group):

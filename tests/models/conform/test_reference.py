@@ -47,6 +47,7 @@ def test_the_site_passes(level):
     tally = search(Settings(level=level), 25)
     assert (tally.failed and tally.failed.failure, tally.nondeterminism, tally.runs) == (None, "", 25)
     assert tally.exercised["MulticastLiveness"] > 12
+    assert level != "total" or tally.exercised["WeakTotalOrder"]
 
 
 @pytest.mark.parametrize("profile", ["partitionable", "same-view"])

@@ -6,6 +6,7 @@ import re
 import shlex
 import sys
 from functools import cache
+from itertools import takewhile
 
 import pytest
 
@@ -83,5 +84,5 @@ def test_commands_are_valid() -> None:
         for words in inline_commands(page):
             if words != ["failed"]:  # a line of the log
                 parser, arguments = split(words)
-                options = {word for word in arguments if word.startswith("-")}
+                options = {word for word in takewhile("--".__ne__, arguments) if word.startswith("-")}
                 assert options <= parser._option_string_actions.keys(), f"{page}: {words}"
