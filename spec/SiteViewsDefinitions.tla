@@ -137,6 +137,9 @@ Last(views) == views[Len(views)]
 (* The view that s has installed last; only for sites that have one.        *)
 Current(s) == Last(known[s])
 
+(* The sites that are running and have a view.                              *)
+Live == {s \in Site \ crashed : known[s] # <<>>}
+
 (* s is running and has a view. A coordinator that has sent Commit handles  *)
 (* its own copy before it does anything else.                               *)
 Working(s) == s \notin crashed /\ known[s] # <<>> /\ net[s][s] = <<>>

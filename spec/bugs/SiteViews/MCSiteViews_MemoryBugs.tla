@@ -27,4 +27,13 @@ OverrulesTheLiving(s) == lost # {}
 
 (* The operator evicts running sites: the result is split brain.            *)
 WritesOffTheLiving(Q) == TRUE
+
+(* The operator overlooks a site that has joined by a view of which no      *)
+(* survivor has learned.                                                    *)
+OverlooksTheJoiner(s) == TRUE
+
+(* A constraint for WritesOffTheLiving: s1 and the others do not vote for   *)
+(* each other.                                                              *)
+FirstCutOff ==
+    promised[s1] = FirstBallot /\ \A s \in Site \ {s1} : accepted[s].ballot # FirstBallot
 =============================================================================

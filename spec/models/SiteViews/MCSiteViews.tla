@@ -25,6 +25,7 @@ VARIABLE
 
 mcVars == <<vars, spent>>
 
+Both  == <<s1, s2>>
 Three == <<s1, s2, s3>>
 Four  == <<s1, s2, s3, s4>>
 Five  == <<s1, s2, s3, s4, s5>>
@@ -35,6 +36,7 @@ NoAsks      == {}
 StartAt1    == {<<s1, Start(y)>>}
 BothAt1     == {<<s1, Start(y)>>, <<s1, Stop(y)>>}
 ThreeAt1    == BothAt1 \cup {<<s1, Start(x)>>}
+JoinAt1     == {<<s1, Join(s4)>>}
 JoinAt2     == {<<s2, Join(s4)>>}
 JoinAt2of4  == {<<s2, Join(s5)>>}
 StartAt3    == {<<s3, Start(x)>>, <<s3, Stop(x)>>}

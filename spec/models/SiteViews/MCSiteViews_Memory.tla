@@ -31,12 +31,13 @@ Recover(s) ==
     \/ \E q \in Site : Blocked(s) /\ net[s][q] = <<>> /\ net[q][s] = <<>> /\ Summon(s, q)
 
 (* The operator is right: these sites have crashed, some time ago.          *)
-IsRight(Q) == Q = crashed /\ \A q \in Q, s \in Site : net[q][s] = <<>>
+IsRight(Q) == Q = crashed /\ HaveEnded(Q)
 
 WriteOff(s) ==
     /\ ~ Remembers(s)
     /\ lost = {}
     /\ Blocked(s)
+    /\ NoOutsiderRuns(s)
     /\ \E Q \in {Suspects(s) \cup crashed} : IsRight(Q) /\ lost' = Q
     /\ UNCHANGED mcVars
 
@@ -60,12 +61,24 @@ GoesOnInv ==
     /\ \A s \in Live : ~ ENABLED (Coordinate(s) \/ Recover(s))
     => \A s \in Live : Sites(Current(s)) = Live /\ wanted[s] = {}
 
-(* Survivors Agree. What only the evicted sites knew is lost.               *)
-LeftAgreeInv ==
-    \A s, t \in Live : \A k \in DOMAIN known[s] \cap DOMAIN known[t] : known[s][k] = known[t][k]
+(* The guarantees of membership hold if the histories of the evicted sites  *)
+(* are left out.                                                            *)
+Unevicted == INSTANCE VSProperties WITH
+    history <- [s \in Site |-> IF s \in WrittenOff THEN <<>> ELSE history[s]]
+SurvivorsMembershipInv ==
+    /\ Unevicted!SelfInclusion      /\ Unevicted!LocalMonotonicity
+    /\ Unevicted!RankAgreement      /\ Unevicted!RankByAge
+    /\ Unevicted!OneSequenceOfViews /\ Unevicted!AgreementOnSuccessors
 
 (* What must be reached: a site has gone from a view to a minority of it.   *)
 SometimesMinorityGoesOnInv ==
     \A s \in Live : \A k \in DOMAIN known[s] \ {1} :
         Majority(Sites(known[s][k]), Sites(known[s][k - 1]))
+
+(* What a forced quorum gives up: an evicted site has installed a view, and *)
+(* a survivor has another one of the same number.                           *)
+SometimesViewIsLostInv ==
+    \A q \in lost, s \in Live : \A i \in Places(q, "install") :
+        \A view \in {history[q][i].view} :
+            view.id \in DOMAIN known[s] => Shown(known[s][view.id]) = view
 =============================================================================

@@ -21,8 +21,10 @@ from vsync.node.force_quorum import find_quorum_loss
 
 DESCRIPTION = (
     "Make the remaining nodes continue after the majority of the cluster is permanently lost. ADDRESS can be any of "
-    "the remaining nodes. If the other nodes are only partitioned away, this causes split brain. The command lists the "
-    "nodes that it would evict, and asks for confirmation."
+    "the remaining nodes. They still agree with each other on all views and messages. They no longer agree with the "
+    "evicted nodes: what only those had is lost, and the numbers of views that only those knew are used again. If any "
+    "other node still runs, even one that was just joining, this causes split brain. The command lists the nodes that "
+    "it would evict, and asks for confirmation."
 )
 EXIT_CODES = {
     0: "the remaining nodes have a quorum again",
@@ -35,9 +37,10 @@ These nodes will be evicted:  {lost}
 
 If any other node is still running behind a network partition, this causes split brain:
 two clusters that both make progress, and whose states can never be merged.
-Updates that only the evicted nodes had are lost.
+Updates and views that only the evicted nodes had are lost, even if they were acknowledged.
 
-Make sure that every other node is stopped, or has been restarted since the failure.
+Make sure that every other node, even one that was just joining, is stopped,
+or has been restarted since the failure.
 Empty its data directory, if it has one, before it rejoins.
 """
 
