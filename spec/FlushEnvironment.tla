@@ -78,6 +78,22 @@ JoinThenFailure ==
     /\ crashed # {} \/ Len(views) > 2 => Cardinality(Happened("multicast")) = MaxMulticasts
     /\ crashed \cup WronglyExcluded \subseteq Talkers
 
+(* A constraint: only a sender is excluded, and only after all multicasts   *)
+(* have begun.                                                              *)
+SenderExcluded ==
+    Len(views) > 1 => /\ WronglyExcluded \subseteq Talkers
+                      /\ Cardinality(Happened("multicast")) = MaxMulticasts
+
+(* Nothing Is Stuck. When no packet is in flight, and the members of the    *)
+(* last view are running and have no step to take, each of them has         *)
+(* delivered what the others have multicast to it. This stands for          *)
+(* liveness, and is far easier to check.                                    *)
+DeliveredAtRest(Acts(_), multicasts) ==
+    \A P \in {Members(LastView)} :
+        net = Quiet(Process) /\ P \cap crashed = {} /\ (\A p \in P : ~ ENABLED Acts(p)) =>
+            \A x \in {y \in multicasts : y.id[1] \in P} : \A q \in x.to \cap P :
+                \E i \in Places(q, "deliver") : history[q][i].message = x.id
+
 (* A fault of the network: only where its guarantee is weak enough.  At     *)
 (* most two packets are in a channel after it.                              *)
 Fault ==

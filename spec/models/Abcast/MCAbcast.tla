@@ -122,4 +122,6 @@ NumbersHeldInv ==
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in m.to : \E i \in Places(q, "deliver") : history[q][i].message = m.id
+
+NothingStuckInv == DeliveredAtRest(LAMBDA p : Reaction(p) /\ UNCHANGED lists, lists)
 =============================================================================

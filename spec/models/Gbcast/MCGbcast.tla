@@ -63,4 +63,6 @@ ServiceProp == Service!MulticastInit /\ [][Allowed]_Service!multicasts
 StabilityInv ==
     \A p \in Process \ crashed : \A m \in received[p] : Stable(p, m) =>
         \A q \in m.to : \E i \in Places(q, "deliver") : history[q][i].message = m.id
+
+NothingStuckInv == DeliveredAtRest(LAMBDA p : Reaction(p) /\ UNCHANGED lists, lists)
 =============================================================================
