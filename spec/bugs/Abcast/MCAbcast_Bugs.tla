@@ -121,4 +121,17 @@ OvertakesAbcasts(p, m, delivered) ==
     /\ \A x \in m.time.after : p \in x.to =>
             \/ HasDelivered(delivered, x.id)
             \/ m.time.kind = "cbcast" /\ \E y \in received[p] : y.id = x.id /\ Ordered(y)
+
+(* MCAbcastEarly_ForwardsCurrentView: a flush carries no message that has   *)
+(* arrived before its view.                                                 *)
+ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
+
+(* MCAbcastExcluded_ListensToExcluded: a member accepts packets from an     *)
+(* excluded one after it has sent its flush.                                *)
+ListensToExcluded(p, q, packet) == FALSE
+
+(* MCAbcastJoin_DropsEarly: a joiner drops an ABCAST that arrives before    *)
+(* its first view, so the sender waits for its proposal forever.            *)
+DropsEarly(p, messages) ==
+    [received EXCEPT ![p] = @ \cup {m \in messages : current[p] > 0 /\ m.view >= current[p]}]
 =============================================================================

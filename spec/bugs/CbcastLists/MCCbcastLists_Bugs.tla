@@ -32,4 +32,8 @@ CarriesDelivered(p, to) ==
                                          /\ ~ Stable(p, m)
                                          /\ p \in m.to => m.id[1] = p \/ HasDelivered(time[p], m.id)}
     IN  IF \E m \in unstable : ~ (to \subseteq m.to) THEN unstable ELSE {}
+
+(* MCCbcastListsEarly_ForwardsCurrentView: a flush carries no message that  *)
+(* has arrived before its view.                                             *)
+ForwardsCurrentView(p, k) == {m \in received[p] : m.view = current[p]}
 =============================================================================

@@ -31,4 +31,17 @@ OwnFirst(p) ==
 WaitsForItsSender(p) ==
     IF AllSettled(p) THEN Rest(p) = {}
     ELSE \A m \in Rest(p) : \A x \in Gbcasts(p) : x.id[1] # m.id[1]
+
+(* MCGbcastExcluded_ListensToExcluded: a member accepts packets from an     *)
+(* excluded one after it has sent its flush.                                *)
+ListensToExcluded(p, q, packet) == FALSE
+
+(* MCGbcastJoin_ForgetsEarlyCloses: when it installs a view, a member       *)
+(* forgets who has already closed an epoch of that view.                    *)
+ForgetsEarlyCloses(p) ==
+    /\ Gbcasts(p) = {} /\ Beginnings(p) = {}
+    /\ InstallInOrder(p)
+    /\ closes'  = [closes EXCEPT ![p] = {}]
+    /\ settles' = [settles EXCEPT ![p] = {}]
+    /\ awaited' = [awaited EXCEPT ![p] = {}]
 =============================================================================

@@ -7,4 +7,7 @@
 EXTENDS MCSiteViews
 
 Nothing(sent, s, q, views) == sent
+
+(* Two sites that suspect each other outbid each other forever.             *)
+FewBallots == \A s \in Site : promised[s] <= 4
 =============================================================================

@@ -18,6 +18,7 @@ Spec: each `models.toml` below `spec/`.
 
 import argparse
 from collections.abc import Iterable, Sequence
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +43,7 @@ from vsync.engines.models import (
 )
 from vsync.engines.pins import update_pins
 from vsync.engines.tlc import Verdict
+from vsync.engines.twins import with_twins
 from vsync.errors import InputError
 from vsync.locate import module_folders, spec_directory
 
@@ -64,7 +66,7 @@ EXIT_CODES = {
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("name", nargs="*", metavar="NAME", help="a model, a module, or a .cfg file of your own")
-    parser.add_argument("--full", action="store_true", help="check all models, not only the quick ones")
+    parser.add_argument("--full", action="store_true", help="check all models, and the twins of planted bugs")
     parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
     parser.add_argument(
@@ -120,6 +122,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if arguments.list:
         terminal.show(*model_report.listed(models), *([more] if more else []))
         return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
+    with with_twins(models) if arguments.full else nullcontext(models) as checked:
+        return _check(checked, path, more, arguments, terminal)
+
+
+def _check(
+    models: Sequence[Model], path: Path, more: Text, arguments: argparse.Namespace, terminal: Terminal
+) -> Outcome:
+    """Check the models and show the results, followed by the sentence `more` about skipped models."""
     results = check_models(
         models,
         terminal,

@@ -71,6 +71,21 @@ def replacements_in(config: Path) -> dict[str, str]:
     return dict(re.findall(r"(\w+)\s*<-\s*(?:\[\w+\]\s*)?(\w+)", without_comments(constants_of(config))))
 
 
+def settings_of(config: Path) -> dict[str, str]:
+    """Returns all of `config` that determines the runs: what it gives each constant or definition, such as `=3` or
+    `<-Trio`, and the names in each other section, such as CONSTRAINT. The properties to check are left out.
+    """
+    sections: dict[str, list[str]] = {}
+    for section, word, _ in _words(_text(config)):
+        if word is not None and section not in ("INVARIANT", "PROPERTY"):
+            sections.setdefault(section, []).append(word)
+    _, *given = re.split(r"(\w+) ?(?==|<-)", " ".join(sections.pop("CONSTANT", ())))
+    constants = {
+        name: re.sub(r"(?<!\w) | (?!\w)", "", value) for name, value in zip(given[::2], given[1::2], strict=True)
+    }
+    return constants | {section: " ".join(sorted(words)) for section, words in sections.items()}
+
+
 def with_only_property(text: str, name: str) -> str:
     """Returns the text of a configuration with `name` as its only property."""
     for section, _, (start, end) in reversed(list(_words(text))):

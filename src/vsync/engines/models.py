@@ -31,6 +31,7 @@ Each folder with models has a `models.toml`. Each of its tables is one model, na
     verdict = "violated"
     by = "VirtualSynchronyInv"       # the invariant or property that must be named, or "Deadlock"
     note = "as MCFlush, without forwarding"
+    fix = { "Forward <- Keep" = "" } # how to get the same model without the bug: see `vsync.engines.twins`
 
 A "planted bug" model shows that a property can fail. A "reached" model claims that an interesting case never occurs.
 Both are as expected only if TLC finds a violation of exactly the named property.
@@ -74,6 +75,8 @@ from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import exit_on_signals
 
 KINDS = ("safety", "refinement", "liveness", "planted bug", "reached")
+TWIN = "twin"
+"""The kind of a model that is derived from a planted bug, and has no table of its own."""
 TIERS = ("quick", "full")
 VERDICTS = ("holds", "violated")
 DEADLOCK = "Deadlock"
@@ -98,6 +101,7 @@ class Model:
     states: int | None
     depth: int | None
     reaches: tuple[str, ...] = ()
+    fix: tuple[tuple[str, str], ...] = ()
     deadlock: bool
     verify: bool
     ci: bool = False
@@ -144,7 +148,8 @@ class ModelResult:
     def pinned(self) -> bool:
         """Whether `models.toml` has all counts that can be pinned."""
         model = self.model
-        return model.verdict != "holds" or model.random is not None or None not in (model.states, model.depth)
+        has_counts = model.verdict == "holds" and model.random is None and model.kind != TWIN
+        return not has_counts or None not in (model.states, model.depth)
 
 
 @attrs.frozen(kw_only=True)
@@ -247,6 +252,7 @@ _TYPES: dict[str, tuple[type, ...]] = {
     "seconds": (int, float),
     **dict.fromkeys(("deadlock", "verify", "ci"), (bool,)),
     "reaches": (list,),
+    "fix": (dict,),
 }
 _REQUIRED = ("checks", "kind", "tier", "verdict", "note")
 
@@ -278,11 +284,20 @@ def _model(beside: Path, directory: Path, name: str, table: object) -> Model:
         length=_length(name, table),
         heap_mb=table.get("heap_mb", 1024),
         random=_random_runs(name, table),
+        fix=_fix(name, table),
     )
     _check_files(model)
     _check_verdict(model)
     _check_reaches(model)
     return model
+
+
+def _fix(name: str, table: dict[str, Any]) -> tuple[tuple[str, str], ...]:
+    """Returns the replacements that remove a planted bug from its configuration."""
+    fix = tuple(table.get("fix", {}).items())
+    if fix and (table["kind"] != "planted bug" or not all(isinstance(right, str) for _, right in fix)):
+        raise InputError(f"{name}: `fix` is only for planted bugs, and maps texts to texts: correct or remove it")
+    return fix
 
 
 def _random_runs(name: str, table: dict[str, Any]) -> RandomRuns | None:

@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from vsync.engines.models import LIST, ModelResult
+from vsync.engines.models import LIST, TWIN, ModelResult
 from vsync.engines.tlc import Verdict
 from vsync.errors import EngineError
 
@@ -28,6 +28,7 @@ def update_pins(results: Sequence[ModelResult]) -> tuple[str, ...]:
     worker. The file is replaced in one step, so a reader never sees half of it. Raises EngineError if the file cannot
     be written, or not without other changes.
     """
+    results = [result for result in results if result.model.kind != TWIN]
     lists = dict.fromkeys(result.model.config.with_name(LIST) for result in results)
     pins: dict[Path, dict[str, dict[str, int]]] = {path: {} for path in lists}
     for result in results:

@@ -1,0 +1,113 @@
+"""Each planted bug has a twin: the same model without the bug, which holds."""
+
+from pathlib import Path
+
+import attrs
+import pytest
+
+from vsync.engines.configurations import read_config, settings_of
+from vsync.engines.models import load_models, run_models
+from vsync.engines.pins import update_pins
+from vsync.engines.twins import StoredTwins, fixed, with_twins
+from vsync.errors import InputError
+from vsync.locate import spec_directory
+
+COUNTER = """---- MODULE Counter ----
+EXTENDS Naturals
+CONSTANT Limit
+VARIABLE x
+Stride == 1
+Leap == 3
+Spec == x = 0 /\\ [][x < Limit /\\ x' = x + Stride]_x
+Small == x < 3
+Natural == x >= 0
+Early == x < 9
+====
+"""
+MODELS = """
+[Counter]
+checks = "Counter"
+kind = "safety"
+tier = "quick"
+verdict = "holds"
+note = "up to 2"
+
+[Counter_Leaps]
+module = "Counter"
+checks = "Counter"
+kind = "planted bug"
+tier = "quick"
+verdict = "violated"
+by = "Small"
+note = "it leaps"
+"""
+RIGHT = "CONSTANT Limit = 2\nSPECIFICATION Spec\nINVARIANT Small\n"
+WRONG = "\\* leaps\nCONSTANTS\n    Stride <- Leap\n    Limit=2\nSPECIFICATION Spec\nINVARIANT Small\n"
+FIX = 'fix = { "Stride <- Leap" = "" }\n'
+
+
+def counter(folder: Path, right: str = RIGHT, wrong: str = WRONG, fix: str = ""):
+    """A model that holds, and a planted bug."""
+    files = {"Counter.tla": COUNTER, "Counter.cfg": right, "Counter_Leaps.cfg": wrong, "models.toml": MODELS + fix}
+    for name, text in files.items():
+        (folder / name).write_text(text)
+    return load_models(folder)
+
+
+@pytest.mark.slow
+def test_each_planted_bug_of_the_specification_has_a_twin() -> None:
+    """It is stored, or follows from a `fix` that changes the configuration and still checks a property."""
+    models = load_models(spec_directory())
+    stored = StoredTwins(models)
+    bugs = [model for model in models if model.config.is_relative_to(spec_directory() / "bugs")]
+    assert len(bugs) > 200
+    assert [bug.name for bug in bugs if not bug.fix and stored.of(bug) is None] == []
+    with with_twins([bug for bug in bugs if bug.fix]) as both:
+        for bug, twin in zip(both[::2], both[1::2], strict=True):
+            same_runs = settings_of(twin.config) == settings_of(bug.config)
+            same_properties = read_config(twin.config) == read_config(bug.config)
+            assert same_runs != same_properties, f"{bug.name}: `fix` must change either the runs or the property"
+            assert read_config(twin.config).invariants or read_config(twin.config).properties or twin.deadlock
+
+
+def test_a_stored_twin_differs_only_by_the_bug(tmp_path: Path) -> None:
+    """Order, spaces and comments do not matter."""
+    models = counter(tmp_path)
+    assert StoredTwins(models).of(models[1]) == models[0]
+
+
+@pytest.mark.parametrize(
+    "right",
+    [
+        RIGHT.replace("= 2", "= 1"),
+        RIGHT.replace("Small", "Natural"),
+        RIGHT.replace("Spec\n", "OtherSpec\n"),
+        RIGHT + "CONSTRAINT Early\n",
+        RIGHT + "CONSTANT Stride <- Leap\n",
+    ],
+    ids=["other bounds", "other property", "other environment", "a constraint", "the same bug"],
+)
+def test_a_model_that_differs_in_more_is_no_twin(tmp_path: Path, right: str) -> None:
+    """It would not show that the specification is right where the bug is found."""
+    models = counter(tmp_path, right)
+    assert StoredTwins(models).of(models[1]) is None
+
+
+def test_a_fix_that_does_not_apply_is_refused(tmp_path: Path) -> None:
+    """The error names the model and the text."""
+    _, bug = counter(tmp_path, fix=FIX)
+    with pytest.raises(InputError, match="Counter_Leaps: `fix` names 'Stride <- Lea'"):
+        fixed(attrs.evolve(bug, fix=(("Stride <- Lea", ""),)))
+    with pytest.raises(InputError, match="maps texts to texts"):
+        counter(tmp_path, fix='fix = { "Stride <- Leap" = 1 }\n')
+
+
+@pytest.mark.java
+def test_a_bug_that_is_violated_without_its_mistake_is_reported(tmp_path: Path) -> None:
+    """Its twin does not hold. A twin has no table, so nothing is pinned for it."""
+    _, bug = counter(tmp_path, wrong=WRONG.replace("=2", "=5"), fix=FIX)
+    with with_twins([bug]) as (_, twin):
+        results = run_models([twin], cores=1)
+    assert twin.name == "Counter_Leaps_Twin"
+    assert "it should hold, but" in results[0].reasons[0]
+    assert update_pins(results) == ()
