@@ -2,12 +2,13 @@
 
 `Propose` is an action: it changes variables, itself or through helpers. `Next` and `React` are *dispatchers*: they
 offer a choice of actions, or add the bookkeeping of a model to one. A step is named after the outermost definition that
-is true of it and is no dispatcher.
+is true of it and is no dispatcher. An operator that takes an action as an argument, as a composition has them, is a
+*combinator*, and counts as part of the definition that calls it.
 """
 
 import pkgutil
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from importlib import import_module
 from typing import Final
@@ -22,6 +23,7 @@ _ASSIGNED: Final = re.compile(r"(\w+)'\s*(?:=|\\in\b)")
 _VALUE: Final = re.compile(r"\s*(?:\{|\[|<<|CHOOSE\b)")
 _TEMPORAL: Final = re.compile(r"\[\]\s*[\[(<]|(?<!<)<>(?!>)|~>|\b[WS]F_")
 _CHOICE: Final = re.compile(r"\\/|\\lor\b|\bELSE\b|\bCASE\b")
+_BRACKETS: Final = re.compile(r"<<|>>|[][(){},:]|\\[EA]\b")
 _NEXT: Final = re.compile(r"\[\]\s*\[(.*?)\]_", re.DOTALL)
 
 
@@ -44,6 +46,7 @@ class Actions:
         self._originals = {new: old for old, new in self._replacements.items()}
         self._used: dict[Definition, tuple[Definition, ...]] = {}
         self._changing: dict[Definition, bool] = {}
+        self._combinators: set[Definition] = set()
         folder = spec_directory().resolve()
         self._of_protocols = {name for name, module in modules.items() if module.path.resolve().parent == folder}
         self._protocol_variables = {name for module in self._of_protocols for name in modules[module].variables}
@@ -61,10 +64,40 @@ class Actions:
 
     def reached(self, formula: str) -> list[Definition]:
         """Returns the actions and dispatchers that a formula of the root module uses, directly or not."""
-        found = list(dict.fromkeys(filter(self.changes, self.named_in(self._root, formula))))
-        for definition in found:
-            found += [each for each in self.used_by(definition) if self.changes(each) and each not in found]
-        return found
+        root = Definition(module=self._root, name="", parameters=(), body=formula, start=0)
+        below = self._below(root)
+        self._combinators = self._given_actions([root, *below])
+        self._used.clear()
+        return [each for each in below if each not in self._combinators]
+
+    def outermost(self, formula: str) -> tuple[Definition, ...]:
+        """Returns the definitions that a formula of the root module names, itself or in its combinators."""
+        found = list(dict.fromkeys(self.named_in(self._root, formula)))
+        return self._without_combinators(found)
+
+    def _given_actions(self, definitions: Sequence[Definition]) -> set[Definition]:
+        """Returns the definitions to which one of these passes an action, or a parameter that stands for one."""
+        passed = [
+            (caller, argument, called, parameter)
+            for caller in definitions
+            for name in _NAME.finditer(caller.body)
+            for called in self.named_in(caller.module, name[0])
+            for parameter, argument in zip(called.parameters, _arguments(caller.body, name.end()), strict=False)
+        ]
+        found = {
+            (called, parameter)
+            for caller, argument, called, parameter in passed
+            if _ASSIGNED.search(argument) or any(map(self.changes, self.named_in(caller.module, argument)))
+        }
+        while more := {(c, p) for caller, argument, c, p in passed if (caller, argument.strip()) in found} - found:
+            found |= more
+        return {called for called, _ in found}
+
+    def _without_combinators(self, found: list[Definition]) -> tuple[Definition, ...]:
+        for each in found:
+            if each in self._combinators:
+                found += [other for other in self.named_in(each.module, each.body) if other not in found]
+        return tuple(each for each in dict.fromkeys(found) if each not in self._combinators)
 
     def named_in(self, module: str, formula: str) -> Iterator[Definition]:
         """Yields the definitions that a formula evaluates, except those of which it only asks if they are enabled."""
@@ -73,9 +106,9 @@ class Actions:
                 yield self._replacements.get(found, found)
 
     def used_by(self, definition: Definition) -> tuple[Definition, ...]:
-        """Returns the definitions that a definition names."""
+        """Returns the definitions that a definition names, itself or in its combinators."""
         if definition not in self._used:
-            self._used[definition] = tuple(dict.fromkeys(self.named_in(definition.module, definition.body)))
+            self._used[definition] = self._without_combinators([*self.named_in(definition.module, definition.body)])
         return self._used[definition]
 
     def changes(self, definition: Definition) -> bool:
@@ -125,3 +158,17 @@ class Actions:
         for each in (found := [definition]):
             found += [other for other in self.used_by(each) if self.changes(other) and other not in found]
         return found[1:]
+
+
+def _arguments(text: str, start: int) -> Iterator[str]:
+    """Yields the arguments in the parentheses at `start`. A comma after a quantifier, before its colon, parts none."""
+    depth, binding, begins = 0, False, start + 1
+    for token in _BRACKETS.finditer(text, start) if text.startswith("(", start) else ():
+        depth += (token[0] in ("(", "[", "{", "<<")) - (token[0] in (")", "]", "}", ">>"))
+        if depth == 1 and token[0] in ("\\E", "\\A", ":"):
+            binding = token[0] != ":"
+        if depth == 0 or (depth == 1 and token[0] == "," and not binding):
+            yield text[begins : token.start()]
+            begins = token.end()
+        if depth == 0:
+            return

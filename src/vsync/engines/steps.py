@@ -85,7 +85,7 @@ class _ActionFinder:
             path.write_text("\n".join(self._driver()), encoding="utf-8")
             path.with_suffix(".cfg").write_text(self._configuration(), encoding="utf-8")
             result = run_tlc(path, path.with_suffix(".cfg"), brief=True)
-        outermost = tuple(self._actions.named_in(self._root, self._next))
+        outermost = self._actions.outermost(self._next)
         printed = (read_value(line) for line in result.printed if re.match(rf'<<\s*"{MODULE}"', line))
         return {step: self._name(self._chosen(calls, outermost)) for step, calls in _calls(printed).items()}
 

@@ -33,7 +33,9 @@ Opened == {x \in {open'} : x # open}
 Open == ~ open /\ ~ ENABLED L!Fail /\ light = 1 /\ open' = TRUE /\ Opened # {} /\ UNCHANGED light
 Shut(h) == FALSE /\ open' = FALSE /\ UNCHANGED light
 Slam(h) == open /\ open' = FALSE /\ light' = 2
-Switch(h) == L!React(h) /\ UNCHANGED open
+Quietly(action) == action /\ open' = open
+Passed(h, action) == h \in Hand /\ Quietly(action)
+Switch(h) == Passed(h, L!React(h))
 Spec == light = 0 /\ open = FALSE /\ [][\/ \E h \in Hand : Switch(h) \/ Shut(h)
                                         \/ Open]_<<light, open>>
 Works == light # 3
@@ -43,7 +45,9 @@ Works == light # 3
 
 @pytest.mark.java
 @pytest.mark.slow
-def test_actions_are_found_through_choices_instances_and_replacements(vsync: CommandLine, tmp_path: Path) -> None:
+def test_actions_are_found_through_choices_instances_combinators_and_replacements(
+    vsync: CommandLine, tmp_path: Path
+) -> None:
     """The model's own module has no definition, and a model value has the name of a bound variable."""
     (tmp_path / "Lamp.tla").write_text(LAMP)
     (tmp_path / "Room.tla").write_text(ROOM)
