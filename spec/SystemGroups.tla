@@ -188,8 +188,14 @@ Delivered(s, p, n) ==
         (\E id \in Range(m.ids) : id[1] = p /\ id[2] <= n) =>
             \A t \in (m.awaited \cap Members(siteView[s])) \ crashed : <<s, k>> \in handed[t]
 
-(* A call of `flush` returns.                                               *)
-ReturnFlush(s, p, n) == Idle /\ Delivered(s, p, n) /\ InGroups(At(s)!ReturnFlush(s, p, n), <<>>)
+(* A call of `flush` returns. If p has meanwhile joined a group and waits   *)
+(* to be welcomed, its site is done with the call, but p learns that only   *)
+(* behind its other events; its log does not show that return.              *)
+ReturnFlush(s, p, n) ==
+    /\ Idle
+    /\ Delivered(s, p, n)
+    /\ IF waiting[p] = <<>> THEN InGroups(At(s)!ReturnFlush(s, p, n), <<>>)
+       ELSE Groups!Flushed(p, n) /\ Groups!NobodyMissed(p, n) /\ UNCHANGED <<siteVars, groupVars>>
 
 (* What the groups layer of s begins by itself: it decides on a request to  *)
 (* join, asks further sites, sends the directory, or welcomes newcomers.    *)

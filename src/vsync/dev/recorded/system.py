@@ -1,4 +1,6 @@
-"""Mistakes in the connections between the layers of a site. In each, every layer takes only steps that it may take.
+"""The connections between the layers of a site: a run that needs one, and mistakes in them.
+
+In each mistake, every layer takes only steps that it may take.
 
 Spec: TraceSystem.
 """
@@ -6,8 +8,28 @@ Spec: TraceSystem.
 from __future__ import annotations
 
 from vsync.dev.recorded.draft import Draft, Line
-from vsync.dev.recorded.groups import killed, site_crashes_and_returns
-from vsync.dev.recorded.recipes import BEGINNING, tampered
+from vsync.dev.recorded.groups import FIRST, GROUP, NAME, SECOND, WORD, killed, site_crashes_and_returns
+from vsync.dev.recorded.recipes import BEGINNING, recorded, tampered
+from vsync.dev.recorded.scripted import ScriptedRun
+from vsync.sim import moves
+
+
+@recorded(
+    "system/flush_ends_before_a_welcome",
+    "vsync.sim.world: a site finishes the flush of a process that waits to be welcomed in a group",
+    sites=2,
+)
+def flush_ends_before_a_welcome() -> list[Line]:
+    """A client multicasts, calls flush and joins, without waiting. The end of the epoch makes its message stable."""
+    run = ScriptedRun(2, {})
+    run.start(FIRST, SECOND)
+    run.make(moves.JoinGroup(process=FIRST, name=NAME, credentials=WORD))
+    run.settle()
+    run.multicast(SECOND, GROUP, payload="m1")
+    run.make(moves.CallFlush(process=SECOND, ticket=1))
+    run.make(moves.JoinGroup(process=SECOND, name=NAME, credentials=WORD))
+    run.settle()
+    return run.lines
 
 
 @tampered(
