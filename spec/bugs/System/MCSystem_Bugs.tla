@@ -38,6 +38,12 @@ BeginsWhileClosing(s, kind, to) == ~ Casts!Blocked(s)
 (* it begins is not handed to the groups.                                   *)
 SkipsOwnDelivery(s, kind, to) == FALSE
 
+(* MCSystem_DropsDuringFlush: what the multicast layer delivers during a    *)
+(* flush is not handed to the groups. The sites are virtually synchronous,  *)
+(* and their processes are not.                                             *)
+DropsDuringFlush(s, m) ==
+    Idle /\ Deliver(s, m) /\ HandUp(s, IF Casts!Blocked(s) THEN <<>> ELSE <<m.id>>, <<>>)
+
 (* MCSystem_SnapshotsAfterFailure: the site of a failed process, which      *)
 (* misses updates, takes a snapshot for a joiner as long as the group has   *)
 (* not removed it.                                                          *)

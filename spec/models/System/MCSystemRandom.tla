@@ -80,4 +80,7 @@ RandomSpec == MCInit /\ dice \in 1..20 /\ [][RandomNext]_<<mcVars, dice>>
 
 (* Reachability: a site has installed view 8.                               *)
 SometimesEightViewsInv == \A s \in Site : current[s] < 8
+
+(* Or view 3.                                                               *)
+SometimesThreeViewsInv == \A s \in Site : current[s] < 3
 =============================================================================
