@@ -34,7 +34,7 @@ def show_report(report: Report, terminal: Terminal) -> None:
         terminal.show(Text(f"{level}: failed {when}.", style="bold red"))
         if failure and failure.is_costly and not is_leak:
             terminal.show(Text("A run that hangs or floods is not shrunk, because each try would take long."))
-        if report.shrink_runs:
+        if report.moves_found > len(report.failed.made):
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
         show_failure(report.failed, terminal)
     else:
@@ -125,9 +125,10 @@ def _test_cases(report: Report) -> Iterator[TestCase]:
 
 
 def _coverage(report: Report, columns: int) -> Iterator[Text]:
+    advice = "" if report.settings.real_time else '; with "reset", the processes would be reused, which is faster'
     parts = {
         "Faults": report.settings.possible_faults() or ["none"],
-        "Features": report.features or ['none; with "reset", the processes would be reused, which is faster'],
+        "Features": report.features or [f"none{advice}"],
         "Exercised (runs)": [f"{name}\N{NO-BREAK SPACE}({runs})" for name, runs in report.exercised.items() if runs],
         "Not exercised": [name for name, runs in report.exercised.items() if not runs],
     }

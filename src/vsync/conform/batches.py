@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import signal
+import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from types import FrameType
 from typing import Final
 
 import attrs
@@ -18,6 +21,7 @@ from vsync.conform.repeatability import NotRepeatable, repeat
 from vsync.conform.results import RunResult, play
 from vsync.conform.shrinking import prune, size
 from vsync.conform.strategies import scenarios
+from vsync.errors import VsyncError
 
 DRAWS_AT_ONCE: Final = 10
 HYPOTHESIS_TRIES_MAX: Final = 100
@@ -96,10 +100,42 @@ def each_scenario(
     @options
     @hypothesis.given(strategy)
     def with_each(scenario: Scenario) -> None:
-        test(scenario)
+        try:
+            test(scenario)
+        except (VsyncError, OSError) as error:
+            raise _Carried(error) from None
 
-    for drawn in range(0, count, DRAWS_AT_ONCE):
-        hypothesis.seed(f"{seed} {drawn}")(with_each)()
+    with _carried_past_hypothesis():
+        for drawn in range(0, count, DRAWS_AT_ONCE):
+            hypothesis.seed(f"{seed} {drawn}")(with_each)()
+
+
+class _Carried(BaseException):
+    """Holds an exception that Hypothesis would take for a failing example, and try to shrink."""
+
+
+@contextlib.contextmanager
+def _carried_past_hypothesis() -> Iterator[None]:
+    """Raise what a `_Carried` holds. The SystemExit of a signal, which may come during a draw, is put into one."""
+
+    def carrying(number: int, frame: FrameType | None) -> None:
+        try:
+            handlers[number](number, frame)
+        except SystemExit as end:
+            raise _Carried(end) from None
+
+    numbers = (signal.SIGTERM, signal.SIGHUP) if threading.current_thread() is threading.main_thread() else ()
+    handlers = {int(number): handler for number in numbers if callable(handler := signal.getsignal(number))}
+    try:
+        for number in handlers:
+            signal.signal(number, carrying)
+        yield
+    except _Carried as carried:
+        raise carried.args[0] from None
+    finally:
+        for number, before in handlers.items():
+            if signal.getsignal(number) is carrying:
+                signal.signal(number, before)
 
 
 class Batch:

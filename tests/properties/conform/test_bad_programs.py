@@ -138,11 +138,12 @@ def test_the_children_of_a_program_end_with_it(program):
 
 
 @needs_proc
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_no_process_is_left_if_the_harness_is_stopped(program, number):
-    """The node hangs and has a child, so neither would notice that its input has ended."""
+    """The node hangs and has a child, so neither would notice that its input has ended. That is in a drawn run."""
     child = CHILDREN.replace("(False, True)", "(False,)")
-    command = program(on_delivery(f"{child}\n        open('hangs', 'w'); time.sleep(60)"))
+    hang = f"{child}\n            open('hangs', 'w'); time.sleep(60)"
+    command = program(on_delivery(f"if len(self.members) == 3:\n            {hang}"))
     words = as_process("conform", "--level", "fifo", "--step-timeout", "60", "--", *command)
     harness = subprocess.Popen(words, stderr=subprocess.PIPE, text=True, env=os.environ | {"TMPDIR": os.getcwd()})
     while not Path("hangs").exists():
@@ -150,5 +151,7 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
         time.sleep(0.05)
     harness.send_signal(number)
     errors = harness.communicate(timeout=60)[1]
-    assert number == signal.SIGKILL or (harness.returncode == 2 and "stopped by Ctrl-C" in errors)
+    assert harness.returncode == {signal.SIGINT: 2, signal.SIGTERM: 143, signal.SIGKILL: -9}[number]
+    assert "Traceback" not in errors
+    assert ("stopped by Ctrl-C" in errors) == (number == signal.SIGINT)
     assert_all_end(Path("pids").read_text().split())
