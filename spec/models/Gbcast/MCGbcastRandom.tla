@@ -115,6 +115,47 @@ NumbersInv ==
             /\ \A q \in m.to : \/ Number(q, m.id) > 0
                                \/ \E i \in Places(q, "deliver") : history[q][i].message = m.id
 
+(* The three phases. A destination proposes once, and the number is no less *)
+(* than any proposal. Until then the sender multicasts only to the same     *)
+(* destinations. A number is noted when the predecessors are delivered.     *)
+Pends(q, m) == q \in m.to /\ Present(q, m) /\ ~ HasDelivered(time[q], m.id)
+PhasesInv ==
+    \A p \in Process :
+        /\ \A x, y \in proposals[p] : x.id = y.id /\ x.by = y.by => x = y
+        /\ \A m \in received[p] :
+            /\ (\E x \in proposals[p] : x.id = m.id) => Ordered(m)
+            /\ <<m.id, p>> \in noted[p] =>
+                /\ m.time.kind = "uniform" /\ m.id[1] # p
+                /\ \A x \in m.time.after : p \in x.to => HasDelivered(time[p], x.id)
+            /\ m.id[1] = p /\ Ordered(m) /\ Present(p, m) =>
+                IF Number(p, m.id) > 0
+                THEN /\ clock[p] >= Number(p, m.id)
+                     /\ \A q \in m.to : Pends(q, m) =>
+                            \E x \in proposals[q] : x.id = m.id /\ x.by = q /\ x.number <= Number(p, m.id)
+                ELSE \A x \in received[p] : x.id[1] = p /\ x.id[2] > m.id[2] /\ x.time.kind # "gbcast" =>
+                        x.to \subseteq m.to /\ x.time.number = 0
+
+(* Outside a flush, a process has delivered nothing that is not released,   *)
+(* nor anything that a message in its queue may yet precede.                *)
+InOrderInv ==
+    \A p \in Process : ~ Frozen(p) => \A m \in received[p] :
+        Ordered(m) /\ p \in m.to /\ Present(p, m) /\ ~ Pends(p, m) =>
+            /\ m.time.kind = "uniform" => m.id \in released[p]
+            /\ \A x \in Queue(p) :
+                Max({Number(p, x.id), Proposed(p, x.id, p)}) \notin 1..(m.time.number - 1)
+
+(* `time` is what the history says. The next multicast of p waits for       *)
+(* something wherever a message that p has sent or delivered is pending,    *)
+(* and at p for nothing that p has delivered.                               *)
+CausesInv ==
+    \A p \in Process :
+        /\ \E ids \in {{history[p][i].message : i \in Places(p, "deliver")}} :
+            \A q \in Members(CurrentView(p)) : time[p][q] = Max({0} \cup {id[2] : id \in {x \in ids : x[1] = q}})
+        /\ \A x \in context[p] : p \in x.to => ~ HasDelivered(time[p], x.id)
+        /\ \A m \in received[p] :
+            Present(p, m) /\ m.time.kind # "gbcast" /\ (m.id[1] = p \/ (p \in m.to /\ ~ Pends(p, m))) =>
+                \A q \in m.to : Pends(q, m) => \E x \in context[p] : q \in x.to
+
 (* The clock of a process is no less than that of any message that it has   *)
 (* delivered, except for GBCASTs.                                           *)
 ClockInv ==
@@ -137,6 +178,9 @@ AtRestInv ==
             /\ {received[p], context[p], lent[p], proposals[p], noted[p], released[p], awaited[p]} = {{}}
             /\ \A i \in Places(p, "multicast") \cup Places(p, "deliver") : \E m \in {history[p][i].message} :
                     \A q \in For(m) \cap Members(LastView) : HasGot(q, m)
+
+(* A uniform ABCAST gets through its three phases.                          *)
+SometimesReleasedInv == \A p \in Process : released[p] = {}
 
 (* A GBCAST ends an epoch, and is followed by another multicast.            *)
 SometimesSecondEpochInv == \A p \in Process : \A m \in received[p] : m.time.epoch = 0
