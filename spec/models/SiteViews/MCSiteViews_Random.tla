@@ -99,6 +99,15 @@ NoNeedlessChangeProp ==
 OwnSuspicionsProp ==
     [][\A s \in Site : spent' = spent /\ crashed' = crashed => Suspected(s)' \subseteq Suspected(s) \cup crashed]_mcVars
 
+(* A site stops only if it crashes, or is excluded.                         *)
+StopsProp ==
+    [][\A s \in crashed' \ crashed : spent' = spent => s \notin Sites(LastDecided)]_mcVars
+
+(* A free proposal removes the members that its owner knows to have stopped.*)
+RemovesProp ==
+    [][\A s \in Site : Proposes(s) /\ accepted'[s].free =>
+        \A z \in Members(Current(s)) : Stop(z) \in wanted[s] => z \notin Members(accepted'[s].view)]_vars
+
 (* A site that has crashed without persistent state keeps and does nothing. *)
 FailStopInv ==
     \A s \in crashed : ~ Remembers(s) =>
@@ -110,10 +119,11 @@ FailStopInv ==
 
 (* When only a fault or a request can change anything, no packet is left    *)
 (* for a member. If a majority is running, the view is accurate, and its    *)
-(* sites keep no other.                                                     *)
+(* sites keep no other. With witnesses, no coordinator is left waiting.     *)
 AtRestInv ==
     ~ ENABLED <<\E s \in Site : Fair(s)>>_mcVars =>
         /\ \A s \in Live, q \in Site : net[q][s] = <<>>
+        /\ \A s \in Live : Remembers(s) => replies[s] = {}
         /\ MajorityWorks =>
             /\ Precise
             /\ \A s \in Sites(LastDecided) : \A i \in 1..(Len(known[s]) - 1) : IsForgotten(known[s][i])
