@@ -19,6 +19,7 @@ StaleCache(s, to) ==
 (* by the directory of then.                                                *)
 Always(s) == TRUE
 AnyEpoch(s, m) == m.epoch <= applied[s]
+EvenIfSkipped(s, m) == TRUE
 
 (* MCGroups_AcceptsAnyone: nobody verifies the credentials.                 *)
 AcceptsAnyone(request) == TRUE
