@@ -72,7 +72,7 @@ InTurnByPlace(p) == OfCasts!InTurnByPlace(p)
 
 (* What distinguishes the states: only Overtake leaves a choice that        *)
 (* matters.                                                                 *)
-Position == <<trace, line, Len(effects), viewNet>>
+Position == <<trace, line, effects, viewNet>>
 
 From(founders) == INSTANCE SystemGroups WITH FirstSites <- founders
 
@@ -234,8 +234,17 @@ CheckLine ==
                                        ELSE <<"breaks", trace, line + 1, broken>>)
                /\ FALSE
 
-(* A site does not record that it withdraws changes.                        *)
-Unrecorded == ~ Idle /\ \E s \in {effects[1].site} : Withdraw(s) /\ UNCHANGED <<trace, line, facts>>
+(* The next line is a crash.                                                *)
+Crashes == line < facts.lines /\ Traces[trace].lines[line + 1].step.action = "SiteViews!Crash"
+
+(* A site does not record that it withdraws changes. One that crashes amid  *)
+(* its effects has not recorded the rest of them; for the other sites, that *)
+(* is as if it had carried them out and its last packets were lost.         *)
+Unrecorded ==
+    /\ ~ Idle
+    /\ UNCHANGED <<trace, line, facts>>
+    /\ \E s \in {effects[1].site} :
+        IF Crashes /\ Traces[trace].lines[line + 1].s = s THEN Dispatch(s) ELSE Withdraw(s)
 
 Accept ==
     /\ line = facts.lines

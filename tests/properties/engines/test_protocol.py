@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from vsync.dev.recorded.groups import killed
 from vsync.engines.agreement import _missing_argument, check_by_spec
 from vsync.engines.protocol import ProtocolResult, check_protocol_with_tlc
 from vsync.engines.recorded.groups import GroupNames
@@ -62,6 +63,16 @@ def tampered(lines: Lines, chance: Random) -> tuple[Lines, int]:
     return [*lines[:at], line, *lines[at + 1 :]], at + 2
 
 
+def interrupted(action: str) -> Lines:
+    """A run in which a site crashes when it has taken this step, and has not carried out its effects."""
+    lines = json.loads(json.dumps(killed.make()))
+    at = next(place for place, line in enumerate(lines) if line.get("action") == action)
+    return [
+        *lines[: at + 1],
+        {"action": "SiteViews!Crash", "site": lines[at]["site"], "arguments": {}, "variables": {}},
+    ]
+
+
 GOOD, FORBIDDEN = named("good"), named("forbidden")
 
 
@@ -80,6 +91,7 @@ def results(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolResult]]
         "forbidden": [read(path)[1] for path in FORBIDDEN],
         "simulated": [simulated(seed) for seed in range(12)],
         "over links": [over_links(seed) for seed in range(8)],
+        "interrupted": [interrupted(action) for action in ("Gbcast!End", "Groups!Multicast")],
         "changed": [lines for lines, _ in changed],
     }
     verdicts = iter(check_protocol_with_tlc([trace for kind in traces.values() for trace in kind]))
@@ -109,6 +121,12 @@ def test_forbidden_traces_are_rejected_at_their_line(results: dict[str, list[Pro
 def test_simulated_runs_are_accepted(results: dict[str, list[ProtocolResult]]) -> None:
     """The specification allows simulated runs with crashes, joins and wrong suspicions."""
     assert [verdict for verdict in results["simulated"] if not verdict.accepted] == []
+
+
+@pytest.mark.java
+def test_a_site_may_crash_between_two_of_its_layers(results: dict[str, list[ProtocolResult]]) -> None:
+    """One layer has recorded a step, and the site crashes before the next layer records what follows from it."""
+    assert [verdict.accepted for verdict in results["interrupted"]] == [True, True]
 
 
 @pytest.mark.java
