@@ -132,6 +132,10 @@ def _carried_past_hypothesis() -> Iterator[None]:
         yield
     except _Carried as carried:
         raise carried.args[0] from None
+    except hypothesis.errors.Flaky as flaky:  # what Hypothesis makes of a draw that was interrupted
+        if isinstance(cause := flaky.__context__, _Carried | KeyboardInterrupt):
+            raise (cause.args[0] if isinstance(cause, _Carried) else cause) from None
+        raise
     finally:
         for number, before in handlers.items():
             if signal.getsignal(number) is carrying:

@@ -14,6 +14,7 @@ from vsync.conform.levels import LEVELS
 from vsync.conform.moves import Crash, Flush, Join, Leave, Multicast, Partition, Settle, Suspect, Wait
 from vsync.conform.reference import ReferenceNode
 from vsync.conform.results import play
+from vsync.conform.strategies import Choices
 from vsync.dev.conformance.mutant import program_for
 from vsync.dev.conformance.textbook import TextbookNode
 from vsync.dev.mutants.catalogue import CODE
@@ -146,3 +147,17 @@ def test_a_wrongly_excluded_node_runs_on_until_it_is_stopped():
         ("crash", 30),
     ]
     assert result.failure is None
+
+
+def test_an_interrupted_draw_is_not_taken_for_flakiness(monkeypatch):
+    """Ctrl-C comes in a draw that Hypothesis has seen before."""
+    pick, drawn = Choices.pick, []
+
+    def interrupted(self, options):
+        if drawn:
+            raise KeyboardInterrupt
+        return pick(self, options)
+
+    monkeypatch.setattr(Choices, "pick", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        each_scenario(Settings(level="fifo", nodes=3), (), 0, 10, drawn.append)
