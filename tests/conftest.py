@@ -11,6 +11,7 @@ a ``java`` test fails instead, because the installation includes TLC.
 from __future__ import annotations
 
 import functools
+import gc
 import os
 import shutil
 import signal
@@ -44,6 +45,13 @@ def pytest_configure(config: pytest.Config) -> None:
             update_generated_traces()
         except EngineError as error:
             warnings.warn(str(error), stacklevel=1)
+
+
+def pytest_collection_finish() -> None:
+    """Keep the garbage collector from scanning thousands of collected tests again and again."""
+    gc.collect()
+    gc.freeze()
+    gc.set_threshold(20_000)
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
