@@ -47,6 +47,12 @@ def pytest_configure(config: pytest.Config) -> None:
             warnings.warn(str(error), stacklevel=1)
 
 
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers() -> int:
+    """Use one worker more than there are cores, since tests of real nodes mostly wait for timeouts and for the disk."""
+    return (len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1) + 1
+
+
 def pytest_collection_finish() -> None:
     """Keep the garbage collector from scanning thousands of collected tests again and again."""
     gc.collect()
