@@ -5,6 +5,7 @@ from pathlib import Path
 
 from support.command_line import ROWS, CommandLine, rows, unwrapped
 from support.scenarios import HEAD
+from vsync.sim.scenario import bundled_scenarios
 
 
 def test_the_timeline_of_a_scenario_fits_a_screen(screen: CommandLine) -> None:
@@ -32,7 +33,8 @@ def test_the_summary_of_many_scenarios_fits_a_screen(screen: CommandLine, tmp_pa
     mine.write_text(f"Mine\n\nNothing is delivered.\n\nSource: none\n\n---\n{steps}")
     assert screen("scenario", "flush", mine) == 1
     assert rows(screen.out) <= ROWS
-    assert screen.out.startswith("5 scenarios: 4 hold, 1 does not")
+    bundled = sum(name.startswith("flush/") for name in bundled_scenarios())
+    assert screen.out.startswith(f"{bundled + 1} scenarios: {bundled} hold, 1 does not")
     assert "1.1.1 has delivered nothing" in unwrapped(screen.out)
 
 

@@ -105,6 +105,15 @@ def sees(process: str, event: str, **fields: Any) -> Pattern:
 
 #: What stands in the trace of each scenario, in this order among other lines: its non-trivial part.
 EXERCISES: dict[str, list[Pattern]] = {
+    "abcast/bystander_keeps_a_number": [
+        sees("3.1.1", "multicast", message="3.1.1:1"),
+        acts("3.1", "CbcastLists!ReceiveAcknowledgement", q="5.1"),
+        {"move": "crash_site", "site": "7.1"},
+        acts("2.1", "Flush!Forward"),
+        acts("2.1", "Flush!Receive", q="3.1"),
+        sees("1.1.1", "deliver", message="7.1.1:1"),
+        sees("1.1.1", "deliver", message="4.1.1:1"),
+    ],
     "abcast/crossing_in_overlapping_groups": [
         acts("2.1", "Abcast!Propose", m="1.1:6"),
         acts("3.1", "Abcast!Propose", m="4.1:6"),

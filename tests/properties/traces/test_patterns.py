@@ -36,6 +36,7 @@ OF_GROUPS = HEAD + "first_view = 0\n" + START + "".join([
     rule("install", r"(?P<group>\w) has view (?P<view>\d+) (?P<members>.*)"),
     rule("multicast", r"(?P<primitive>\w+) (?P<message>\w+) to (?P<group>\w)"),
     rule("deliver", r"got (?P<message>\w+) in (?P<group>\w)"),
+    rule("safe", r"all have (?P<message>\w+) in (?P<group>\w)"),
     rule("leave", r"left (?P<group>\w)"),
     rule("crash", "panic"),
 ])  # fmt: skip
@@ -61,7 +62,12 @@ def printed(event) -> str:
             return f"{event.primitive} {event.message} to {event.group}"
         case "deliver":
             return f"got {event.message} in {event.group}"
-    return f"left {event.group}" if event.kind == "leave" else "panic"
+        case "safe":
+            return f"all have {event.message} in {event.group}"
+        case "leave":
+            return f"left {event.group}"
+    assert event.kind == "crash"
+    return "panic"
 
 
 @pytest.mark.slow
