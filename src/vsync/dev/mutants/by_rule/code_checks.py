@@ -62,8 +62,8 @@ class Check:
 
 def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
     """Call a function with all checks; they work only during the call. Raises EngineError if the tests do not load."""
-    tests = tests_directory()
-    if not (tests / "conftest.py").is_file():
+    tests = checkout_tests()
+    if not all((tests / each).exists() for each in ("conftest.py", *TESTS)):
         raise EngineError("mutants of the code need the tests: run this command in a checkout of vsync")
     plugin = _Plugin(effort, work)
     options = ("-o", "addopts=", "-p", "no:cacheprovider", "-p", "no:xdist", "-s", "-qq", "--tb=no", "--assert=plain")
@@ -73,6 +73,12 @@ def with_checks(effort: int, work: Callable[[Sequence[Check]], None]) -> None:
         raise plugin.raised
     if not plugin.worked:
         raise EngineError(f"the tests do not load; pytest shows why:\n{output.getvalue()}")
+
+
+def checkout_tests() -> Path:
+    """The directory of the tests. An installed package has only some of them, so it takes those of a checkout here."""
+    own = tests_directory()
+    return own if (own / "conftest.py").is_file() else Path("tests").resolve()
 
 
 def exists(name: str) -> bool:
@@ -90,7 +96,7 @@ def _scenarios() -> dict[str, Path]:
 
 @cache
 def _text_of(file: str) -> str:
-    paths = (tests_directory() / folder / file for folder in TESTS)
+    paths = (checkout_tests() / folder / file for folder in TESTS)
     return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
 
 

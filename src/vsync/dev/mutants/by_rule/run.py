@@ -5,12 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from vsync.dev.mutants.by_rule.code_checks import Check, with_checks
+from vsync.dev.mutants.by_rule.code_checks import Check, checkout_tests, with_checks
 from vsync.dev.mutants.by_rule.mutant import RuleMutant
 from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result
 from vsync.dev.mutants.by_rule.survey import Survey, size_of
 from vsync.errors import InputError
-from vsync.locate import tests_directory
 
 Report = Callable[[str], None]
 """Is told what the run has just finished."""
@@ -53,7 +52,7 @@ def run_code(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
     def work(checks: Sequence[Check]) -> None:
         names = _matching([check.name for check in checks], only, "check")
         search = CodeSearch(survey.mutants("code"), [check for check in checks if check.name in names])
-        search.measure(tests_directory().parent / "build" / "mutants", lambda name: report(f"measured {name}"))
+        search.measure(checkout_tests().parent / "build" / "mutants", lambda name: report(f"measured {name}"))
         for mutant in mutants:
             finding = search.search(mutant, effort)
             _store(survey, mutant, finding, effort, partial=bool(only))
