@@ -58,6 +58,7 @@ class CodeSearch:
         self._passes: dict[str, bool] = {}
         self._functions: dict[Path, list[FunctionType]] = {mutant.path: [] for mutant in mutants}
         files = {str(path): path for path in self._functions}
+        gc.unfreeze()  # frozen objects are not listed
         for each in gc.get_objects():
             if type(each) is FunctionType and each.__code__.co_filename in files:
                 self._functions[files[each.__code__.co_filename]].append(each)
