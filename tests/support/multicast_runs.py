@@ -13,6 +13,7 @@ from functools import partial
 from itertools import combinations
 from random import Random
 
+from support.random_steps import run_to_the_end
 from vsync import effects, messages
 from vsync.types import Address, View
 
@@ -58,11 +59,7 @@ class MulticastRun:
 
     def run(self):
         """Take steps until none is left, and check the end."""
-        for _ in range(STEPS_MAX):
-            if not (steps := dict(self.steps())):
-                return self.check_end()
-            steps[self.chance.choices([*steps], [*map(self.speeds.__getitem__, steps)])[0]]()
-        raise AssertionError("the run does not settle")
+        return run_to_the_end(self, STEPS_MAX)
 
     # -- Steps ----------------------------------------------------------------------------------
 

@@ -11,6 +11,7 @@ from collections import defaultdict, deque
 from functools import partial
 from random import Random
 
+from support.random_steps import run_to_the_end
 from vsync import effects, messages
 from vsync.protocols.site_views import SiteViewsMachine
 from vsync.protocols.site_views.witness import WitnessMachine, votes_of
@@ -54,11 +55,7 @@ class SiteViewRun:
 
     def run(self):
         """Take steps until none is left, and check the end."""
-        for _ in range(STEPS_MAX):
-            if not (steps := dict(self.steps())):
-                return self.check_end()
-            steps[self.chance.choices([*steps], [*map(self.speeds.__getitem__, steps)])[0]]()
-        raise AssertionError("the run does not settle")
+        return run_to_the_end(self, STEPS_MAX)
 
     # -- Steps ----------------------------------------------------------------------------------
 

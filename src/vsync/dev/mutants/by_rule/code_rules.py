@@ -10,7 +10,7 @@
 Assertions, constructors and ``snapshot`` are not mutated.
 
 Neither mutmut nor Cosmic Ray fits. Both count any failing test as a kill, both lack the rules that skip an update or
-force one operand of a guard, and Cosmic Ray starts the tests anew for each mutant.
+force one operand of a guard, and Cosmic Ray starts the tests again for each mutant.
 """
 
 from __future__ import annotations
