@@ -15,30 +15,25 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from vsync.node import Node, Refused, View
-from vsync.node.client.joining import LEAVE_SECONDS
+from vsync.node import Node, Refused
 from vsync.node.client.state import paced
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.node.watermarks import STARTS, VIEW, forced_start
-from vsync.tools.background import in_background
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
-from vsync.tools.replica import Replica
+from vsync.tools.log_writer import LogWriter
 from vsync.tools.replicated import LOGGED
 from vsync.tools.replies import Unanswered
-from vsync.tools.request import Request
 from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
 
 RETRY_SECONDS: Final = 0.2
-CHANGE_BYTES: Final = 32
 RESTARTS_MAX: Final = 32
 """How many restarts a ``Mark`` remembers."""
 
@@ -152,29 +147,14 @@ class Recovery:
             raise Refused(f"nodes={self.nodes} is invalid: list nodes of the cluster, including {service.node.address}")
         self.path = Path(directory, quote(service.name, safe=" ") + ".log.sqlite")
         self.has_restarted = False
-        self._mark = Mark()
-        self._log_bytes = self._bytes_to_checkpoint = log_bytes
-        self._batch = Batch()
-        self._replies: list[Callable[[], None]] = []
-        self._written: Mark | None = None
+        self._writer = LogWriter(service, log_bytes)
         self._raised = 0  # the watermark of the view, as far as this member has raised it
         service._member.enter, service._member.is_logged = self._serving, True
-        service.states["recovery"] = AttributeState(self, "_mark", Mark)
-        service.on_view(self._view_changed)
-        service.entry(self._logged, name=LOGGED)
-
-    @property
-    def _items(self) -> dict[str, Replica]:
-        return {each.name: each for each in self.service.states.values() if isinstance(each, Replica)}
-
-    # -- Joining --------------------------------------------------------------------------------
 
     @contextlib.asynccontextmanager
     async def _serving(self) -> AsyncIterator[None]:
         service, states = self.service, self.service._member.transferable
         fresh = await states.save_whole()
-        for item in self._items.values():
-            item.on_update = self._updated
         with contextlib.closing(LogFile(self.path)) as file:
             mark = await off_loop(file.mark)
             while True:
@@ -183,7 +163,7 @@ class Recovery:
                     await self._reload(await off_loop(file.read), start)
                 elif not mark.starts and not mark.has_joined:
                     file.append(mark := Mark(has_joined=True), [])
-                self._batch, self._replies, self._bytes_to_checkpoint, self._written = Batch(), [], -1, None
+                self._writer.reset()
                 async with contextlib.AsyncExitStack() as block:
                     try:
                         await block.enter_async_context(service._member.serving(create=bool(start)))
@@ -194,10 +174,8 @@ class Recovery:
                         await block.aclose()
                         await asyncio.sleep(RETRY_SECONDS)  # for other joiners to leave, too
                         continue
-                    async with in_background(lambda: self._keep_writing(file)):
-                        await service.until(lambda: self._written)
+                    async with self._writer.writing(file, self._raise_watermark):
                         yield
-                        await self._write_the_rest()
                     return
 
     async def _wait_in_lobby(self, mark: Mark) -> int:
@@ -240,16 +218,16 @@ class Recovery:
         process = await self.service.node._sending_process()
         restarts = (*stored.mark.restarts, replace(stored.mark, nodes=(), restarts=()))[-RESTARTS_MAX:]
         starter = f"{process.system[:12]}/{process.address}"
-        self._mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
+        self._writer.mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
-                await self._items[name].load_chunks(paced(chunks), changes)
+                await self._writer.items[name].load_chunks(paced(chunks), changes)
             except Exception as error:
                 raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
 
     def _check_not_ahead(self, own: Mark) -> None:
-        if not self.has_restarted and is_ahead(own, self._mark):
+        if not self.has_restarted and is_ahead(own, self._writer.mark):
             raise StorageError(
                 f"{self.path} has updates that {self.service.name!r} lacks, since that was restarted from an older "
                 "log. Move this file away to join without them. To keep them, stop the other members, move their "
@@ -264,81 +242,8 @@ class Recovery:
         if not self.has_restarted:
             await self.service.call(LOGGED, "older")
 
-    # -- Logging --------------------------------------------------------------------------------
-
-    def _view_changed(self, view: View) -> None:
-        nodes = tuple(map(self.service.node.address_of, self.service.group.view.members))
-        self._mark = replace(self._mark, view=view.number, nodes=nodes)
-
-    def _updated(self, item: str, change: bytes, reply: Callable[[], None]) -> None:
-        self._mark = replace(self._mark, updates=self._mark.updates + 1)
-        self._batch.changes.append((item, change))
-        self._bytes_to_checkpoint -= CHANGE_BYTES + len(change)
-        self._replies.append(reply)
-
-    def _logged(self, request: Request[str | None]) -> None:
-        members = self.service.group.view.members
-        if not request.body or request.sender in members[members.index(self.service.me) + 1 :]:
-            request.defer()
-            self._replies.append(lambda: request._finish(True))
-
-    async def _write_the_rest(self) -> None:
-        """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""
-        try:
-            async with asyncio.timeout(LEAVE_SECONDS):
-                await self.service._member.drained()
-                updates = self._mark.updates
-                await self.service.until(lambda: self._written and self._written.updates >= updates)
-        except TimeoutError:
-            self.service._member.log.warning("the last updates may not be logged", group=self.service.name)
-
-    async def _keep_writing(self, file: LogFile) -> None:
-        """Write the pending updates as one batch, after a flush; then reply.  Spec: Recovery!Write."""
-        service = self.service
-        while True:
-            await service.until(lambda: self._replies or self._mark != self._written)
-            batch, replies = (
-                await self._write_checkpoint(file) if self._bytes_to_checkpoint < 0 else await self._write_batch(file)
-            )
-            self._written = batch.mark
-            service._member.waiters.wake()
-            if position(batch.mark) > self._raised:
-                await service._member.process.raise_watermark(VIEW + service.name, position(batch.mark))
-                self._raised = position(batch.mark)
-            for reply in replies:
-                reply()
-
-    async def _write_batch(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
-        batch, replies = self._take_batch()
-        if batch.mark != self._written:
-            await self.service._member.doubts.settled()
-            await self.service.group.flush()
-            file.append(batch.mark, batch.changes)
-        return batch, replies
-
-    async def _write_checkpoint(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
-        """The service gets no events while the chunks are taken."""
-        service, taken = self.service, []
-
-        async def take_chunks(note_progress: Callable[[], None]) -> None:
-            async def chunks_of(item: Replica) -> AsyncIterator[bytes]:
-                async for chunk in item.save_chunks():
-                    note_progress()
-                    yield chunk
-
-            taken.append((self._take_batch(), service._member.doubts.settlement()))
-            size = await write(self._mark, {name: chunks_of(item) for name, item in self._items.items()})
-            self._bytes_to_checkpoint = max(self._log_bytes, size)
-
-        async with file.rewriting() as write:
-            await service._member.process.between_events(service.name, take_chunks)
-            service._member.waiters.wake()
-            ((batch, settled),) = taken
-            await settled()
-            await service.group.flush()
-        return batch
-
-    def _take_batch(self) -> tuple[Batch, list[Callable[[], None]]]:
-        batch, replies = replace(self._batch, mark=self._mark), self._replies
-        self._batch, self._replies = Batch(), []
-        return batch, replies
+    async def _raise_watermark(self, written: Mark) -> None:
+        """Spec: Recovery!Raise."""
+        if position(written) > self._raised:
+            await self.service._member.process.raise_watermark(VIEW + self.service.name, position(written))
+            self._raised = position(written)
