@@ -1,44 +1,86 @@
-"""An append-only file for traces and journals. If a write fails, the error is logged and recording stops."""
+"""An append-only file for traces and journals. If a write fails, the error is logged and recording stops.
+
+Each start gets a number of its own, and with rotation its file continues in parts: ``n1.jsonl``, ``n1.part2.jsonl``,
+and after a restart ``n1.2.jsonl``, ``n1.2.part2.jsonl``. Several processes may share the name ``n1.jsonl``.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import os
+import re
 from itertools import count
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, NamedTuple
 
 from vsync.node.log import Log
 
 
-def new_file(path: Path, mode: int) -> BinaryIO:
-    """Open the first of ``n1.jsonl``, ``n1.2.jsonl``, ``n1.3.jsonl``, ... that does not exist, unbuffered."""
-    for number in count(1):
-        free = path.with_stem(f"{path.stem}.{number}") if number > 1 else path
-        try:
-            return open(free, "xb", buffering=0, opener=lambda name, flags: os.open(name, flags, mode))
-        except FileExistsError:
-            continue
-    raise AssertionError("there is no last number")
+class Rotation(NamedTuple):
+    """A file continues in a new part after ``bytes_max``, and the newest ``files_max`` are kept. 0 means no limit."""
+
+    bytes_max: int = 0
+    files_max: int = 0
+
+
+def part_path(first: Path, part: int) -> Path:
+    """Return the path of a further part of the file that begins at ``first``."""
+    suffix = "" if first.suffix[1:].isdecimal() else first.suffix
+    return first.with_name(f"{first.name.removesuffix(suffix)}.part{part}{suffix}")
+
+
+def as_part(name: str) -> tuple[str, int]:
+    """Undo ``part_path``: return the name of the first part, and the number of this one."""
+    match = re.fullmatch(r"(.*)\.part([1-9]\d*)(\.[^.]*|)", name)
+    return (match[1] + match[3], int(match[2])) if match else (name, 1)
+
+
+def _series_of(path: Path) -> dict[Path, tuple[int, int]]:
+    """Return the files that were recorded under this name, each with the numbers of its start and its part."""
+    start = re.compile(rf"{re.escape(path.stem)}(?:\.([1-9]\d*))?{re.escape(path.suffix)}")
+    series = {}
+    for each in path.parent.iterdir():
+        first, part = (each.name, 1) if start.fullmatch(each.name) else as_part(each.name)
+        if match := start.fullmatch(first):
+            series[each] = int(match[1] or 1), part
+    return series
 
 
 class AppendFile:
     """A new file at or next to ``path``. ``what`` names it in the log; only its owner may read a ``private`` one."""
 
-    def __init__(self, path: Path, what: str, log: Log, *, private: bool = False) -> None:
+    def __init__(self, path: Path, what: str, log: Log, rotation: Rotation, *, private: bool = False) -> None:
         self.unwritten: list[bytes] = []
-        self._path, self._what, self._log = path, what, log
+        self.part = 1
+        self._path, self._what, self._log, self._rotation = path, what, log, rotation
         self._mode = 0o600 if private else 0o666
         self._has_ended = False
+        self._first: Path | None = None
         self._file: BinaryIO | None = None
+        self._head = b""
+        self._written = 0
+
+    def continuation(self) -> bytes:
+        """Return what a further part begins with."""
+        raise NotImplementedError
 
     def write(self) -> None:
-        """Pass the ``unwritten`` data to the operating system."""
+        """Pass the ``unwritten`` data to the operating system. It goes into one part."""
         data = b"".join(self.unwritten)
         self.unwritten.clear()
+        if not data or self._has_ended:
+            return
+        self._written += len(data)
         try:
-            while data and not self._has_ended:
-                self._file = self._file or new_file(self._path, self._mode)
+            if self._file is None:
+                self._file, data = self._next_file(), self._head + data
+                self._remove_oldest()
+            while data:
                 data = data[self._file.write(data) :]
+            if 0 < self._rotation.bytes_max <= self._written:
+                self._file.close()
+                self._file, self._written, self.part = None, 0, self.part + 1
+                self._head = self.continuation()
         except OSError as error:
             self._has_ended = True
             self._log.error(
@@ -51,3 +93,44 @@ class AppendFile:
         self._has_ended = True
         if self._file:
             self._file.close()
+
+    def _next_file(self) -> BinaryIO:
+        if self._first:
+            return self._create(part_path(self._first, self.part))
+        used = [start for start, _ in _series_of(self._path).values()] if self._rotation.bytes_max else []
+        for start in count(max(used, default=0) + 1):
+            self._first = self._path.with_stem(f"{self._path.stem}.{start}") if start > 1 else self._path
+            with contextlib.suppress(FileExistsError):
+                return self._create(self._first)
+        raise AssertionError("there is no last number")
+
+    def _create(self, path: Path) -> BinaryIO:
+        file = open(path, "xb", buffering=0, opener=lambda name, flags: os.open(name, flags, self._mode))  # noqa: SIM115
+        _lock(file, alone=False)
+        return file
+
+    def _remove_oldest(self) -> None:
+        """Remove the files beyond the limit, except those that are being written."""
+        if not all(self._rotation):
+            return
+        ages = []
+        for path, numbers in _series_of(self._path).items():
+            with contextlib.suppress(FileNotFoundError):
+                ages.append((path.stat().st_mtime_ns, numbers, path))
+        for *_, path in sorted(ages)[: -self._rotation.files_max]:
+            with contextlib.suppress(FileNotFoundError, PermissionError):  # Windows refuses to remove an open file
+                with path.open("rb") as file:
+                    is_unused = _lock(file, alone=True)
+                if is_unused:
+                    path.unlink()
+
+
+def _lock(file: BinaryIO, *, alone: bool) -> bool:
+    """Lock a file until it is closed, if the system has locks. Return False if another lock is in the way."""
+    try:
+        import fcntl
+
+        fcntl.flock(file, (fcntl.LOCK_EX if alone else fcntl.LOCK_SH) | fcntl.LOCK_NB)
+    except (ImportError, OSError) as error:
+        return not isinstance(error, BlockingIOError)
+    return True

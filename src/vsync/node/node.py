@@ -11,7 +11,6 @@ import contextlib
 from collections.abc import AsyncIterator, Iterable
 from contextlib import AbstractAsyncContextManager
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 from msgspec.structs import replace
@@ -77,7 +76,7 @@ class Node:
         self.settings = settings = settings or settings_of(given)
         if through is None or isinstance(through, Network):
             through = Attached(settings.socket, through) if settings.socket else Embedded(settings, through)
-        self._access: calls.Access = Journal(Path(settings.journal), through) if settings.journal else through
+        self._access: calls.Access = Journal(settings, through) if settings.journal else through
         self._process: Process | None = None
         self._starting = asyncio.Lock()
         self._lost = ""  # why multicasts may be lost, until the application has been told

@@ -6,6 +6,8 @@ that others know of. Message bodies are not recorded.
 With a clock, the steps of the protocols are recorded too, and these include bodies. Each line then has a ``clock``, by
 which the steps of all nodes are merged into one order.
 
+With rotation, each further part begins by restating the views, so that it can be checked without the earlier ones.
+
 Spec: the events of VSProperties.
 """
 
@@ -14,15 +16,18 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import attrs
+
 from vsync.actions import ActionTaken, action_line
 from vsync.effects import Deliver, InstallView, Leave, RecordMulticast, ToProcess
 from vsync.messages import ProcessMessage
-from vsync.node.append_file import AppendFile
+from vsync.node.append_file import AppendFile, Rotation
 from vsync.node.bodies import count_of
 from vsync.node.log import Log
 from vsync.node.network import Clock
 from vsync.node.settings import Settings
-from vsync.traces.format import PROMISED, Header
+from vsync.traces.format import GAP, PROMISED, Header
+from vsync.traces.rotated import RESTATED, ROTATED
 from vsync.traces.writer import encoded, header_fields
 from vsync.types import Address, View
 
@@ -30,10 +35,13 @@ from vsync.types import Address, View
 class SiteRecorder(AppendFile):
     """The trace of one site."""
 
-    def __init__(self, settings: Settings, system: str, log: Log, clock: Clock | None) -> None:
-        super().__init__(Path(settings.trace), "trace", log, private=bool(clock))
+    def __init__(self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None) -> None:
+        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
+        super().__init__(Path(settings.trace), "trace", log, rotation, private=bool(clock))
         self.clock = clock
-        self.unwritten.append(encoded(header_fields(Header(source="vsync node", run=system, promises=PROMISED))))
+        self._system = system
+        self._site = site
+        self.unwritten.append(self._header())
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
         if clock:
             self._line({"move": "found", "sites": [str(Address.of_site(number)) for number in settings.nodes]})
@@ -67,6 +75,23 @@ class SiteRecorder(AppendFile):
     def marked(self, site: Address, label: str, sites: list[Address]) -> None:
         """Record a site's decision about other sites."""
         self._event("mark", site, label=label, sites=list(map(str, sites)))
+
+    def continuation(self) -> bytes:
+        """Return the header of a further part, and the current views between two gaps."""
+        processes = [*dict.fromkeys(str(process) for process, _ in self._views)]
+        gap = [{"event": "mark", "process": process, "label": GAP} for process in processes]
+        views = [
+            {"event": "install", "process": str(process), "group": str(group), "view": view.as_json()}
+            for (process, group), view in self._views.items()
+        ]
+        return self._header() + b"".join(encoded(fields | {RESTATED: True}) for fields in (*gap, *views, *gap))
+
+    def _header(self) -> bytes:
+        header = Header(source="vsync node", run=self._system, promises=PROMISED)
+        if self._rotation.bytes_max:
+            part = {"log": str(self._site), "part": self.part}
+            header = attrs.evolve(header, configuration={ROTATED: part}, incomplete=True)
+        return encoded(header_fields(header))
 
     def _group(self, process: Address, m: ProcessMessage) -> dict[str, Any]:
         """Return the ``group`` field of a message that a member sends to just that group."""

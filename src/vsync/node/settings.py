@@ -45,6 +45,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         trace: A file in which to record views, multicasts and deliveries for ``vsync check``.
         steps: Also record each step of the protocols in the trace, including message bodies.
         journal: A file in which to record all that the application receives, for ``vsync.testing.replay``.
+        rotate_bytes: The size after which a trace or journal continues in a new file. With 0, it never does.
+        rotate_files: With ``rotate_bytes``: how many of the newest files are kept. With 0, all are.
         metrics: The address at which to serve ``/metrics``, ``/ready`` and ``/live`` over HTTP.
         unread_bytes_max: How many bytes of events may be unread in a group before its senders have to wait. An event
             counts as 256 bytes plus its body.
@@ -71,6 +73,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     trace: str = ""
     steps: bool = False
     journal: str = ""
+    rotate_bytes: Annotated[int, msgspec.Meta(ge=0)] = 0
+    rotate_files: Annotated[int, msgspec.Meta(ge=0)] = 10
     metrics: str = ""
     unread_bytes_max: Annotated[int, msgspec.Meta(ge=1)] = 1 << 25
     unread_seconds_max: Annotated[float, msgspec.Meta(gt=0)] = 30
@@ -99,6 +103,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             )
         if self.steps and not self.trace:
             raise InputError("steps are recorded in the trace, but there is no trace file: set trace")
+        if self.steps and self.rotate_bytes:
+            raise InputError("steps can be checked only from the start of a run: unset steps or rotate_bytes")
         if len({split(each) for each in self.cluster}) < len(self.cluster):
             raise InputError(f"the cluster lists a node twice ({', '.join(self.cluster)}): list each address once")
         if split(self.address) not in map(split, self.cluster):
@@ -166,6 +172,8 @@ class SettingsArguments(TypedDict, total=False):
     trace: str | os.PathLike[str] | None
     steps: bool | None
     journal: str | os.PathLike[str] | None
+    rotate_bytes: int | None
+    rotate_files: int | None
     metrics: str | None
     unread_bytes_max: int | None
     unread_seconds_max: float | None

@@ -351,7 +351,9 @@ class SiteSupervisor:
 
     def _testify(self, summons: Summons) -> None:
         def record(step: ActionTaken) -> None:
-            self._testimonies = self._testimonies or (self._recorder(summons.system) if self.settings.steps else None)
+            self._testimonies = self._testimonies or (
+                self._recorder(summons.system, summons.witness) if self.settings.steps else None
+            )
             if self._testimonies:
                 self._testimonies.record_step(step)
                 self._testimonies.write()
@@ -361,8 +363,8 @@ class SiteSupervisor:
             with self._storing():
                 self.peers.send(summons.site.site, testify(self.storage, summons, record))
 
-    def _recorder(self, system: str) -> SiteRecorder | None:
-        return SiteRecorder(self.settings, system, self.log, self.network.clock) if self.settings.trace else None
+    def _recorder(self, system: str, site: Address) -> SiteRecorder | None:
+        return SiteRecorder(self.settings, system, site, self.log, self.network.clock) if self.settings.trace else None
 
     def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
         settings = self.settings
@@ -393,7 +395,9 @@ class SiteSupervisor:
         if self._testimonies:
             self._testimonies.close()
             self._testimonies = None
-        self.driver = driver = Driver(discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system))
+        self.driver = driver = Driver(
+            discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system, discovery.site)
+        )
         self.services = SiteServices(driver, discovery.system, self)
         self.recovery = QuorumRecovery(driver, discovery.system, self.peers)
         self.has_stored(driver.site)

@@ -16,6 +16,7 @@ import attrs
 
 from vsync.errors import InputError
 from vsync.traces.format import FORMAT, GAP, Crashed, Header, ServiceEvent, TraceReader, open_trace
+from vsync.traces.rotated import RESTATED, Continuity, in_order, is_rotated
 from vsync.traces.writer import encoded, header_fields
 
 JOINED: Final = "logs joined"
@@ -52,26 +53,31 @@ def join(files: Sequence[tuple[str, Path]], target: Path, *, origins: bool = Fal
     first_lines: dict[str, int] = {}
     truncated = []
     written = 0
+    continuity = Continuity()
     with tempfile.TemporaryFile() as body, target.open("wb") as trace:
-        for name, path in files:
+        for name, path in in_order(files):
             start = first_lines[name] = written + 1
             running: dict[str, bool] = {}
             with _opened(name, path) as reader:
                 own = len(headers)
                 headers.append(_of_a_node(name, reader.header))
+                continuity.begin(reader.header)
                 for line, fields in reader.objects():
                     if fields.get("format") == FORMAT:
                         headers.append(TraceReader(io.BytesIO(encoded(fields)), f"{name}: line {line}").header)
+                        continuity.begin(headers[-1])
                         continue
                     event = reader.event(line, fields)  # which refuses what is wrong, with the name of the file
                     if isinstance(event, ServiceEvent):
+                        if not continuity.is_new(event, restated=RESTATED in fields):
+                            continue
                         running[event.process] = event.kind != Crashed.kind
                         if origins:
                             fields.setdefault("origin", f"{name}:{line}")
                     body.write(b"\n" * (start + line - 2 - written))
                     body.write(json.dumps(fields, ensure_ascii=False).encode() + b"\n")
                     written = start + line - 1
-                if headers[own].incomplete is True:
+                if headers[own].incomplete is True and not is_rotated(headers[own]):
                     headers[own] = attrs.evolve(headers[own], incomplete=tuple(running))
                 if reader.truncated and (cut := [process for process, runs in running.items() if runs]):
                     body.write(encoded({"event": "mark", "label": GAP, "process": cut[0], "processes": cut}))

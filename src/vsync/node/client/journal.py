@@ -2,7 +2,7 @@
 
 The file has a line that names the format, followed by frames. Each frame is an array of the seconds since the node was
 opened, and a call or a notice. Calls are stored without credentials and states, and with nil bodies. A notice is
-written before the application can see it.
+written before the application can see it. With rotation, the frames continue in further parts.
 """
 
 from __future__ import annotations
@@ -16,26 +16,53 @@ from msgspec.structs import replace
 
 from vsync.errors import InputError
 from vsync.node import calls
-from vsync.node.append_file import AppendFile
+from vsync.node.append_file import AppendFile, Rotation, as_part, part_path
 from vsync.node.bodies import UNREADABLE, batch_of, count_of, decoder_of, encoded
 from vsync.node.frames import LENGTH_BYTES, framed
 from vsync.node.log import Log
+from vsync.node.settings import Settings
 from vsync.traces.decoding import decompressed, unreadable
 
 HEAD: Final = b"vsync journal 2\n"
 HEADS: Final = (b"vsync journal 1\n", HEAD)
 """Version 2 adds the calls and notices of version 2 of the daemon's protocol."""
+CONTINUED: Final = b"vsync journal 2+"
+"""The head of each part but the first."""
+COMPRESSED: Final = (".gz", ".zst", ".bz2", ".xz")
 FRAME_BYTES_MAX: Final = 1 << 28
 
 Entry = tuple[float, calls.Call | calls.Notice]
 
 
 def entries_of(path: Path) -> Iterator[Entry]:
-    """Read a journal, plain or compressed, up to its last complete frame. Raise ``InputError`` for another file."""
+    """Read a journal and its further parts, plain or compressed, up to the last complete frame.
+
+    Raise ``InputError`` for another file, or if a part is missing.
+    """
+    yield from _entries_in(path, HEADS)
+    first = _uncompressed(path)
+    named = {as_part(_uncompressed(each).name): each for each in path.parent.iterdir()}
+    parts = {number: each for (name, number), each in named.items() if name == first.name}
+    for number in range(2, max(parts, default=1) + 1):
+        if number not in parts:
+            raise InputError(f"a replay needs every part of the journal: put {part_path(first, number)} back")
+        yield from _entries_in(parts[number], (CONTINUED,))
+
+
+def _uncompressed(path: Path) -> Path:
+    return path.with_suffix("") if path.suffix in COMPRESSED else path
+
+
+def _entries_in(path: Path, heads: tuple[bytes, ...]) -> Iterator[Entry]:
     try:
         with path.open("rb") as plain:
             file = decompressed(plain, str(path))
-            if (head := file.read(len(HEAD))) not in HEADS:
+            if (head := file.read(len(HEAD))) not in heads:
+                if head == CONTINUED:
+                    raise InputError(
+                        f"{path} continues a journal, and a replay has to begin with the first part. "
+                        "To keep all parts, set rotate_files to 0"
+                    )
                 raise ValueError(f"it begins with {head!r}")
             while length := int.from_bytes(file.read(LENGTH_BYTES)):
                 if length > FRAME_BYTES_MAX:
@@ -64,11 +91,12 @@ def redacted(call: calls.Call) -> calls.Call:
 class Journal:
     """An ``Access`` that records everything that passes through another one."""
 
-    def __init__(self, path: Path, access: calls.Access) -> None:
+    def __init__(self, settings: Settings, access: calls.Access) -> None:
         self.about, self.another, self.stay_while_needed = access.about, access.another, access.stay_while_needed
-        self._path = path
+        self._path = path = Path(settings.journal)
         self._access = access
-        self._file = AppendFile(path, "journal", Log(str(path)), private=True)
+        rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
+        self._file = _JournalFile(path, "journal", Log(str(path)), rotation, private=True)
         self._began = 0.0
 
     async def open(self) -> None:
@@ -100,6 +128,11 @@ class Journal:
     def _record(self, entry: calls.Call | calls.Notice) -> None:
         self._file.unwritten.append(framed((asyncio.get_running_loop().time() - self._began, entry)))
         self._file.write()
+
+
+class _JournalFile(AppendFile):
+    def continuation(self) -> bytes:
+        return CONTINUED
 
 
 class _RecordingLine:

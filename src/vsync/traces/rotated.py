@@ -1,0 +1,86 @@
+"""Puts the parts of a node's rotated trace together again, as far as they are still there.
+
+The header of each part names its log and its number. A further part begins with *restated* lines: a gap, the current
+views, and another gap. They stand in for the earlier parts, and are left out if the previous part is there.
+If no earlier part is, only the views are kept: the header says that the beginning is missing.
+"""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from vsync.errors import InputError
+from vsync.traces.format import Header, Installed, ServiceEvent, open_trace
+
+ROTATED: Final = "rotated"
+"""In the configuration of a part: the name of its `log`, and the number of the `part`."""
+RESTATED: Final = "restated"
+"""The field that marks a restated line."""
+
+
+class _Part(msgspec.Struct, frozen=True):
+    log: str
+    part: int
+
+
+def is_rotated(header: Header) -> bool:
+    """Says whether this is the header of a part."""
+    return _part_of(header) is not None
+
+
+def in_order(files: Sequence[tuple[str, Path]]) -> list[tuple[str, Path]]:
+    """Returns the named files with the parts of each log in order. Files that are no parts keep their order."""
+
+    def number(file: tuple[str, Path]) -> int:
+        if not file[1].is_file():  # a pipe can be read only once
+            return 1
+        try:
+            with open_trace(file[1]) as reader:
+                part = _part_of(reader.header)
+        except InputError:  # the error comes again when the file is read
+            return 1
+        return part.part if part else 1
+
+    return sorted(files, key=number)
+
+
+class Continuity:
+    """Follows the parts of all logs, and says which of their events are new."""
+
+    def __init__(self) -> None:
+        self._parts: dict[str, int] = {}
+        self._views: dict[tuple[str, str], int] = {}
+        self._continues = self._begins = False
+
+    def begin(self, header: Header) -> None:
+        """Takes the header of the next file. Raises InputError if it is a part that comes again, or too late."""
+        self._continues = self._begins = False
+        if part := _part_of(header):
+            previous = self._parts.get(part.log, 0)
+            if part.part <= previous:
+                raise InputError(
+                    f"part {part.part} of a rotated trace comes after its part {previous}: "
+                    "name each part once, as a file of its own"
+                )
+            self._continues, self._begins = part.part == previous + 1, not previous
+            self._parts[part.log] = part.part
+
+    def is_new(self, event: ServiceEvent, *, restated: bool) -> bool:
+        """Takes the next event, and says whether the earlier parts lack it."""
+        if restated and self._continues:
+            return False
+        if isinstance(event, Installed):
+            if restated and self._views.get((event.process, event.group)) == event.view.id:
+                return False
+            self._views[event.process, event.group] = event.view.id
+            return True
+        return not (restated and self._begins)
+
+
+def _part_of(header: Header) -> _Part | None:
+    try:
+        return msgspec.convert(header.configuration.get(ROTATED), _Part)
+    except msgspec.ValidationError:
+        return None

@@ -1,0 +1,146 @@
+"""Rotation of traces and journals: disk usage is bounded, and what is left can still be checked or replayed."""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import json
+import shutil
+from random import Random
+
+import pytest
+
+import vsync
+from support.node_clusters import counting
+from vsync.check.checker import check_file
+from vsync.errors import InputError
+from vsync.node.append_file import AppendFile, Rotation
+from vsync.node.log import Log
+from vsync.node.settings import settings_of
+from vsync.testing import crashes, replay, simulate
+from vsync.traces.joined import join
+
+
+class Lines(AppendFile):
+    def __init__(self, path, bytes_max, files_max):
+        super().__init__(path, "trace", Log("test"), Rotation(bytes_max, files_max))
+
+    def continuation(self):
+        return b"..."
+
+    def add(self, *lines):
+        for line in lines:
+            self.unwritten.append(line)
+            self.write()
+
+
+def contents(folder):
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+def test_only_the_newest_files_of_the_name_are_kept(tmp_path):
+    others = {"n10.jsonl": b"x", "n1.old.jsonl": b"x", "n1.part2.jsonl.gz": b"x"}
+    for name, data in others.items():
+        (tmp_path / name).write_bytes(data)
+    for lines in ([b"a", b"b", b"cc", b"dd", b"e"], [b"ff", b"g"]):
+        file = Lines(tmp_path / "n1.jsonl", 2, 3)
+        file.add(*lines)
+        file.close()
+    assert contents(tmp_path) == others | {"n1.part4.jsonl": b"...e", "n1.2.jsonl": b"ff", "n1.2.part2.jsonl": b"...g"}
+
+
+def test_a_file_that_another_process_writes_is_not_removed(tmp_path):
+    quiet, busy = Lines(tmp_path / "j", 2, 1), Lines(tmp_path / "j", 2, 1)
+    quiet.add(b"a")
+    busy.add(b"bb", b"cc", b"dd")
+    quiet.add(b"e")
+    assert contents(tmp_path) == {"j": b"ae", "j.2.part3": b"...dd"}
+
+
+def test_steps_cannot_be_rotated():
+    with pytest.raises(InputError, match="unset steps or rotate_bytes"):
+        settings_of({"address": "[::1]:1", "cluster": "[::1]:1", "trace": "t", "steps": True, "rotate_bytes": 9}, {})
+
+
+def rotated_run(folder, seed, faults):
+    """Run with all parts kept, and return them."""
+
+    async def copy_traces(cluster):
+        await faults(cluster)
+        await asyncio.sleep(3)
+        for path in cluster._folder.glob("*.jsonl"):
+            shutil.copy(path, folder)
+
+    simulate(counting({}), seed=seed, faults=copy_traces, seconds=30, rotate_bytes=5000, rotate_files=0)
+    return sorted(folder.glob("*.jsonl"))
+
+
+def merged(folder, parts):
+    join([(path.name, path) for path in parts], folder / "merged")
+    return folder / "merged"
+
+
+@pytest.fixture(scope="module")
+def parts(tmp_path_factory):
+    return rotated_run(tmp_path_factory.mktemp("parts"), 1, crashes(2, cuts=True))
+
+
+def test_all_parts_give_the_trace_without_rotation():
+    def events(trace):
+        lines = [json.loads(line) for line in trace.splitlines()[1:] if line]
+        return sorted(lines, key=lambda fields: fields["process"])
+
+    runs = [
+        simulate(counting({}), seed=2, faults=crashes(1), seconds=5, **settings).traces[0]
+        for settings in ({}, {"rotate_bytes": 1000, "rotate_files": 0})
+    ]
+    assert events(runs[0]) == events(runs[1])
+
+
+def test_a_part_that_is_named_twice_is_refused(parts, tmp_path):
+    with pytest.raises(InputError, match="name each part once"):
+        merged(tmp_path, [parts[0], parts[0]])
+
+
+def test_any_selection_of_parts_is_accepted(parts, tmp_path):
+    assert len(parts) > 10
+    chance = Random(0)
+    selections = [[part] for part in parts] + [chance.sample(parts, chance.randint(2, len(parts))) for _ in range(20)]
+    for selection in selections:
+        assert not check_file(merged(tmp_path, selection)).violations, [path.name for path in selection]
+    assert not any(check_file(part).violations for part in parts)
+
+
+@pytest.mark.parametrize(("fault", "guarantee"), [("lost", "VirtualSynchrony"), ("swapped", "WeakTotalOrder")])
+def test_a_violation_is_found_without_the_first_parts(fault, guarantee, tmp_path):
+    async def crash_late(cluster):
+        await asyncio.sleep(4)
+        cluster.crash(3)
+
+    left = [path for path in rotated_run(tmp_path, 0, crash_late) if "part" in path.name]
+    lines = (path := tmp_path / "1.part3.jsonl").read_text().splitlines(keepends=True)
+    first, other = ([n for n, line in enumerate(lines) if f'"sender":"{site}.' in line][3] for site in (2, 3))
+    lines[first], lines[other] = ("", lines[other]) if fault == "lost" else (lines[other], lines[first])
+    path.write_text("".join(lines))
+    assert guarantee in {each.guarantee for each in check_file(merged(tmp_path, left)).violations}
+
+
+def test_a_journal_is_replayed_from_its_parts(tmp_path):
+    async def main(node):
+        async with node.join("g") as group:
+            total = 0
+            for number in range(20):
+                await group.abcast(number)
+                total += (await anext(event async for event in group if isinstance(event, vsync.Message))).body
+            return total
+
+    first, second = tmp_path / "j.journal", tmp_path / "j.part2.journal"
+    assert simulate(main, nodes=1, journal=first, rotate_bytes=500, rotate_files=0).results == {1: 190}
+    (compressed := tmp_path / "j.part2.journal.gz").write_bytes(gzip.compress(second.read_bytes()))
+    second.unlink()
+    assert replay(main, first) == 190
+    with pytest.raises(InputError, match="begin with the first part"):
+        replay(main, compressed)
+    compressed.unlink()
+    with pytest.raises(InputError, match=r"j\.part2\.journal back"):
+        replay(main, first)
