@@ -54,6 +54,7 @@ DEV: Final = {
     "campaign": "simulate the protocols from many seeds, and check every run",
     "tools": "simulate the toolkit and its applications from many seeds",
     "faults": "kill and pause real nodes on this host, and check their traces",
+    "links": "load real nodes on slow, distant or lossy links",
     "prove": "prove guarantees for any number of processes, with z3",
     "paths": "run TLC's paths through small models on the implementation",
     "mutants": "plant bugs in code and specification; see which checks find them",

@@ -35,7 +35,7 @@ class Hosts:
         with contextlib.ExitStack() as opened:
             try:
                 self._keepers = [_keeper(opened) for _ in (SWITCH, *self.numbers)]
-                self._connect()
+                self._connect(opened)
             except OSError as error:
                 raise EngineError(f"cannot run {error.filename} ({error.strerror}): {NEEDS}") from None
             self._open = opened.pop_all()
@@ -60,7 +60,7 @@ class Hosts:
         for number in self.numbers:
             self._run(number, "nft", "flush chain ip faults coming")
 
-    def _connect(self) -> None:
+    def _connect(self, opened: contextlib.ExitStack) -> None:
         self._ip(SWITCH, "link add name switch up type bridge")
         for number in self.numbers:
             self._ip(SWITCH, f"link add name port{number} type veth peer name wire netns {self._keepers[number]}")
