@@ -79,8 +79,8 @@ class SiteRecorder(AppendFile):
     def continuation(self) -> bytes:
         """Return the header of a further part, and the current views between two gaps."""
         processes = [*dict.fromkeys(str(process) for process, _ in self._views)]
-        gap = [{"event": "mark", "process": process, "label": GAP} for process in processes]
-        views = [
+        gap: list[dict[str, Any]] = [{"event": "mark", "process": process, "label": GAP} for process in processes]
+        views: list[dict[str, Any]] = [
             {"event": "install", "process": str(process), "group": str(group), "view": view.as_json()}
             for (process, group), view in self._views.items()
         ]
