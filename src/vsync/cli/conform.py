@@ -4,7 +4,8 @@ JSON: `program`, `level`, `profile`, `faults`, `features`; `runs`, `steps` and `
 guarantee and rule, in how many runs); `costs` (objects with `operation`, `packets`, `delays`, `reference_packets`,
 `reference_delays`); `deterministic` (null in real time) and `nondeterminism` (null, or where two runs differ);
 `failure`, null or an object with `kind` ("safety", "accuracy", "progress" or "protocol"), `rule`, `sentence`,
-`details`, `nodes`, `moves`, `steps`, `explanations` (as in `vsync explain`), `moves_found`, `shrink_runs` and `files`.
+`details`, `nodes`, `moves`, `steps` (those that the failure depends on), `steps_left_out`, `explanations` (as in
+`vsync explain`), `moves_found`, `shrink_runs` and `files`.
 With `--init`, only `file`.
 """
 
@@ -28,7 +29,8 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import recorded_in, save
 from vsync.conform.levels import FAULTS, LEVELS, Settings
-from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, no_hypothesis_folder, run_scenario
+from vsync.conform.search import REAL_TIME_RUNS, RUNS, Report, check_program, run_scenario
+from vsync.conform.slicing import sliced
 from vsync.conform.starters import STARTERS, write_starter
 from vsync.errors import InputError, VsyncError
 from vsync.traces.format import PRIMITIVES, TraceReader
@@ -71,6 +73,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--patience", type=positive, default=DEFAULTS.patience_ms, metavar="MS", help=patience)
     timeout = f"real time for one step of a node (default: {DEFAULTS.step_seconds:g})"
     add("--step-timeout", type=float, default=DEFAULTS.step_seconds, metavar="SECONDS", help=timeout)
+    memory = f"resident memory of one node, with its children (default: {DEFAULTS.memory_mib})"
+    add("--memory-limit", type=positive, default=DEFAULTS.memory_mib, metavar="MIB", help=memory)
     add("-o", "--output", metavar="DIR", help=f"the folder for a failing run (default: {OUTPUT}), or for the starter")
     add("--junit", metavar="FILE", help="also write the result as JUnit XML")
     add("--cores", type=positive, metavar="N", help="search this many seeds at once (default: 1)")
@@ -102,7 +106,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     files = save(report.failed, folder) if report.failed else {}
     if report.failed and report.failed.failure:
         terminal.show(Text(), Text(f"Line numbers are those of {files['trace']}. The picture is {files['picture']}."))
-        terminal.show(Text(f"All inputs and outputs of the nodes are in {files['steps']}."))
+        terminal.show(Text(f"The inputs and outputs of these steps are in {files['steps']}."))
         replay = command("vsync", "replay", files["trace"], "--", *arguments.program)
         effect = "makes the same moves again" if settings.real_time or report.nondeterminism else "repeats this run"
         if not report.failed.failure.needs_earlier_runs:
@@ -120,8 +124,8 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
         typed = command("vsync", "replay", reader.name, "--", "./node")
         raise InputError(f"{reader.name} is a run of vsync conform: name the program to repeat it with, as in: {typed}")
     events = [fields for _, fields in reader.objects()]
-    result = run_scenario(program, recorded.settings, recorded.scenario)
-    is_same = result.events == events and (result.failure and result.failure.rule) == recorded.failure
+    result = sliced(whole := run_scenario(program, recorded.settings, recorded.scenario))
+    is_same = events in (result.events, whole.events) and (result.failure and result.failure.rule) == recorded.failure
     if result.failure:
         how = "as recorded" if is_same else "but it differs from the recorded one"
         terminal.show(Text(f"{reader.name}: the run fails, {how}.", style="bold red"))
@@ -136,7 +140,7 @@ def replay_against(reader: TraceReader, program: list[str], terminal: Terminal) 
 
 def _search(arguments: argparse.Namespace, settings: Settings, terminal: Terminal) -> Report:
     runs = arguments.runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
-    with no_hypothesis_folder(), terminal.progress("runs", runs) as meter:
+    with terminal.progress("runs", runs) as meter:
         return check_program(
             arguments.program,
             settings,
@@ -159,6 +163,7 @@ def _settings(arguments: argparse.Namespace) -> Settings:
         without=arguments.without or (),
         patience_ms=arguments.patience,
         step_seconds=arguments.step_timeout,
+        memory_mib=arguments.memory_limit,
         real_time=arguments.real_time,
     )
     if faults and (absent := [name for name in settings.faults if name not in settings.possible_faults()]):

@@ -33,7 +33,7 @@ def show_report(report: Report, terminal: Terminal) -> None:
         when = f"when an earlier run was repeated after run {report.runs}" if is_leak else f"in run {report.runs}"
         terminal.show(Text(f"{level}: failed {when}.", style="bold red"))
         if failure and failure.is_costly and not is_leak:
-            terminal.show(Text("A run that hangs or floods is not shrunk, because each try would take long."))
+            terminal.show(Text("A run that exceeds a limit is not shrunk, because each try would take long."))
         if report.moves_found > len(report.failed.made):
             terminal.show(Text(f"Shrunk from {counted(report.moves_found, 'move')} to {len(report.failed.made)}."))
         show_failure(report.failed, terminal)
@@ -55,6 +55,8 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     failure = result.failure
     assert failure is not None
     size = f"{counted(result.scenario.nodes, 'node')}, {counted(len(result.steps), 'step')}"
+    if result.steps_left_out:
+        size += f"; {result.steps_left_out} more do not lead to the failure"
     terminal.show(Text(), Text(f"The run ({size}):" if result.made else f"The run ({size}) has no moves."))
     terminal.show(*(Hanging(line[:10], Text(line[10:])) for line in told_moves(result)), Text())
     if failure.kind == "safety":
@@ -94,11 +96,12 @@ def failure_as_json(result: RunResult) -> dict[str, Any]:
     """Return a failing run as JSON."""
     assert result.failure is not None
     return attrs.asdict(
-        result.failure, filter=lambda field, _: field.name not in ("is_costly", "needs_earlier_runs")
+        result.failure, filter=lambda field, _: field.name not in ("is_costly", "needs_earlier_runs", "step")
     ) | {
         "nodes": result.scenario.nodes,
         "moves": [msgspec.to_builtins(made.move) for made in result.made],
         "steps": len(result.steps),
+        "steps_left_out": result.steps_left_out,
         "explanations": [attrs.asdict(each) for each in explained(result)],
     }
 

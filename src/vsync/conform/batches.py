@@ -4,28 +4,29 @@ from __future__ import annotations
 
 import contextlib
 import signal
+import tempfile
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from types import FrameType
-from typing import Final
+from typing import Any, Final
 
 import attrs
 import hypothesis
-from hypothesis import HealthCheck
+from hypothesis import HealthCheck, configuration
 
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
 from vsync.conform.processes import Nodes
 from vsync.conform.repeatability import NotRepeatable, repeat
 from vsync.conform.results import RunResult, play
-from vsync.conform.shrinking import prune, size
+from vsync.conform.shrinking import FEW_MOVES, FEW_STEPS, applied
 from vsync.conform.strategies import scenarios
 from vsync.errors import VsyncError
 
 DRAWS_AT_ONCE: Final = 10
 HYPOTHESIS_TRIES_MAX: Final = 100
-"""How many smaller scenarios Hypothesis may offer, before `prune` takes over."""
+"""How many smaller scenarios Hypothesis may offer, before they are shrunk move by move."""
 SHRINK_RUNS_MAX: Final = 600
 SHRINK_STEPS_MAX: Final = 300_000
 
@@ -97,17 +98,33 @@ def each_scenario(
         verbosity=hypothesis.Verbosity.quiet,
     )
 
+    stops: list[BaseException] = []
+
     @options
     @hypothesis.given(strategy)
     def with_each(scenario: Scenario) -> None:
+        if stops:
+            raise _Carried(stops[0])
         try:
             test(scenario)
         except (VsyncError, OSError) as error:
             raise _Carried(error) from None
 
-    with _carried_past_hypothesis():
+    with _temporary_storage(), _carried_past_hypothesis(stops):
         for drawn in range(0, count, DRAWS_AT_ONCE):
             hypothesis.seed(f"{seed} {drawn}")(with_each)()
+
+
+@contextlib.contextmanager
+def _temporary_storage() -> Iterator[None]:
+    """Keep Hypothesis from leaving its caches in the current directory. A caller's own tests keep their folder."""
+    before: Any = configuration.storage_directory(intent_to_write=False)
+    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
+        configuration.set_hypothesis_home_dir(folder)
+        try:
+            yield
+        finally:
+            configuration.set_hypothesis_home_dir(getattr(before, "path", before))  # older versions give the path
 
 
 class _Carried(BaseException):
@@ -115,16 +132,23 @@ class _Carried(BaseException):
 
 
 @contextlib.contextmanager
-def _carried_past_hypothesis() -> Iterator[None]:
-    """Raise what a `_Carried` holds. The SystemExit of a signal, which may come during a draw, is put into one."""
+def _carried_past_hypothesis(stops: list[BaseException]) -> Iterator[None]:
+    """Raise what a `_Carried` holds, and what the handler of a signal has raised. The latter is also put into `stops`.
+
+    Inside Hypothesis, a signal takes effect only with the next scenario. An exception there would pass for a failing
+    example during a draw, and would be ignored in the callback that it gives the garbage collector.
+    """
 
     def carrying(number: int, frame: FrameType | None) -> None:
         try:
             handlers[number](number, frame)
-        except SystemExit as end:
-            raise _Carried(end) from None
+        except (SystemExit, KeyboardInterrupt) as stop:
+            stops.append(stop)
+            if not (frame and frame.f_globals.get("__name__", "").startswith("hypothesis")):
+                raise _Carried(stop) from None
 
-    numbers = (signal.SIGTERM, signal.SIGHUP) if threading.current_thread() is threading.main_thread() else ()
+    is_main = threading.current_thread() is threading.main_thread()
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP) if is_main else ()
     handlers = {int(number): handler for number in numbers if callable(handler := signal.getsignal(number))}
     try:
         for number in handlers:
@@ -140,6 +164,8 @@ def _carried_past_hypothesis() -> Iterator[None]:
         for number, before in handlers.items():
             if signal.getsignal(number) is carrying:
                 signal.signal(number, before)
+        if stops:
+            raise stops[0] from None
 
 
 class Batch:
@@ -158,6 +184,7 @@ class Batch:
         self._is_repeatable, self._on_run = is_repeatable, on_run
         self._longest = first
         self._fails: dict[Scenario, bool] = {}
+        self._goal = FEW_MOVES
         self._tries = self._shrink_steps = 0
 
     def search(self, seed: int, runs: int) -> Tally:
@@ -241,26 +268,21 @@ class Batch:
             if failure and failure.is_costly:
                 self._shrink_steps += SHRINK_STEPS_MAX // 3
             self._fails[scenario] = bool(failure and failure.kind == best.failure.kind and not failure.is_costly)
-            if self._fails[scenario] and size(_applied(result)) < size(_applied(best)):
+            if self._fails[scenario] and self._goal.size(result) < self._goal.size(best):
                 self.tally.failed = result
         return self._fails.get(scenario, False)
 
     def _finish_shrinking(self) -> None:
-        def best() -> Scenario:
-            assert self.tally.failed is not None
-            return _applied(self.tally.failed)
-
         def is_better(scenario: Scenario) -> bool:
             before = self.tally.failed
             return self._still_fails(scenario) and self.tally.failed is not before
 
-        if self._may_shrink():
-            prune(best, is_better, keep_nodes=self._settings.nodes is not None)
+        for goal in (FEW_MOVES, FEW_STEPS):
+            self._goal = goal
+            self._fails = {scenario: False for scenario, fails in self._fails.items() if not fails}  # to measure again
+            while (best := self.tally.failed) and self._may_shrink():
+                if not any(map(is_better, self._goal.variants(applied(best), self._settings.nodes is not None))):
+                    break
         failed = self.tally.failed
         if self._is_repeatable and failed and failed.failure and not failed.failure.is_costly:
-            self.tally.failed = repeat(self._nodes, attrs.evolve(failed, scenario=best()), fresh=True)
-
-
-def _applied(result: RunResult) -> Scenario:
-    """Return the scenario of a run without the moves that were skipped."""
-    return Scenario(result.scenario.nodes, tuple(made.move for made in result.made))
+            self.tally.failed = repeat(self._nodes, attrs.evolve(failed, scenario=applied(failed)), fresh=True)

@@ -60,7 +60,7 @@ class ReferenceNodes:
         """Return a new copy for each name."""
         return {name: _Copy(name, Program(self._new_node)) for name in names}
 
-    def end_run(self, *, keep: bool) -> None:
+    def end_run(self, *, keep: bool, broken: str = "") -> None:
         """Do nothing, because no copy is used twice."""
 
 

@@ -62,6 +62,7 @@ class Settings:
         without: Guarantees that are not checked.
         patience_ms: How long the group may take to make progress once the faults have ended, in virtual time.
         step_seconds: How long a node may take for one step, in real time. Its start may take three times as long.
+        memory_mib: How much resident memory a node may have, together with its child processes.
         real_time: Whether the program has timers of its own, and does not say when a step is done.
 
     Raises:
@@ -76,6 +77,7 @@ class Settings:
     without: tuple[str, ...] = attrs.field(default=(), converter=_names)
     patience_ms: int = 10_000
     step_seconds: float = 10.0
+    memory_mib: int = 1024
     real_time: bool = False
 
     def __attrs_post_init__(self) -> None:
@@ -95,6 +97,8 @@ class Settings:
             raise InputError(f"a run cannot begin with {self.nodes} nodes: give a number from 2 to {NODES_MAX}")
         if not (0 < self.patience_ms <= 3_600_000 and 0 < self.step_seconds <= 3_600):
             raise InputError("the patience and the step timeout must be more than 0, and at most an hour")
+        if self.memory_mib < 1:
+            raise InputError("the memory limit must be at least 1 MiB")
 
     def reaches(self, level: str) -> bool:
         """Return whether the level of the test includes this one."""

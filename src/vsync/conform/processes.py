@@ -34,7 +34,15 @@ from vsync.jobs.interrupts import deferred_signals
 STDERR_BYTES_MAX: Final = 1 << 20
 """How much of the end of a node's standard error is kept for one run."""
 LAST_LINES: Final = 5
+MEMORY_PERIOD_SECONDS: Final = 0.2
+"""How often the memory of a node is measured.
+
+A limit of the kernel would count address space, of which Go, Java and JavaScript reserve far more than they use, and
+the program would fail with an error of its own.
+"""
 _CHUNK: Final = 1 << 16
+_WITH_REPLIES: Final = ": send packets without in_reply_to, or give --real-time"
+_HAS_PROC: Final = os.path.exists("/proc/self/statm")
 
 
 class Node(Protocol):
@@ -53,15 +61,16 @@ class Nodes(Protocol):
     def start(self, names: Iterable[str]) -> dict[str, Node]:
         """Return a copy for each name, ready for `init`."""
 
-    def end_run(self, *, keep: bool) -> None:
-        """End the copies, or `keep` them for the next run."""
+    def end_run(self, *, keep: bool, broken: str = "") -> None:
+        """End the copies, or `keep` all but a `broken` one for the next run."""
 
 
 class NodeProcess:
     """A copy of a program in a process."""
 
-    def __init__(self, name: str, command: Sequence[str], folder: str | None) -> None:
+    def __init__(self, name: str, command: Sequence[str], memory_mib: int, folder: str | None) -> None:
         self.name = name
+        self._memory_mib, self._measure_at = memory_mib, time.monotonic() + MEMORY_PERIOD_SECONDS
         self.stderr = bytearray()
         self.last_lines: deque[bytes] = deque(maxlen=LAST_LINES)
         pipe = subprocess.PIPE
@@ -107,6 +116,8 @@ class NodeProcess:
             self.last_lines.append(self._unread)
         hint = "End each line with a newline" if self._unread else "Flush standard output after each step"
         own_timers = "" if is_init else ". For a program that never writes done, give --real-time"
+        if b'"in_reply_to"' in line and not outputs:
+            hint, own_timers = "Maelstrom's libraries drop a reply that nothing waits for", _WITH_REPLIES
         raise Misbehaviour(f"did not write {_word(end)} within {seconds:g} s. {hint}{own_timers}", is_costly=True)
 
     def send(self, line: bytes) -> None:
@@ -129,7 +140,9 @@ class NodeProcess:
     def lines(self, seconds: float) -> list[bytes]:
         """Wait at most so long for output, and return the complete lines that have come."""
         lines: list[bytes] = []
-        for descriptor, _ in self._poll.poll(seconds * 1000):
+        if time.monotonic() > self._measure_at:
+            self._check_memory()
+        for descriptor, _ in self._poll.poll(min(seconds, MEMORY_PERIOD_SECONDS) * 1000):
             if descriptor == self._errors:
                 self._read_errors()
             elif descriptor == self._input:
@@ -160,6 +173,16 @@ class NodeProcess:
         self.process.wait()
         for pipe in self._pipes:
             pipe.close()
+
+    def _check_memory(self) -> None:
+        used_mib = _resident_bytes(self.process.pid) >> 20
+        self._measure_at = time.monotonic() + MEMORY_PERIOD_SECONDS
+        if used_mib > self._memory_mib:
+            raise Misbehaviour(
+                f"uses {used_mib:,} MiB of memory, but the limit is {self._memory_mib:,} MiB. Look for something that "
+                "grows without end, or that init does not free; or raise --memory-limit",
+                is_costly=True,
+            )
 
     def _read_errors(self) -> bool:
         """Keep what has come on standard error, and return whether there was anything."""
@@ -194,13 +217,14 @@ class Processes:
 
     Args:
         command: The program and its arguments.
+        memory_mib: How much resident memory each copy may have.
         folder: Where it runs; by default in the current directory.
     """
 
-    def __init__(self, command: Sequence[str], folder: str | None = None) -> None:
+    def __init__(self, command: Sequence[str], memory_mib: int, folder: str | None = None) -> None:
         if os.name != "posix":
             raise EngineError("vsync conform needs Linux or macOS. On Windows, run it in WSL")
-        self._command, self._folder = command, folder
+        self._command, self._memory_mib, self._folder = command, memory_mib, folder
         self._reaper: subprocess.Popen[bytes] | None = None
         self.running: dict[str, NodeProcess] = {}
 
@@ -220,18 +244,18 @@ class Processes:
         for name in names:
             if name not in self.running:
                 with deferred_signals():
-                    self.running[name] = NodeProcess(name, self._command, self._folder)
+                    self.running[name] = NodeProcess(name, self._command, self._memory_mib, self._folder)
                     self._tell_reaper(b"+", self.running[name])
             nodes[name] = node = self.running[name]
             node.stderr.clear()
             node.last_lines.clear()
         return nodes
 
-    def end_run(self, *, keep: bool) -> None:
-        """End the copies, or `keep` them for the next run."""
-        while self.running and not keep:
+    def end_run(self, *, keep: bool, broken: str = "") -> None:
+        """End the copies, or `keep` all but a `broken` one for the next run."""
+        for name in [name for name in self.running if name == broken or not keep]:
             with deferred_signals():
-                _, node = self.running.popitem()
+                node = self.running.pop(name)
                 node.kill()
                 self._tell_reaper(b"-", node)
 
@@ -241,7 +265,7 @@ class Processes:
         for name in names:
             for descriptor in self.running[name].readable:
                 poll.register(descriptor, select.POLLIN)
-        poll.poll(seconds * 1000)
+        poll.poll(min(seconds, MEMORY_PERIOD_SECONDS) * 1000)
 
     def _tell_reaper(self, sign: bytes, node: NodeProcess) -> None:
         if self._reaper is None:
@@ -268,6 +292,18 @@ def _why_not_started(program: str, error: OSError) -> str:
     else:
         remedy = "make it executable, or put its interpreter before it, as in: -- python node.py"
     return f"cannot start {program} ({error.strerror}): {remedy}"
+
+
+def _resident_bytes(pid: int) -> int:
+    """Return the resident memory of a process and of those below it; without /proc, of its process group."""
+    if not _HAS_PROC:
+        listing = subprocess.run(["ps", "-A", "-o", "pgid=", "-o", "rss="], capture_output=True, check=False).stdout
+        return sum(int(kib) << 10 for group, kib in map(bytes.split, listing.splitlines()) if int(group) == pid)
+    pages = 0
+    for each in (pid, *_descendants(pid)):
+        with contextlib.suppress(OSError):
+            pages += int(Path(f"/proc/{each}/statm").read_bytes().split()[1])
+    return pages * os.sysconf("SC_PAGE_SIZE")
 
 
 def _descendants(pid: int) -> Iterator[int]:

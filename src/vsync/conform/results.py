@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import io
 import tempfile
 from collections.abc import Iterator
 from itertools import combinations
@@ -12,18 +13,21 @@ from typing import Any, Final, Literal
 import attrs
 import msgspec
 
-from vsync.check.checker import check_file
-from vsync.check.results import CheckResult, Status
+from vsync.check.checker import check_file, check_without
+from vsync.check.profiles import PRIMARY, CheckOptions, plan_for
+from vsync.check.results import CheckResult, Ending, Status
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
 from vsync.conform.processes import LAST_LINES, Nodes, Processes
 from vsync.conform.protocol import VERSION
 from vsync.conform.run import BadNode, Made, RealTimeRun, Run, Step
-from vsync.traces.format import CONFORM, Header
+from vsync.traces.format import CONFORM, Header, TraceReader
 from vsync.traces.writer import encoded, header_fields
 
 PROTOCOL_RULE: Final = "Protocol"
 SHOWN_MAX: Final = 200
+FIRST_EVENT_LINE: Final = 2
+"""The header of a trace is its first line."""
 
 
 @attrs.frozen(kw_only=True)
@@ -38,6 +42,7 @@ class Failure:
         details: For the last kind, the node's last input and its last lines.
         is_costly: Whether repeating the run takes long, as after a hang or a flood.
         needs_earlier_runs: Whether it shows only in processes that were used before, so that no replay has it.
+        step: For the kinds `"accuracy"` and `"protocol"`, the index of the step in which it happened.
     """
 
     kind: Literal["safety", "accuracy", "progress", "protocol"]
@@ -46,6 +51,7 @@ class Failure:
     details: tuple[str, ...] = ()
     is_costly: bool = False
     needs_earlier_runs: bool = False
+    step: int = -1
 
 
 @attrs.frozen(kw_only=True)
@@ -65,6 +71,7 @@ class RunResult:
         failure: Why it has failed, if it has.
         packets: How many packets had arrived by the last delivery or install.
         delays: The longest chain of packets before a delivery or an install.
+        steps_left_out: How many more steps were played. A report has only those on which its failure depends.
     """
 
     settings: Settings
@@ -79,6 +86,7 @@ class RunResult:
     failure: Failure | None
     packets: int
     delays: int
+    steps_left_out: int = 0
 
     def trace(self) -> bytes:
         """Return the trace of the run. Its header has all that is needed to repeat it, except the program."""
@@ -90,16 +98,15 @@ def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
     """Make one run, and check it. The copies of the program are kept if it can be reset."""
     is_real = settings.real_time and isinstance(nodes, Processes)
     run = RealTimeRun(nodes, settings, scenario) if is_real else Run(nodes, settings, scenario)  # type: ignore[arg-type]
-    bad = None
+    bad, broken = None, ""
     try:
         run.play()
     except BadNode as error:
-        bad = _protocol_failure(run, error)
+        bad, broken = _protocol_failure(run, error), error.node
     stderr = {name: bytes(node.stderr) for name, node in run.nodes.items()}
-    nodes.end_run(keep="reset" in run.features and not bad and not is_real)
+    nodes.end_run(keep="reset" in run.features and not is_real, broken=broken)
     events = run.application.events
-    with trace_file(_trace(settings, scenario, run.features, events[: 0 if bad else None], {})) as path:
-        check_result = check_file(path)
+    check_result = checked(settings, scenario, run.features, [] if bad else events)
     failure = bad or _failure(run, check_result)
     return RunResult(
         settings=settings,
@@ -117,6 +124,23 @@ def play(nodes: Nodes, settings: Settings, scenario: Scenario) -> RunResult:
         packets=run.packets,
         delays=run.delays,
     )
+
+
+def checked(settings: Settings, scenario: Scenario, features: tuple[str, ...], events: list[Any]) -> CheckResult:
+    """Return the checker's result for the events of a run.
+
+    A run has no gaps, so unless its profile changes the events, they go to the checker directly, in half the time. A
+    violation is always that of the file, as `vsync check` reports it.
+    """
+    trace = _trace(settings, scenario, features, events, {})
+    reader = TraceReader(io.BytesIO(trace), "the run")
+    plan = plan_for(reader.header, CheckOptions())
+    if plan.profile == PRIMARY:
+        parsed: list[Any] = [reader.event(line, fields) for line, fields in enumerate(events, FIRST_EVENT_LINE)]
+        if (result := check_without(parsed, plan.excluded, Ending(complete=True, unpromised=plan.unpromised))).holds:
+            return result
+    with trace_file(trace) as path:
+        return check_file(path)
 
 
 @contextlib.contextmanager
@@ -154,7 +178,7 @@ def _failure(run: Run, check_result: CheckResult) -> Failure | None:
     for violation in check_result.violations:
         return Failure(kind="safety", rule=violation.guarantee, sentence=violation.sentence)
     for breach in run.application.breaches:
-        return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence)
+        return Failure(kind="accuracy", rule=breach.rule, sentence=breach.sentence, step=run.steps_without_breach)
     if run.stuck:
         waited = f"{run.settings.patience_ms / 1000:g} s after the last fault and request"
         return Failure(kind="progress", rule=run.stuck.rule, sentence=f"{run.stuck.sentence}, even {waited}")
@@ -169,7 +193,12 @@ def _protocol_failure(run: Run, error: BadNode) -> Failure:
         if lines:
             details += [f"The last lines of its standard {name}:", *(f"  {shown(line)}" for line in lines)]
     return Failure(
-        kind="protocol", rule=PROTOCOL_RULE, sentence=str(error), details=tuple(details), is_costly=error.is_costly
+        kind="protocol",
+        rule=PROTOCOL_RULE,
+        sentence=str(error),
+        details=tuple(details),
+        is_costly=error.is_costly,
+        step=len(run.steps) - 1,
     )
 
 

@@ -11,9 +11,10 @@ import time
 from collections.abc import Callable, Iterable
 from functools import partial
 from itertools import count
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import attrs
+from msgspec import Struct
 
 from vsync.conform import moves, protocol
 from vsync.conform.application import Application, Breach
@@ -33,13 +34,22 @@ START_FACTOR: Final = 3
 _MOMENTS: Final[dict[str, type]] = {"send": Packet, "deliver": protocol.Deliver, "install": protocol.Install}
 
 
-class Step(NamedTuple):
+class Step(Struct):
     """An input of a node, with the outputs that took effect or would have, but for a crash."""
 
     at_ms: int
     node: str
     line: bytes
     outputs: list[Output]
+    sent_in: int = -1
+    """If the input is a packet, the index of the step that sent it."""
+    first_event: int = 0
+    event_count: int = 0
+
+    @property
+    def events(self) -> range:
+        """The indexes of the service events of this step."""
+        return range(self.first_event, self.first_event + self.event_count)
 
 
 class BadNode(Exception):
@@ -66,6 +76,7 @@ class Run:
 
     Attributes:
         steps: The steps of the nodes so far.
+        steps_without_breach: How many there were before the first that broke a rule of the application.
         made: The moves that took effect.
         features: What the program has declared.
         stuck: What the group failed to do, if it had to make progress.
@@ -83,7 +94,7 @@ class Run:
         self.features: tuple[str, ...] = ()
         self.stuck: Breach | None = None
         self.was_progress_due = True
-        self.now_ms = self.packets = self.delays = 0
+        self.now_ms = self.packets = self.delays = self.steps_without_breach = 0
         self._copies = nodes
         self._members = self.application.members
         self._faults = settings.possible_faults()
@@ -295,26 +306,33 @@ class Run:
 
     def _notify(self, name: str, kind: str, **fields: Any) -> None:
         (at_ms,) = self._network.arrivals(HARNESS, name, self.now_ms)
-        self._after_fault(at_ms - self.now_ms, partial(self._input, HARNESS, name, encode({"type": kind, **fields})))
+        self._after_fault(at_ms - self.now_ms, partial(self._request, name, kind, **fields))
 
     def _fire(self, name: str, timer: str, number: int) -> None:
         if self._timers.get((name, timer)) == number:
-            self._input(HARNESS, name, encode({"type": "timer", "timer": timer}))
+            self._request(name, "timer", timer=timer)
 
-    def _input(self, source: str, name: str, body: bytes, depth: int = 0, *, is_init: bool = False) -> None:
+    def _input(
+        self, source: str, name: str, body: bytes, depth: int = 0, sent_in: int = -1, *, is_init: bool = False
+    ) -> None:
         if not self._members[name].is_running:
             return
         self._arrived += source not in (HARNESS, name)
         line = input_line(source, name, body, self.now_ms)
         self._depth[name] = max(depth, self._depth.get(name, 0))
-        self.steps.append(step := Step(self.now_ms, name, line, []))
+        events = self.application.events
+        self.steps.append(step := Step(self.now_ms, name, line, [], sent_in, len(events)))
         try:
             if len(self.steps) > protocol.RUN_STEPS_MAX:
                 raise Misbehaviour(_TOO_BUSY, is_costly=True)
-            step.outputs.extend(self._exchange(name, line, is_init))
+            step.outputs = self._exchange(name, line, is_init)
             self._carry_out(name, step.outputs)
         except Misbehaviour as cause:
             raise BadNode(name, line, cause) from None
+        finally:
+            step.event_count = len(events) - step.first_event
+        if not self.application.breaches:
+            self.steps_without_breach = len(self.steps)
 
     def _exchange(self, name: str, line: bytes, is_init: bool) -> list[Output]:
         seconds = self.settings.step_seconds * (START_FACTOR if is_init else 1)
@@ -361,7 +379,7 @@ class Run:
             raise Misbehaviour(_TOO_BUSY, is_costly=True)
         depth = self._depth[source] + (source != dest)
         for at_ms in self._network.arrivals(source, dest, self.now_ms):
-            self._at(at_ms, partial(self._input, source, dest, packet.body, depth))
+            self._at(at_ms, partial(self._input, source, dest, packet.body, depth, len(self.steps) - 1))
 
 
 _PACKET_OVERHEAD: Final = 256  # so that many small packets in flight reach the limit, too

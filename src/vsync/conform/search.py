@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
-import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -19,6 +17,7 @@ from vsync.conform.moves import Crash, Flush, Join, Move, Multicast, Scenario, W
 from vsync.conform.processes import Processes
 from vsync.conform.repeatability import first_difference
 from vsync.conform.results import RunResult, play
+from vsync.conform.slicing import sliced
 from vsync.errors import EngineError, InputError
 from vsync.jobs.runner import run_seeds
 from vsync.locate import how_to_install
@@ -44,7 +43,7 @@ class Report:
         seconds: The elapsed time.
         exercised: For each guarantee and rule that was checked, in how many runs it was exercised.
         costs: The cost of each operation, beside that of the reference.
-        failed: The failing run after shrinking, or None if the program has passed.
+        failed: The failing run after shrinking, with only the steps that its failure depends on; or None.
         moves_found: How many moves that run had before shrinking.
         shrink_runs: How many runs the shrinking took.
         nondeterminism: Where two runs of one scenario differed; empty if none did.
@@ -106,7 +105,7 @@ def check_program(
     words = words_of(command)
     runs = runs or (REAL_TIME_RUNS if settings.real_time else RUNS)
     began, tally = time.monotonic(), Tally()
-    with Processes(words) as nodes:
+    with Processes(words, settings.memory_mib) as nodes:
         first = first_run(nodes, settings, _first_scenario(settings))
         costs = _fixed_runs(nodes, first, tally, on_progress)
         left = 0 if tally.failed else runs - tally.runs
@@ -142,7 +141,7 @@ def check_program(
         seconds=time.monotonic() - began,
         exercised={name: tally.exercised[name] for name in checked},
         costs=costs,
-        failed=tally.failed,
+        failed=tally.failed and sliced(tally.failed),
         moves_found=tally.moves_found,
         shrink_runs=tally.shrink_runs,
         nondeterminism=tally.nondeterminism,
@@ -163,7 +162,7 @@ def run_scenario(command: Sequence[str | os.PathLike[str]], settings: Settings, 
     Raises:
         InputError: If the program cannot be started, or does not answer `init`.
     """
-    with Processes(words_of(command)) as nodes:
+    with Processes(words_of(command), settings.memory_mib) as nodes:
         return first_run(nodes, settings, scenario)
 
 
@@ -180,19 +179,6 @@ def first_run(nodes: Processes, settings: Settings, scenario: Scenario) -> RunRe
     if result.failure and result.failure.kind == "protocol" and len(result.steps) == 1:
         raise NotStarted("\n".join([f"the program did not start: {result.failure.sentence}.", *result.failure.details]))
     return result
-
-
-@contextlib.contextmanager
-def no_hypothesis_folder() -> Iterator[None]:
-    """Keep Hypothesis from leaving its cache in the user's directory."""
-    name = "HYPOTHESIS_STORAGE_DIRECTORY"
-    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
-        is_set_here = os.environ.setdefault(name, folder) == folder
-        try:
-            yield
-        finally:
-            if is_set_here:
-                del os.environ[name]
 
 
 def _first_scenario(settings: Settings) -> Scenario:
@@ -238,7 +224,7 @@ def _search(
 
 
 def _search_elsewhere(words: list[str], folder: str, first: RunResult, differs: bool, batch: tuple[int, int]) -> Tally:
-    with Processes(words, folder if os.path.isdir(folder) else None) as nodes:
+    with Processes(words, first.settings.memory_mib, folder if os.path.isdir(folder) else None) as nodes:
         return _search(nodes, first, differs, batch, lambda runs: None)
 
 

@@ -1,29 +1,89 @@
 """The last part of shrinking, which works on moves.
 
 Hypothesis shrinks the choices from which a scenario was drawn, so it keeps or drops a directed phrase as a whole. What
-it leaves is reduced here move by move.
+it leaves is reduced here move by move: first to few moves, and then to few steps.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from itertools import combinations, permutations
+from typing import Final, NamedTuple
 
 from msgspec.structs import asdict, replace
 
-from vsync.conform.levels import JOINS_MAX
-from vsync.conform.moves import Crash, Move, Multicast, Scenario, Suspect, Wait, node_names
+from vsync.conform.levels import JOINS_MAX, NODES_MAX
+from vsync.conform.moves import Crash, Delay, Join, Move, Multicast, Scenario, Suspect, Wait, node_names
+from vsync.conform.protocol import HARNESS
+from vsync.conform.results import RunResult
+from vsync.conform.slicing import sliced
+
+HELD_MS: Final = 30
+"""For how long a link is held back, to see whether the failure needs its packets."""
 
 
-def prune(best: Callable[[], Scenario], is_better: Callable[[Scenario], bool], *, keep_nodes: bool) -> None:
-    """Offer simpler variants of the best scenario so far to `is_better`, until it takes none of them."""
-    while any(map(is_better, _simpler(best(), keep_nodes))):
-        pass
+class Goal(NamedTuple):
+    """What a phase of shrinking makes smaller, and the variants of a run's scenario that it tries."""
+
+    size: Callable[[RunResult], tuple[float, ...]]
+    variants: Callable[[Scenario, bool], Iterator[Scenario]]
 
 
-def size(scenario: Scenario) -> tuple[int, ...]:
-    """Return what shrinking makes smaller: the moves, then the nodes, then unusual kinds of moves, then the times."""
-    unusual = sum(len([*_plainer(move)]) for move in scenario.moves)
-    return len(scenario.moves), scenario.nodes, unusual, sum(getattr(move, "ms", 0) for move in scenario.moves)
+def applied(result: RunResult) -> Scenario:
+    """Return the scenario of a run without the moves that were skipped."""
+    return Scenario(result.scenario.nodes, tuple(made.move for made in result.made))
+
+
+def _moves_first(result: RunResult) -> tuple[int, ...]:
+    """Return the number of moves, of nodes, and of unusual kinds of moves, and the sum of the times."""
+    moves = applied(result).moves
+    unusual = sum(len([*_plainer(move)]) for move in moves)
+    return len(moves), result.scenario.nodes, unusual, sum(getattr(move, "ms", 0) for move in moves)
+
+
+def _steps_first(result: RunResult) -> tuple[float, ...]:
+    """Return the steps that the failure depends on. A reader must follow each move, so one has to save a tenth."""
+    return len(sliced(result).steps) * 1.1 ** len(result.made), *_moves_first(result)
+
+
+def _shorter(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
+    yield from _without_join(scenario, keep_nodes)
+    yield from _with_crash_in_multicast(scenario)
+    yield from _simpler(scenario, keep_nodes)
+    for one, other in combinations(node_names(scenario.nodes), 2):  # the oldest member often has more to do
+        yield Scenario(scenario.nodes, _renamed(scenario.moves, {one: other, other: one}))
+    yield from _with_link_held(scenario)
+
+
+def _without_join(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
+    """A join takes many steps. The failure may need only one more member, or only a view change."""
+    nodes, moves = scenario.nodes, scenario.moves
+    if Join() not in moves:
+        return
+    before, after = moves[: moves.index(Join())], moves[moves.index(Join()) + 1 :]
+    for count in (nodes,) if keep_nodes or nodes == NODES_MAX else (nodes, nodes + 1):
+        for instead in ((), *((Crash(name),) for name in reversed(node_names(count)))):
+            yield Scenario(count, (*before, *instead, *after))
+
+
+def _with_crash_in_multicast(scenario: Scenario) -> Iterator[Scenario]:
+    """A crash right after a multicast, and the faults that keep that from some nodes, may be one crash in its step."""
+    moves = scenario.moves
+    for place, move in enumerate(moves):
+        crash = next((each for each in moves[place:] if isinstance(each, Crash) and each.when == "now"), None)
+        if isinstance(move, Multicast) and crash and crash.node == move.node:
+            rest = [each for each in moves[place:] if each is not crash]
+            before = [each for each in moves[:place] if getattr(each, "source", None) != move.node]
+            for reached in sorted({*node_names(scenario.nodes)} - {move.node}):
+                yield Scenario(scenario.nodes, (*before, Crash(move.node, "send", (reached,)), *rest))
+
+
+def _with_link_held(scenario: Scenario) -> Iterator[Scenario]:
+    """Packets and suspicions that do not matter, such as acknowledgements, can arrive after the failure."""
+    moves, names = scenario.moves, node_names(scenario.nodes + scenario.moves.count(Join()))
+    for place in (0, *(n + 1 for n, move in enumerate(moves) if isinstance(move, Wait))):
+        for source, dest in (*permutations(names, 2), *((HARNESS, name) for name in names)):
+            yield Scenario(scenario.nodes, (*moves[:place], Delay(source, dest, HELD_MS), *moves[place:]))
 
 
 def _simpler(scenario: Scenario, keep_nodes: bool) -> Iterator[Scenario]:
@@ -58,13 +118,19 @@ def _plainer(move: Move) -> Iterator[Move]:
 def _without_node(scenario: Scenario, gone: str) -> Scenario:
     """Return the scenario without a node and its moves; the later nodes move up."""
     names = node_names(scenario.nodes + JOINS_MAX + 1)
-    renamed = dict(zip([name for name in names if name != gone], names, strict=False))
+    new_names = dict(zip([name for name in names if name != gone], names, strict=False))
+    kept = (move for move in scenario.moves if gone not in asdict(move).values())
+    return Scenario(scenario.nodes - 1, _renamed(kept, new_names, gone))
 
+
+def _renamed(moves: Iterable[Move], new_names: Mapping[str, str], gone: str = "") -> tuple[Move, ...]:
     def new(value: object) -> object:
         if isinstance(value, tuple):
             return tuple(new(name) for name in value if name != gone)
-        return renamed.get(value, value) if isinstance(value, str) else value
+        return new_names.get(value, value) if isinstance(value, str) else value
 
-    kept = (move for move in scenario.moves if gone not in asdict(move).values())
-    changed = (replace(move, **{key: new(value) for key, value in asdict(move).items()}) for move in kept)
-    return Scenario(scenario.nodes - 1, tuple(changed))
+    return tuple(replace(move, **{key: new(value) for key, value in asdict(move).items()}) for move in moves)
+
+
+FEW_MOVES: Final = Goal(_moves_first, _simpler)
+FEW_STEPS: Final = Goal(_steps_first, _shorter)

@@ -4,6 +4,9 @@ A scenario is a list of episodes, after each of which the group may settle. An e
 are one move. The *directed* ones are several moves that together set up a case which single moves rarely reach, such
 as a message that only one survivor has; their nodes and times are drawn, too.
 
+A draw from Hypothesis takes longer than a step of a node. So it draws only a block of bytes for each episode, of which
+each phrase reads its own part. Shrinking drops blocks, and lowers bytes.
+
 Drawing keeps track of who is probably still in the group, so that few moves are skipped, and most runs keep a majority.
 """
 
@@ -45,6 +48,9 @@ SHORT_MS: Final = (1, 2, 3, 4, 5, 6)
 FAULT_MS: Final = (2, 5, 10, 30, 100, 400)
 JOIN_MS: Final = range(1, 14)
 EPISODES_MAX: Final = 5
+PHRASES: Final = (1, 2, 2, 3, 3, 4)
+PHRASE_BYTES: Final = 16
+EPISODE_BYTES: Final = PHRASE_BYTES * (1 + max(PHRASES))
 DETECTION_MS: Final = (1, 1, 2, 3, 5, 20)
 
 
@@ -69,12 +75,14 @@ class Group:
 
 
 class Choices:
-    """The choices of one episode. The first of each is the simplest, towards which Hypothesis shrinks."""
+    """The choices of a phrase or an episode, one for each byte. The first option of each is the simplest."""
 
-    def __init__(self, draw: st.DrawFn, group: Group) -> None:
-        self._draw, self._group = draw, group
+    def __init__(self, block: bytes, group: Group, primitives: Sequence[Any], ordered: Sequence[Any] = ()) -> None:
+        self._bytes, self._group = iter(block), group
         self.names = group.members
-        self.primitives: Sequence[Any] = ("cbcast",)
+        self.primitives = primitives
+        self.ordered = ordered or primitives
+        """The primitives of the whole test that have a total order, if it has any."""
 
     @property
     def joiner(self) -> str:
@@ -83,7 +91,7 @@ class Choices:
 
     def pick(self, options: Sequence[T]) -> T:
         """Choose one of the options."""
-        return options[self._draw(_INDEX[len(options)])]
+        return options[next(self._bytes) * len(options) >> 8]
 
     def nodes(self, count: int) -> list[str]:
         """Choose nodes, all different as far as there are enough."""
@@ -117,7 +125,6 @@ class Choices:
         return self.move(Delay(source, dest, ms), Lose(source, dest, ms))
 
 
-_INDEX: Final = {count: st.sampled_from(range(count)) for count in range(1, 200)}
 Phrase = Callable[[Choices], list[Move]]
 
 # -- Single moves -----------------------------------------------------------------------------------
@@ -311,6 +318,18 @@ def _unfinished_race(c: Choices) -> list[Move]:
     return [first, Multicast(b, first.primitive), *again, *c.pause(2), crash]
 
 
+def _lone_decision(c: Choices) -> list[Move]:
+    """A node that nobody hears, such as the sequencer, orders concurrent messages, and then fails."""
+    mute = c.pick((c.names[0], c.names[0], *c.names))
+    others = [name for name in c.names if name != mute] or [mute]
+    first, primitive = c.pick(others), c.pick(c.ordered)
+    second = c.pick([name for name in others if name != first] or [mute])
+    unheard = c.move(Lose(mute, ANY, 30), Delay(mute, ANY, 30))
+    senders = c.pick(((first, second), (first, mute), (first, second, second, first), (first, second, second, first)))
+    race = [Multicast(sender, primitive) for sender in senders]
+    return [unheard, *race, Wait(c.pick(SHORT_MS)), c.move(Crash(mute), Suspect(mute, 30))]
+
+
 def _next_view_again(c: Choices) -> list[Move]:
     """What the members remember of a quiet view must not spoil a failure in the next one."""
     gone, a, b = c.nodes(3)
@@ -359,6 +378,7 @@ KINDS: Final = (
     Kind(_hasty_receiver, "views", 1, failures=1),
     Kind(_last_words, "views", 2, failures=1),
     Kind(_unfinished_race, "views", 1, failures=1),
+    Kind(_lone_decision, "views", 2, failures=1),
     Kind(_next_view_again, "views", 1, failures=2),
     Kind(_second_failure, "views", 3, failures=2),
     Kind(_orphan, "views", 1, failures=2),
@@ -380,36 +400,32 @@ def scenarios(settings: Settings, features: Sequence[str]) -> st.SearchStrategy[
     mixes = [*((primitive,) for primitive in primitives), primitives[:2], primitives, primitives]
     sizes = (3, 4, 5, 4, 5, 3, 5, 2) if settings.reaches("views") else (3, 4, 3, 4, 2, 5)
 
-    @st.composite
-    def episode(draw: st.DrawFn, group: Group) -> list[Move]:
-        choices = Choices(draw, group)
-        choices.primitives = choices.pick(mixes)
-        size, moves = len(group.members), list[Move]()
+    def episode(block: bytes, group: Group) -> list[Move]:
+        own, *parts = (block[start : start + PHRASE_BYTES] for start in range(0, len(block), PHRASE_BYTES))
+        choices = Choices(own, group, primitives)
+        choices.primitives = mix = choices.pick(mixes)
         keeps_majority = settings.reaches("membership") and choices.pick(range(8)) < 7
-        staying = size // 2 + 1 if keeps_majority else 1
-        for _ in range(choices.pick((1, 2, 2, 3, 3, 4))):
-            spare = max(len(group.members) - staying, 0)
-            phrase = choices.pick([kind for kind in kinds if kind.failures <= spare]).phrase(choices)
+        staying, moves = len(group.members) // 2 + 1 if keeps_majority else 1, list[Move]()
+        for part in parts[: choices.pick(PHRASES)]:
+            spare, c = max(len(group.members) - staying, 0), Choices(part, group, mix, primitives[1:])
+            phrase = c.pick([kind for kind in kinds if kind.failures <= spare]).phrase(c)
             group.follow(more := [_allowed(move, faults) for move in phrase])
             moves += more
         return [*moves, *choices.moves([], [Settle()], [Settle()], [Settle(), choices.multicast(group.members[0])])]
 
-    @st.composite
-    def scenario(draw: st.DrawFn) -> Scenario:
-        nodes = settings.nodes or draw(st.sampled_from(sizes))
-        group = Group(list(node_names(nodes)), nodes, nodes + JOINS_MAX)
-        episodes = draw(st.lists(episode(group), min_size=1, max_size=EPISODES_MAX))
-        return Scenario(nodes, tuple(move for moves in episodes for move in moves))
-
-    @st.composite
-    def any_scenario(draw: st.DrawFn) -> Scenario:
-        choices = Choices(draw, Group(list(node_names(2)), 2, 2 + JOINS_MAX))
-        choices.primitives = primitives
+    def scenario(own: bytes, episodes: list[bytes]) -> Scenario:
+        choices = Choices(own, Group(list(node_names(2)), 2, 2 + JOINS_MAX), primitives)
         if settings.reaches("state") and settings.nodes in (None, 2) and choices.pick(range(8)) == 7:
             return Scenario(2, tuple(_new_generation(choices)))
-        return draw(scenario())
+        nodes = settings.nodes or choices.pick(sizes)
+        group = Group(list(node_names(nodes)), nodes, nodes + JOINS_MAX)
+        return Scenario(nodes, tuple(move for block in episodes for move in episode(block, group)))
 
-    return any_scenario()
+    def blocks(size: int) -> st.SearchStrategy[bytes]:
+        return st.binary(min_size=size, max_size=size)
+
+    drawn = st.tuples(blocks(PHRASE_BYTES), st.lists(blocks(EPISODE_BYTES), min_size=1, max_size=EPISODES_MAX))
+    return drawn.map(lambda pair: scenario(*pair))
 
 
 def _allowed(move: Move, faults: Sequence[str]) -> Move:

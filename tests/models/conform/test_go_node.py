@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from vsync.conform import Settings, assert_conforms, check_program, run_scenario
+from vsync.conform.slicing import sliced
 
 pytestmark = pytest.mark.slow
 
@@ -69,8 +70,15 @@ def test_a_planted_bug_is_found(programs, name):
     assert not report.passed, f"{report.runs} runs have not found a program that {bug['mistake']}"
     run = report.failed
     row = [bug["mistake"], f"`{bug['level']}`", run.failure.rule, report.runs, len(run.made), len(run.steps)]
-    print("\n|", " | ".join(map(str, row)), f"| {seconds:.1f} |")
+    print("\n|", " | ".join(map(str, row)), f"| {run.steps_left_out} | {seconds:.1f} |")
     assert run.failure.rule in bug["breaks"]
     assert len(run.made) <= 10
-    assert run_scenario([programs / name], settings, run.scenario).failure == run.failure
+    assert sliced(run_scenario([programs / name], settings, run.scenario)).failure == run.failure
     assert run_scenario([programs / "correct"], settings, run.scenario).failure is None
+
+
+def test_a_sequencer_is_not_uniform(programs):
+    """The profile same-view binds the order of a node that crashes, but a sequencer delivers before it is heard."""
+    report = check_program([programs / "correct"], Settings(level="views", profile="same-view"))
+    assert report.failed.failure.rule == "StrongTotalOrder"
+    assert run_scenario([programs / "correct"], Settings(level="views"), report.failed.scenario).failure is None

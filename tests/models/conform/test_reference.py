@@ -65,7 +65,7 @@ def test_the_textbook_protocol_passes():
     ("name", "settings"),
     [
         ("forwards_nothing", Settings(level="views")),
-        ("orders_by_the_first_proposal", Settings(level="total")),
+        ("orders_by_the_first_proposal", Settings(level="total", primitives=["abcast"])),
         ("forgets_early", Settings(level="state", primitives=["cbcast"])),
     ],
 )

@@ -82,6 +82,28 @@ def test_a_hang_ends_at_the_step_timeout(program, statement):
     assert len(result.stderr["n2"]) <= 1 << 20
 
 
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "kept = b'x' * 60_000_000; time.sleep(60)",
+        "subprocess.run([sys.executable, '-S', '-c', 'import time; kept = b\"x\" * 60_000_000; time.sleep(60)'])",
+    ],
+)
+def test_a_node_and_its_children_keep_the_memory_limit(vsync, program, statement):
+    assert vsync("conform", "--level", "fifo", "--memory-limit", "50", "--", *program(on_delivery(statement))) == 1
+    assert "MiB of memory, but the limit is 50 MiB" in unwrapped(vsync.out)
+
+
+def test_a_reply_that_a_library_drops_is_named(program):
+    drops = "        line = json.loads(text)\n"
+    command = program(
+        (drops, f"{drops}        if 'in_reply_to' in line['body']: continue\n"),
+        on_delivery("write(self.me, sender, {'in_reply_to': 1})"),
+    )
+    failure = run_scenario(command, Settings(level="fifo", step_seconds=1.5), ONE_MESSAGE).failure
+    assert "send packets without in_reply_to, or give --real-time" in failure.sentence
+
+
 def test_a_delivery_needs_multicast_ok(program):
     command = program(('        self.tell("multicast_ok", message=message)\n', ""))
     failure = run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure
@@ -154,4 +176,37 @@ def test_no_process_is_left_if_the_harness_is_stopped(program, number):
     assert harness.returncode == {signal.SIGINT: 2, signal.SIGTERM: 143, signal.SIGKILL: -9}[number]
     assert "Traceback" not in errors
     assert ("stopped by Ctrl-C" in errors) == (number == signal.SIGINT)
+    assert_all_end(Path("pids").read_text().split())
+
+
+STOPPED_FROM_WITHIN = """
+import gc, os, signal, sys
+from vsync.cli import main
+from vsync.conform.strategies import Choices
+
+pick, stop = Choices.pick, "lambda *_: os.kill(os.getpid(), signal.SIGTERM) or gc.callbacks.pop()"
+
+def in_a_draw(self, options):
+    os.kill(os.getpid(), signal.SIGTERM)
+
+def in_a_collection(self, options):
+    Choices.pick = pick
+    gc.callbacks.append(eval(stop, {**globals(), "__name__": "hypothesis.internal"}))  # as the one of Hypothesis
+    gc.collect()
+    return pick(self, options)
+
+Choices.pick = globals()[sys.argv.pop(1)]
+sys.exit(main())
+"""
+
+
+@needs_proc
+@pytest.mark.parametrize("moment", ["in_a_draw", "in_a_collection"])
+def test_no_process_is_left_if_the_harness_is_stopped_inside_hypothesis(program, moment):
+    """Hypothesis would take the exit for a failing example, and Python ignores one in a callback of gc."""
+    command = program(("    node = None\n", f"    node = None\n    {CHILDREN}\n"))
+    words = [sys.executable, "-c", STOPPED_FROM_WITHIN, moment, "conform", "--level", "fifo", "--runs", "20", "--"]
+    harness = subprocess.run([*words, *command], capture_output=True, text=True, timeout=120, check=False)
+    assert harness.returncode == 143
+    assert "Traceback" not in harness.stderr
     assert_all_end(Path("pids").read_text().split())

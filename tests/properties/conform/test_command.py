@@ -1,6 +1,7 @@
 """`vsync conform` as its users run it."""
 
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -64,9 +65,11 @@ def test_a_failure_is_explained_drawn_and_repeated(vsync, program):
     assert failed == ["Causal"]
     assert vsync("replay", "conform-failure", "--json", "--", *command) == 1
     assert vsync.json["as_recorded"]
+    steps = [json.loads(line) for line in Path("conform-failure/steps.jsonl").read_text().splitlines()]
+    assert vsync.json["failure"]["steps"] == sum("now_ms" in line for line in steps) == 8
+    assert f"8 steps; {vsync.json['failure']['steps_left_out']} more do not lead to the failure" in report
     assert vsync("replay", TRACE, "--", sys.executable, "-m", "vsync.conform.reference") == 0
     assert "the run passes. It failed Causal when it was recorded." in vsync.out
-    assert not Path(".hypothesis").exists()
 
     assert "node.py" not in Path(TRACE).read_text()
     assert vsync("replay", TRACE) == 2
@@ -158,6 +161,21 @@ def test_the_pytest_helper_fails_with_the_smallest_run(program):
     assert json.loads(Path("out/run.jsonl").read_text().splitlines()[0])["source"] == "vsync conform"
     with pytest.raises(InputError, match="list of words"):
         assert_conforms("python node.py", "fifo")
+
+
+def test_the_python_api_leaves_no_folder_and_keeps_the_one_of_its_caller(program):
+    """This takes a new process, because Hypothesis chooses its folder and fills its cache only once."""
+    script = f"""
+import vsync.conform
+from hypothesis.configuration import storage_directory
+vsync.conform.assert_conforms({program()}, "fifo", runs=5)
+print(getattr(folder := storage_directory(), "path", folder))
+"""
+    Path("suite.py").write_text(script)
+    before, environment = {*Path().iterdir()}, os.environ | {"TMPDIR": os.getcwd(), "HYPOTHESIS_STORAGE_DIRECTORY": ""}
+    folder = subprocess.check_output([sys.executable, "suite.py"], env=environment, text=True)
+    assert {*Path().iterdir()} == before
+    assert Path(folder.strip()) == Path(".hypothesis").resolve()
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from vsync.cli.options import at_least, positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.conform.levels import LEVELS
-from vsync.conform.search import RUNS, no_hypothesis_folder
+from vsync.conform.search import RUNS
 from vsync.dev.conformance.survey import Row, mutants, surveyed
 from vsync.dev.mutants.catalogue import MUTANTS
 from vsync.errors import InputError
@@ -43,11 +43,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     if unknown := [name for name in names if name not in LEVELS and name not in MUTANTS]:
         raise InputError(f"unknown name {unknown[0]!r}: give a level, a mutant of a state machine, levels or mutants")
     rows: list[Row] = []
-    with no_hypothesis_folder(), terminal.progress("tested", len(names)) as meter:
+    with terminal.progress("tested", len(names)) as meter:
         for name in names:
             rows.append(row := surveyed(name, runs=arguments.runs, seed=arguments.seed))
             meter.advance(done=" ".join(_cells(row)))
-    table = Table("name", "level", "result", "runs", "moves", "steps", "seconds", "CPU seconds")
+    table = Table("name", "level", "result", "runs", "moves", "steps", "left out", "seconds", "CPU seconds")
     for row in rows:
         table.add_row(*_cells(row), style="" if row.is_expected else "bold red")
     terminal.show(table)
@@ -63,5 +63,5 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 def _cells(row: Row) -> list[str]:
-    figures = (row.runs, row.moves, row.steps, row.seconds, row.cpu_seconds)
+    figures = (row.runs, row.moves, row.steps, row.steps_left_out, row.seconds, row.cpu_seconds)
     return [row.name, row.level, row.rule or "passes", *(f"{figure:,}" for figure in figures)]

@@ -12,7 +12,7 @@ from vsync.conform.levels import Settings
 from vsync.conform.moves import Scenario
 from vsync.conform.processes import Processes
 from vsync.conform.run import Run
-from vsync.conform.search import check_program, no_hypothesis_folder
+from vsync.conform.search import check_program
 from vsync.errors import EngineError
 
 
@@ -51,7 +51,7 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
 
     def play() -> int:
         steps = 0
-        with Processes(command) as nodes:
+        with Processes(command, settings.memory_mib) as nodes:
             for scenario in drawn:
                 run = Run(nodes, settings, scenario)
                 run.play()
@@ -59,10 +59,9 @@ def harness_speeds(command: Sequence[str], level: str, runs: int) -> dict[str, S
                 steps += len(run.steps)
         return steps
 
-    with no_hypothesis_folder():
-        check_program(command, settings, runs=20)  # Hypothesis takes a while to start
-        searched = _timed(search)
-        drawn = _drawn(settings, features, runs)
+    check_program(command, settings, runs=20)  # Hypothesis takes a while to start
+    searched = _timed(search)
+    drawn = _drawn(settings, features, runs)
     return {"playing": _timed(play), "search": searched}
 
 

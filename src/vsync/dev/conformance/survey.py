@@ -29,6 +29,8 @@ class Row:
     moves: int
     steps: int
     """Of the shrunk run; of all runs if none has failed."""
+    steps_left_out: int
+    """How many more the shrunk run has, on which its failure does not depend."""
     seconds: float
     cpu_seconds: float
 
@@ -65,6 +67,7 @@ def _row(name: str, command: tuple[str, ...], settings: Settings, runs: int | No
         runs=report.runs,
         moves=len(failed.made) if failed else 0,
         steps=len(failed.steps) if failed else report.steps,
+        steps_left_out=failed.steps_left_out if failed else 0,
         seconds=round(report.seconds, 1),
         cpu_seconds=round(sum(os.times()[:4]) - used, 1),
     )

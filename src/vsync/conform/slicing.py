@@ -1,0 +1,87 @@
+"""Cuts a failing run down to the steps that its failure depends on.
+
+A step depends on the earlier steps of its node, and on the step that sent its input. The steps on which the failure
+depends in this way are a consistent cut: each node takes a prefix of its steps, and no packet arrives that was not
+sent. So they are a run themselves, in which everything else is still to happen.
+
+The verdict is always that of the whole run. A cut is reported only if the checker finds the same in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import attrs
+from msgspec.structs import replace
+
+from vsync.check.results import CheckResult
+from vsync.conform.results import FIRST_EVENT_LINE, RunResult, checked
+from vsync.conform.run import Step
+
+
+def sliced(result: RunResult) -> RunResult:
+    """Return a failing run with only the steps that its failure depends on.
+
+    A lack of progress depends on all steps, and so may anything in real time. Such runs are returned as they are.
+    """
+    failure = result.failure
+    if failure is None or failure.kind == "progress" or failure.is_costly or result.settings.real_time:
+        return result
+    if failure.kind != "safety":
+        cut, _ = _cut(result, [failure.step], ())
+        return cut if _checked(cut).accepted else result
+    violations = result.check_result.violations
+    events = [line - FIRST_EVENT_LINE for line in violations[0].lines]
+    needed = [n for n, step in enumerate(result.steps) if any(event in step.events for event in events)]
+    up_to_there = [n for n, step in enumerate(result.steps) if step.first_event <= max(events)]
+    for roots in (needed, up_to_there):
+        cut, lines = _cut(result, roots, events)
+        check_result = _checked(cut)
+        found = [(each.guarantee, lines[each.line]) for each in check_result.violations]
+        has_others = not {name for name, _ in found} <= {each.guarantee for each in violations}
+        if found[:1] == [(violations[0].guarantee, violations[0].line)] and not has_others:
+            sentence = check_result.violations[0].sentence  # it may name lines
+            return attrs.evolve(cut, check_result=check_result, failure=attrs.evolve(failure, sentence=sentence))
+    return result
+
+
+def _checked(cut: RunResult) -> CheckResult:
+    return checked(cut.settings, cut.scenario, cut.features, cut.events)
+
+
+def _cut(result: RunResult, roots: Sequence[int], events: Iterable[int]) -> tuple[RunResult, dict[int, int]]:
+    """Return the causal past of these steps and events, and for each line of its trace the line in the whole trace.
+
+    All founders get their `init`, and the crashes and joins up to the end of the cut remain.
+    """
+    steps = result.steps
+    end = max([*(event + 1 for event in events), *(steps[n].events.stop for n in roots)])
+    crashing = [n for n, step in enumerate(steps) if step.events and step.events.stop <= end]
+    crashing = [n for n in crashing if result.events[steps[n].events[-1]]["event"] == "crash"]
+    kept = _causal_past(steps, [*range(min(result.scenario.nodes, len(steps))), *roots, *crashing])
+    dropped = {event for n, step in enumerate(steps) if n not in kept for event in step.events}
+    remaining = [event for event in range(end) if event not in dropped]
+    numbers = {old: new for new, old in enumerate(sorted(kept))}
+
+    def renumbered(step: Step) -> Step:
+        first_event = sum(event < step.first_event for event in remaining)
+        return replace(step, sent_in=numbers.get(step.sent_in, -1), first_event=first_event)
+
+    assert result.failure is not None
+    cut = attrs.evolve(
+        result,
+        steps=[renumbered(steps[n]) for n in numbers],
+        events=[result.events[event] for event in remaining],
+        failure=attrs.evolve(result.failure, step=numbers.get(result.failure.step, -1)),
+        steps_left_out=result.steps_left_out + len(steps) - len(kept),
+    )
+    return cut, {new + FIRST_EVENT_LINE: old + FIRST_EVENT_LINE for new, old in enumerate(remaining)}
+
+
+def _causal_past(steps: Sequence[Step], roots: Iterable[int]) -> set[int]:
+    past, nodes = set(roots), set[str]()
+    for number in reversed(range(len(steps))):
+        if number in past or steps[number].node in nodes:
+            nodes.add(steps[number].node)
+            past |= {number, steps[number].sent_in}
+    return past - {-1}
