@@ -1,0 +1,16 @@
+--------------------------- MODULE MCRollout_Bugs ----------------------------
+(****************************************************************************)
+(* Planted bugs of Rollout. Each is put in place of a definition by a       *)
+(* configuration, <Model>_<Bug>.cfg, with the bounds of a model that holds. *)
+(****************************************************************************)
+EXTENDS MCRollout
+
+(* A tool is used as soon as a member has it.                               *)
+UsedAtOnce(p) == tool[p] # "absent"
+
+(* The GBCAST counts in a later view, too.                                  *)
+CountsInAnyView(n) == TRUE
+
+(* A member without the tool may join after it was enabled.                 *)
+AnybodyJoins(hasIt) == TRUE
+=============================================================================

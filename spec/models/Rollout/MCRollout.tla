@@ -1,0 +1,18 @@
+------------------------------ MODULE MCRollout ------------------------------
+(****************************************************************************)
+(* Bounds for model checking Rollout: the numbers of views and updates.     *)
+(****************************************************************************)
+EXTENDS Rollout
+
+CONSTANTS ViewsMax, UpdatesMax
+
+Next ==
+    \/ number < ViewsMax /\ \E p \in Member : Leave(p) \/ \E hasIt \in BOOLEAN : Join(p, hasIt)
+    \/ (\A p \in Member : copy[p] < UpdatesMax) /\ Update
+    \/ Propose
+    \/ \E n \in 1..ViewsMax : Enable(n)
+
+Spec == RolloutInit(1) /\ [][Next]_vars
+
+SometimesAllUseItInv == ~ (In = Member /\ \A p \in In : copy[p] > 0)
+=============================================================================
