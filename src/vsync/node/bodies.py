@@ -1,4 +1,4 @@
-"""The encoding of message bodies: MessagePack, with addresses as strings.
+"""The encoding of message bodies: MessagePack, with addresses as strings, and symbol tables as an extension type.
 
 Bodies are sent in batches. A batch is a MessagePack array of bodies, so one call decodes all of them.
 """
@@ -12,6 +12,7 @@ from typing import Any, Final
 import msgspec
 
 from vsync.errors import InputError, LocalProtocolError
+from vsync.symbol_table import Field, FieldType, SymbolTable
 from vsync.types import Address
 from vsync.wire.sizes import CALL_BYTES_MAX
 
@@ -22,6 +23,8 @@ UNREAD_FACTOR_IN_CALLS: Final = 4
 """The factor by which ``unread_bytes_max`` may be exceeded while the reader itself is waiting in a call."""
 UNENCODABLE: Final = (TypeError, ValueError, OverflowError, RecursionError)
 UNREADABLE: Final = (msgspec.DecodeError, TypeError, ValueError, RecursionError)
+TABLE_CODE: Final = 83
+"""The MessagePack extension type of a ``SymbolTable``. Its data is the array of its fields: name, type, value."""
 
 _SHORT_ARRAYS: Final = [first.to_bytes() for first in range(0x90, 0xA0)]
 _COUNT_BYTES: Final = {0xDC: 2, 0xDD: 4}
@@ -59,22 +62,47 @@ def bodies_in(batch: bytes) -> list[bytes]:
 
 def _decoder_of(messages: Any) -> Callable[[Any], Any]:
     """Return a function that decodes a body of this type."""
-    return msgspec.msgpack.Decoder(messages, dec_hook=_read).decode
+    return msgspec.msgpack.Decoder(messages, dec_hook=_read, ext_hook=_read_extension).decode
 
 
-def _write(value: object) -> str:
+def _write(value: object) -> object:
+    if isinstance(value, SymbolTable):
+        return msgspec.msgpack.Ext(TABLE_CODE, msgspec.msgpack.encode(value.encodable, enc_hook=_write))
     if not isinstance(value, Address):
         raise TypeError(f"msgspec cannot encode the type {type(value).__name__}")
     return str(value)
 
 
-def _read(kind: type, value: Any) -> Address:
+def _read(kind: type, value: Any) -> Address | SymbolTable:
+    if kind is SymbolTable:
+        if not isinstance(value, SymbolTable):
+            raise TypeError(f"expected a SymbolTable, got {type(value).__name__}")
+        return value
     if kind is not Address:
         raise TypeError(f"msgspec cannot decode the type {kind.__name__}")
     try:
         return Address.parse(value)
     except InputError as error:
         raise ValueError(str(error)) from None
+
+
+def _read_extension(code: int, data: memoryview) -> object:
+    if code != TABLE_CODE:
+        return msgspec.msgpack.Ext(code, bytes(data))
+    try:
+        table = SymbolTable(tuple(_field(*each) for each in decoder_of(list[tuple[str, FieldType, Any]])(data)))
+    except (InputError, LocalProtocolError) as error:
+        raise ValueError(f"invalid symbol table: {error}") from None
+    return table.without_system_fields()  # which no process may set
+
+
+def _field(name: str, kind: FieldType, value: Any) -> Field:
+    if kind.is_list != isinstance(value, list):
+        raise ValueError(f"invalid symbol table: field {name!r} must hold {kind}")
+    items = tuple(value) if kind.is_list else (value,)
+    if kind.item is FieldType.ADDRESS:
+        items = tuple(_read(Address, each) for each in items)
+    return Field(name, kind, items if kind.is_list else items[0])
 
 
 decoder_of: Final[Callable[[Any], Callable[[Any], Any]]] = lru_cache(maxsize=256)(_decoder_of)

@@ -24,6 +24,7 @@ from vsync.node.client.group import Group
 from vsync.node.client.joining import join, member
 from vsync.node.client.journal import Journal
 from vsync.node.client.merged import MergedEvents
+from vsync.node.client.monitor import monitored
 from vsync.node.client.outbox import encode_body
 from vsync.node.client.process import Process, validated_route
 from vsync.node.client.state import transferable
@@ -262,22 +263,14 @@ class Node:
 
         Returns:
             An async context manager that yields an async iterator: of ``ProcessEvent`` for a group, else of
-                ``SiteEvent``.
+                ``SiteEvent``. It ends when the last member of the group is gone.
 
         Raises:
             Refused: There is no such group.
             Excluded: On reading, if the process has failed.
         """
-        process = await self._running()
-        id = process.send(calls.Monitor(name))
-        process.monitors[id] = Stream()
-        try:
-            await process.answer(id)
-            yield process.monitors[id]
-        finally:
-            process.monitors.pop(id).end()
-            if not process.ended:
-                process.send(calls.Unmonitor(id))
+        async with monitored(await self._running(), name) as events:
+            yield events
 
     @property
     def has_majority(self) -> bool:

@@ -10,7 +10,7 @@ class Waiters:
     """Call ``wake`` whenever a condition may have become true."""
 
     def __init__(self) -> None:
-        self._waiting: dict[asyncio.Future[None], Callable[[], object]] = {}
+        self._waiting: dict[asyncio.Future[Exception | None], Callable[[], object]] = {}
 
     async def until(self, condition: Callable[[], object]) -> None:
         """Return as soon as the condition holds."""
@@ -18,12 +18,16 @@ class Waiters:
             woken = asyncio.get_running_loop().create_future()
             self._waiting[woken] = condition
             try:
-                await woken
+                if error := await woken:
+                    raise error
             finally:
                 del self._waiting[woken]
 
     def wake(self) -> None:
-        """Evaluate the conditions again."""
+        """Evaluate the conditions again. The error of one is raised in the task that waits for it."""
         for woken, condition in self._waiting.items():
-            if not woken.done() and condition():
-                woken.set_result(None)
+            try:
+                if not woken.done() and condition():
+                    woken.set_result(None)
+            except Exception as error:
+                woken.set_result(error)  # `set_exception` refuses a StopIteration

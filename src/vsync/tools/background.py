@@ -5,6 +5,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Final
+
+RETRY_SECONDS: Final = 0.2
+"""The pause before a tool looks again for a group that does not exist."""
 
 Work = Callable[[], Awaitable[object]]
 

@@ -14,7 +14,9 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-from collections.abc import Collection
+from collections import defaultdict
+from collections.abc import Collection, Coroutine
+from itertools import count
 from typing import Any
 
 from attrs import Factory, define
@@ -40,6 +42,7 @@ class Watch:
     is_gone: bool = False
     entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
     last: int = 0  # the number of the last request to it
+    ended: asyncio.Event = Factory(asyncio.Event)  # set when it is gone, or this process has ended
 
 
 class Caller:
@@ -47,6 +50,10 @@ class Caller:
 
     def __init__(self, process: Process) -> None:
         self.process = process
+        self.presence: asyncio.Task[None] | None = None  # joins the group that ends with this process
+        self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)  # for groups that tasks join in turn
+        self.tickets = count(1)  # for what tools have to tell apart within the process
+        self._detached: dict[asyncio.Task[None], None] = {}
         self._watches: dict[str, Watch] = {}
         self._monitors: dict[int, Watch] = {}
         self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
@@ -60,6 +67,18 @@ class Caller:
         if not isinstance(process.tap, Caller):
             process.tap = cls(process)
         return process.tap
+
+    def detach(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run work that the cancellation of its caller must not interrupt. It has to end when the process does."""
+
+        def ended(task: asyncio.Task[None]) -> None:
+            del self._detached[task]
+            if not task.cancelled() and not isinstance(task.exception(), Excluded):
+                task.result()
+
+        self._detached[task := asyncio.create_task(work)] = None
+        task.add_done_callback(ended)
+        return task
 
     async def watch(self, name: str) -> Watch:
         """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
@@ -149,6 +168,8 @@ class Caller:
             case calls.Excluded():
                 for _, _, done in self._calls.values():
                     done.set()
+                for watch in self._watches.values():
+                    watch.ended.set()
 
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]
@@ -163,4 +184,6 @@ class Caller:
             self.process.send(calls.Unmonitor(monitor))
 
     def _forget(self, monitor: int) -> None:
-        self._watches.pop(self._monitors.pop(monitor).name).is_gone = True
+        watch = self._watches.pop(self._monitors.pop(monitor).name)
+        watch.is_gone = True
+        watch.ended.set()

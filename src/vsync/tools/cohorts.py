@@ -1,21 +1,28 @@
 """Coordinator-cohort: one member acts on a request, and the others stand by to take over, one by one.
 
+An action without a timeout may take longer than any of its participants lives. So its request is part of the state
+that a joiner gets, and the joiner stands by after the others.
+
 Spec: CoordinatorCohort.
 Paper: Birman and Joseph 1987, sections 3.3, 5 (external actions) and 6.
 """
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import inspect
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
+from msgspec import Struct
+from msgspec.structs import replace
+
 from vsync.messages import Primitive
 from vsync.node import Refused, View
-from vsync.node.bodies import decoder_of
+from vsync.node.bodies import decoder_of, encoded
 from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
-from vsync.tools.envelopes import Answer
+from vsync.tools.envelopes import Answer, Ask, raw
 from vsync.tools.request import Request
 from vsync.tools.service import H, Service
 from vsync.types import Address
@@ -52,7 +59,9 @@ class CohortMachine:
 
     def take_over(self, members: Collection[Address]) -> list[Key]:
         """The requests on which this member has to act in this view.  Spec: CoordinatorCohort!Coordinates."""
-        due = [key for key, before in self.before.items() if not any(each in members for each in before)]
+        for key, before in self.before.items():  # one that comes back under its address is a joiner like any other
+            self.before[key] = [each for each in before if each in members]
+        due = [key for key, before in self.before.items() if not before]
         return [key for key in due if self.copied(key)]
 
 
@@ -79,7 +88,7 @@ def coordinated(
         participants: Chooses from ``request.members`` who may act. It must give the same list at all members.
         got_reply: A plain function that each cohort calls with the request and the result.
         take_over: The handler that a cohort runs instead of the action when it takes over.
-        seconds: The timeout of the action; None for none.
+        seconds: The timeout of the action. With None there is none, and members that join later stand by, too.
 
     Returns:
         A decorator, which returns the action unchanged. It raises ``Refused`` as ``Service.entry`` does.
@@ -92,6 +101,8 @@ def coordinated(
         service._member.add_entry(
             name or action.__name__, Entry(handler=cohort.asked, body=body_of(action), seconds=seconds), requires
         )
+        if seconds is None:
+            service._member.transient[f"requests for {name or action.__name__}"] = cohort
         service.on_view(cohort.view_changed)
         service._member.on_copies.append(cohort.copied)
         return action
@@ -159,8 +170,17 @@ async def result_of(routine: Callable[..., Any], *arguments: Any) -> Any:
     return await result if inspect.isawaitable(result) else result
 
 
+class _Lasting(Struct, array_like=True):
+    """A request without a timeout that has no answer yet: who acts on it in turn, and the members that have it."""
+
+    ask: Ask
+    sender: Address
+    order: list[Address]
+    members: tuple[Address, ...]
+
+
 class _Cohort:
-    """One member's part in one coordinated entry."""
+    """One member's part in one coordinated entry. As a state, it is the requests that joiners stand by for."""
 
     def __init__(
         self,
@@ -175,10 +195,28 @@ class _Cohort:
         self.participants, self.got_reply, self.seconds = participants, got_reply, seconds
         self.machine = CohortMachine()
         self.requests: dict[Key, Request] = {}
+        self.lasting: dict[Key, _Lasting] = {}
+
+    def __bool__(self) -> bool:
+        return bool(self.lasting)
+
+    def clear(self) -> None:
+        self.lasting.clear()
+
+    def save(self) -> bytes:
+        return encoded([self.lasting[key] for key in sorted(self.lasting)])
+
+    def load(self, data: bytes) -> None:
+        self.lasting = {(each.sender, each.ask.number): each for each in decoder_of(list[_Lasting])(data)}
 
     def asked(self, request: Request) -> Any:
         listed = [each for each in dict.fromkeys(self.participants(request)) if each in request.members]
         order = coordinator_order(listed, request.sender, self.service.node.machine_of)
+        if self.seconds is None and order:
+            ask = request._ask
+            with contextlib.suppress(Refused):
+                ask = replace(ask, body=raw(request.body))  # as the filters have left it
+            self.lasting[request.sender, ask.number] = _Lasting(ask, request.sender, order, request.members)
         if self.service.me not in order:
             return None
         if before := order[: order.index(self.service.me)]:
@@ -190,21 +228,56 @@ class _Cohort:
         return self._act(self.action, request)
 
     def view_changed(self, view: View) -> None:
+        for key, lasting in list(self.lasting.items()):
+            self._enlist_joiners(key, lasting, view.members)
+        self._take_over()
+
+    def _take_over(self) -> None:
         for key in self.machine.take_over(self.service.group.view.members):
             self.requests[key]._speak_for(self.service.group.address)
             self.service._member.entries.run(
                 lambda request: self._act(self.on_take_over, request), self.requests.pop(key), self.seconds
             )
 
-    def copied(self, answer: Answer) -> None:
+    def copied(self, answer: Answer, sender: Address) -> None:
         def notify(request: Request) -> None:
             if answer.what == "reply" and self.got_reply:
                 self.got_reply(request, decoder_of(Any)(answer.body))
 
-        if self.machine.copied(key := (answer.caller, answer.number)):
+        key = answer.caller, answer.number
+        if not answer.is_last:  # from a member that lacks this entry
+            if lasting := self.lasting.get(key):
+                lasting.order = [each for each in lasting.order if each != sender]
+            if key in self.requests:
+                self.machine.stand_by(key, [each for each in self.machine.before[key] if each != sender])
+                self._take_over()
+            return
+        self.lasting.pop(key, None)
+        if self.machine.copied(key):
             request = self.requests.pop(key)
             request.is_answered = True
             self.service._member.entries.run(notify, request, None)
+
+    def _enlist_joiners(self, key: Key, lasting: _Lasting, members: tuple[Address, ...]) -> None:
+        """Let the new members that are participants stand by after all others."""
+        member = self.service._member
+        lasting.order = [each for each in lasting.order if each in member.group.view.members]
+        new, lasting.members = [each for each in members if each not in lasting.members], members
+        if new:
+            request: Request = Request(lasting.ask, lasting.sender, members, member.process)
+            request._post = member.doubts.post
+            try:
+                request.body = decoder_of(body_of(self.action))(lasting.ask.body)
+                joiners = [each for each in dict.fromkeys(self.participants(request)) if each in new]
+            except Exception as error:
+                member.log.warning("joiners cannot stand by for a request", entry=request.entry, reason=repr(error))
+                joiners = []
+            lasting.order += joiners
+            if self.service.me in joiners:
+                self.requests[key] = request
+                self.machine.stand_by(key, lasting.order[: lasting.order.index(self.service.me)])
+        if not lasting.order:
+            del self.lasting[key]
 
     async def _act(self, action: Handler, request: Request) -> None:
         result = await result_of(action, request)

@@ -85,9 +85,13 @@ class Entries:
     """The entries, filters and tasks of one member. The tools' own entries bypass the filters.
 
     ``on_update`` is called for each update with whether it raised, before the update is answered.
+    ``on_unknown`` is called with a request for an entry that this member lacks, before that is refused.
     """
 
-    def __init__(self, log: Log, on_update: Callable[[Request, bool], None]) -> None:
+    def __init__(
+        self, log: Log, on_update: Callable[[Request, bool], None], on_unknown: Callable[[Request], None]
+    ) -> None:
+        self._on_unknown = on_unknown
         self._on_update = on_update
         self.required: dict[str, Primitive | None] = {}
         self.filters: list[Handler] = []
@@ -107,6 +111,8 @@ class Entries:
     def dispatch(self, request: Request) -> None:
         """Serve a request."""
         if reason := mismatch(self.required, request.entry, request._ask.kind):
+            if request.entry not in self.required:
+                self._on_unknown(request)
             self._failed(request, Refused(reason))
             return
         entry = self._entries[request.entry]

@@ -32,7 +32,8 @@ from vsync.tools.divergence import OUTCOME, Doubts
 from vsync.tools.entries import Entries, Entry, Handler, body_of
 from vsync.tools.envelopes import ENTRIES, OWN, Answer, Ask, Envelope
 from vsync.tools.request import Request
-from vsync.tools.states import ServiceState
+from vsync.tools.rollout import Rollout
+from vsync.tools.states import ServiceState, TransientState
 from vsync.types import Address
 
 if TYPE_CHECKING:
@@ -54,15 +55,16 @@ class Member:
         self.log = Log(service.node.address)
         self.waiters = Waiters()
         self.doubts = Doubts(self)
-        self.entries = Entries(self.log, self.doubts.updated)
+        self.entries = Entries(self.log, self.doubts.updated, self._tell_cohorts)
 
         # Hooks that tools add to, or replace.
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
+        self.transient: dict[str, TransientState] = {}  # further states, which a joiner gets unless they are empty
         self.is_logged = False
         self.background: list[Work] = []  # runs as long as it is a member
         self.warm_ups: list[Work] = []  # a successor waits for these before it takes its rank
         self.on_create: list[Work] = []  # runs before the first event, if no member gave it a state
-        self.on_copies: list[Callable[[Answer], object]] = []
+        self.on_copies: list[Callable[[Answer, Address], object]] = []
         self.on_views: list[Callable[[View], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
         self.enter: Callable[[], AbstractAsyncContextManager[object]] = self.serving
@@ -78,6 +80,7 @@ class Member:
         }
         for name, handler in handlers.items():
             self.add_entry(name, Entry(handler=handler, body=body_of(handler)), None)
+        self.rollout = Rollout(self)
 
     @property
     def has_joined(self) -> bool:
@@ -107,10 +110,16 @@ class Member:
 
         def post(body: object) -> int:
             self.check_open()
+            if OWN + name in self.rollout.withheld:
+                raise Refused(f"not all members of {self.name!r} have this tool yet: finish the upgrade first")
             return self.caller.post(self.watch, OWN + name, body, kind)
 
         self.add_entry(OWN + name, Entry(handler=from_a_member, body=body_of(routine)), kind)
         return post
+
+    def _tell_cohorts(self, request: Request) -> None:
+        """Copy the refusal of an unknown entry to the members: those that have it may expect this one to act."""
+        request._copies = () if request.entry.startswith(OWN) else (self.group.address,)
 
     # -- Waiting --------------------------------------------------------------------------------
 
@@ -222,9 +231,9 @@ class Member:
                 request: Request = Request(ask, sender, self.members, self.process)
                 request._post = self.doubts.post
                 self.entries.dispatch(request)
-            case Message(answer):
+            case Message(answer, sender):
                 for notify in self.on_copies:
-                    notify(answer)
+                    notify(answer, sender)
             case View():
                 self.doubts.view_changed()
                 self.update_ranks()

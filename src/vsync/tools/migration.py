@@ -69,6 +69,7 @@ class Migration:
         self._send_hand_over = service._member.add_member_entry("hand over", self._hand_over, "gbcast")
         service.entry(self._announce, name="migrate", requires="gbcast")
         service.states["migration"] = AttributeState(self, "_roster", Roster)
+        service._member.rollout.guard("migration", "migrate")
         service._member.ranked = self._ranked
         self._old: Address | None = None  # whom this process is to succeed
 

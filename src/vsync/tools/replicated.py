@@ -282,6 +282,7 @@ class Replicated(Item[Own]):
         if replica.is_readable:
             coordinated(service, name=f"read {name}", requires=reads)(lambda request: replica.read(request._ask.body))
         service.states[ITEM + name] = replica
+        self._member.rollout.guard(ITEM + name, f"update {name}", *[f"read {name}"] * replica.is_readable)
 
     @property
     def data(self) -> Own:

@@ -14,7 +14,7 @@ from vsync.compat import keep_old_names
 from vsync.messages import Primitive
 from vsync.node import Group, Node, Refused, View
 from vsync.node.events import State
-from vsync.tools.caller import Caller
+from vsync.tools.caller import Caller, Watch
 from vsync.tools.client import SIGNAL, Client
 from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
 from vsync.tools.member import Member
@@ -29,7 +29,8 @@ class Service(Client):
 
     Add entries and tools first, the same ones at every member. ``async with service`` then joins the group, gets the
     state of the application and of all tools, and serves requests until the block ends. All members of the group must
-    be services. The services of one process handle their events in one order.
+    be services. A tool that only some members have yet is used once all have it. The services of one process
+    handle their events in one order.
 
     A service joins once. When its process is excluded, the block ends with ``Excluded``, and every later call on the
     service or its tools raises that too. Make a new service then, as ``vsync.run`` does by calling ``main`` again.
@@ -46,7 +47,7 @@ class Service(Client):
 
     Raises:
         Excluded: From the block: this member has failed, or its replica has diverged.
-        Refused: From entering the block: the members have other tools, or this service has joined before.
+        Refused: From entering the block: this service lacks a tool of the members, or has joined before.
     """
 
     def __init__(self, node: Node, name: str, *, state: State | None = None, credentials: str = "") -> None:
@@ -226,13 +227,14 @@ class Service(Client):
         """Wait until a condition holds: ``await service.until(lambda: len(service.members) == 3)``.
 
         Args:
-            is_so: The condition. It is evaluated now, and again after events of the service.
+            is_so: The condition. It is evaluated now, and again after events of the service. What it raises is
+                raised here.
 
         Raises:
-            Refused: The service is not a member.
+            Refused: The service is not a member, or the condition is ``async``.
             Excluded: This member has failed.
         """
-        await self._member.until(is_so)
+        await self._member.until(synchronous(is_so))
 
     async def caught_up(self) -> None:
         """Wait until this member's replicas have every update that had completed before this call.
@@ -268,6 +270,11 @@ class Service(Client):
     @property
     def _has_own_save(self) -> bool:
         return type(self).save is not Service.save
+
+    async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
+        if self._member.rollout.pending and self.is_open:
+            await self._member.rollout.usable(entry)
+        return await super()._resolve(entry, by)
 
     async def _caller(self) -> Caller:
         self._member.check_not_excluded()

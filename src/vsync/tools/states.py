@@ -10,10 +10,9 @@ Paper: Birman and Joseph 1987, section 3.8.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Iterable
-from typing import TYPE_CHECKING, Any, Final
+from collections.abc import AsyncIterator, Collection
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
-from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, Confirm, Transferable, transferable
 
@@ -37,8 +36,20 @@ class AttributeState:
         setattr(self._owner, self._attribute, self._decode(data))
 
 
+class TransientState(Protocol):
+    """A ``State`` that is usually empty, and is then left out."""
+
+    def __bool__(self) -> bool: ...
+
+    def clear(self) -> None: ...
+
+    def save(self) -> bytes: ...
+
+    def load(self, data: bytes, /) -> None: ...
+
+
 class ServiceState(Transferable):
-    """Transfers the ``states`` of a service. Loading raises ``Refused`` if the donor has other tools."""
+    """Transfers the ``states`` of a service. Loading raises ``Refused`` if the tools do not fit; see ``rollout``."""
 
     def __init__(self, member: Member) -> None:
         super().__init__(member, member.name)
@@ -81,9 +92,14 @@ class ServiceState(Transferable):
         return self._member.doubts.settlement()
 
     def _states(self) -> dict[str, Transferable]:
-        return {name: transferable(state, name) for name, state in self._member.service.states.items()}
+        member = self._member
+        states = member.service.states | {name: state for name, state in member.transient.items() if state}
+        return {name: transferable(state, name) for name, state in states.items() if name not in member.rollout.pending}
 
-    def _states_named(self, given: Iterable[str]) -> dict[str, Transferable]:
-        if (names := sorted(given)) != (own := sorted(self._member.service.states)):
-            raise Refused(f"the members of {self._name!r} keep {names}, and this one {own}: add the same tools")
-        return self._states()
+    def _states_named(self, given: Collection[str]) -> dict[str, Transferable]:
+        member = self._member
+        member.rollout.joined([name for name in given if name not in member.transient])
+        for state in member.transient.values():
+            state.clear()
+        states = member.service.states | member.transient
+        return {name: transferable(state, name) for name, state in states.items() if name in given}

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from support.node_clusters import Live, cluster_test, until
-from support.services import VIRTUAL, services
+from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import EntryFailed, Request, Service
 from vsync.tools.cohorts import coordinator_order
@@ -57,3 +57,33 @@ async def test_an_external_action_is_not_repeated(live: Live) -> None:
     with pytest.raises(EntryFailed, match="is unknown"):
         await client.call("pay blindly", 5)
     assert len(paid) == len(set(paid)) == 2
+
+
+@cluster_test(worlds=("virtual", "virtual daemons"))
+async def test_an_action_without_a_timeout_survives_a_rolling_restart(live: Live) -> None:
+    """Joiners stand by for it, and it ends once. Later joiners do not get it any more."""
+    ended, gate = [], asyncio.Event()
+
+    def build(service: Service) -> None:
+        @tools.coordinated(service, seconds=None)
+        async def act(request: tools.Request[tuple[int, int]]) -> None:
+            await gate.wait()
+            ended.append(request.body)
+
+    async def restart_all() -> None:
+        for index, member in enumerate(members):
+            member.task.cancel()
+            await asyncio.sleep(0.5)
+            members[index] = serving(member.node, build)
+            await asyncio.sleep(0.5)
+
+    members, client = await services(live, build)
+    await client.send("act", (1, 2))
+    await asyncio.sleep(0.1)
+    await restart_all()
+    await restart_all()
+    gate.set()
+    await asyncio.sleep(0.1)
+    assert ended == [(1, 2)]
+    await restart_all()
+    assert ended == [(1, 2)]

@@ -1,0 +1,49 @@
+"""A monitor: the stream of those who join, leave or fail, in a group or among the sites.
+
+Paper: Birman and Joseph 1987, sections 3.2 and 3.7.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator
+from typing import Any, Self
+
+from vsync.effects import ProcessEvent, ProcessJoined
+from vsync.node import calls
+from vsync.node.client.process import Process
+from vsync.node.client.stream import Stream
+from vsync.types import Address
+
+
+class Monitor:
+    """The changes since the ``first`` members. They end with the group: a later one of its name is another group."""
+
+    def __init__(self, events: Stream[Any], first: tuple[Address, ...]) -> None:
+        self.first = first
+        self._events = events
+        self._size = len(first)
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Any:
+        if not self._size:
+            raise StopAsyncIteration
+        event = await anext(self._events)
+        if isinstance(event, ProcessEvent):
+            self._size += 1 if isinstance(event, ProcessJoined) else -1
+        return event
+
+
+@contextlib.asynccontextmanager
+async def monitored(process: Process, name: str | None) -> AsyncIterator[Monitor]:
+    """Monitor a group, or the sites, during a block. Raises ``Refused`` or ``Excluded``."""
+    id = process.send(calls.Monitor(name))
+    process.monitors[id] = Stream()
+    try:
+        yield Monitor(process.monitors[id], (await process.answer(id)).members)
+    finally:
+        process.monitors.pop(id).end()
+        if not process.ended:
+            process.send(calls.Unmonitor(id))
