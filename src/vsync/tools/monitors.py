@@ -46,6 +46,7 @@ async def watching(
         Refused: There is no such group, and ``present`` is false.
         Excluded: This process has failed.
     """
+    actions: dict[type, Callable[[Address], object] | None]
     actions, process = {SiteFailed: failed, ProcessFailed: failed, ProcessLeft: left}, await node._running()
 
     async def next_group() -> Monitor | None:
