@@ -135,6 +135,13 @@ Overtaken(s) ==
     /\ accepted[s].free
     /\ ~ Sites(Current(s)) \subseteq Sites(accepted[s].view) \cup Suspects(s)
 
+(* The proposal of s leaves out a site whose witness votes, but keeps one   *)
+(* that s suspects by now. That view might lack the majority that this has. *)
+Outdated(s) ==
+    /\ accepted[s].free
+    /\ (Witnesses \cap Sites(Current(s))) \ Sites(accepted[s].view) # {}
+    /\ Suspects(s) \cap Sites(accepted[s].view) # {}
+
 (* s begins with its next ballot: step 0.                                   *)
 Interrogate(s) ==
     /\ promised' = [promised EXCEPT ![s] = NextBallot(s)]
@@ -157,7 +164,7 @@ TakeOver(s) ==
 Reconsider(s) ==
     /\ Working(s)
     /\ Proposing(s)
-    /\ Overtaken(s)
+    /\ Overtaken(s) \/ Outdated(s)
     /\ Interrogate(s)
 
 (* s answers a coordinator that takes over, and promises to follow it.      *)

@@ -118,6 +118,13 @@ class Agreement(ViewHistory):
             return False
         return not {*self.accepted.view.sites, *self.suspects}.issuperset(self.current.sites)
 
+    def outdated(self) -> bool:
+        """Whether this site's proposal excludes a witness, but keeps a suspect.  Spec: SiteViews!Outdated."""
+        if self.accepted is None or not self.accepted.free:
+            return False
+        kept = set(self.accepted.view.sites)
+        return not kept.issuperset(self.witnesses.intersection(self.current.sites)) and bool(kept & set(self.suspects))
+
     def to_propose(self) -> SiteView | None:
         """The view that the site may propose now, if any.  Spec: SiteViews!Propose, Proposals."""
         if not self.leads() or self.proposing() or self.awaits():
@@ -137,7 +144,7 @@ class Agreement(ViewHistory):
 
     def may_reconsider(self) -> bool:
         """Whether this site must replace its own proposal.  Spec: SiteViews!Reconsider."""
-        return self.proposing() and self.overtaken()
+        return self.proposing() and (self.overtaken() or self.outdated())
 
     def may_commit(self) -> bool:
         """Whether a majority has accepted this site's proposal.  Spec: SiteViews!Commit."""
@@ -198,7 +205,7 @@ class Agreement(ViewHistory):
 
     @action("SiteViews!Reconsider")
     def _reconsider(self) -> list[SiteViewsEffect]:
-        """Start over, because this site's proposal excludes a site that it trusts again."""
+        """Start over, because this site's proposal was made under other suspicions."""
         assert self.may_reconsider()
         return self._interrogate()
 
