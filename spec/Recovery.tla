@@ -19,9 +19,13 @@
 (* two get the same number, even if the first has left no trace in any log  *)
 (* that is back.                                                            *)
 (*                                                                          *)
+(* Conversely, a log that reaches the watermark has every acknowledged      *)
+(* update. So the group need not wait for members whose nodes are down.     *)
+(*                                                                          *)
 (* The state of the group lists the logs that it was restarted from. By     *)
 (* that list a joiner sees whether its own log has updates that the group   *)
-(* lacks. If so, it writes nothing and fails.                               *)
+(* lacks. If so, it writes nothing and fails, unless the group was          *)
+(* restarted by the watermark: then those updates were never acknowledged.  *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen, Determining *)
 (* the Last Process to Fail, 1985. Both assume that logs are never lost.    *)
@@ -123,15 +127,33 @@ Enter(n, state) ==
     /\ UNCHANGED <<logged, damaged>>
 
 (* Both watermarks are raised completely before the group exists.           *)
-Reload(n) ==
+ReloadWith(n, sources) ==
     /\ Now.members = <<>>
     /\ started' = NextStarts(n) /\ watermark' = RaisedAtRestart(n)
     /\ Enter(n, [Log(n) EXCEPT !.starts = NextStarts(n), !.view = 1, !.members = <<n>>,
-                               !.sources = @ \cup {<<Log(n).starts, Count(Log(n))>>}])
+                               !.sources = @ \cup sources])
+
+Reload(n) == ReloadWith(n, {<<Log(n).starts, Count(Log(n))>>})
 
 MayRestart(n) == \E Q \in SUBSET Node : Restarts(n, Q) /\ ~ MayBeBehind(n, Q)
 
 Restart(n) == MayRestart(n) /\ Reload(n) /\ UNCHANGED acknowledged
+
+(* Assumption. The log was not put back within the view of the watermark.   *)
+(* Only the log of another member could show that.                          *)
+NotPutBack(n) == n \notin damaged \/ ViewOf(Log(n)) # watermark
+
+(* The watermark shows that the log of n has every acknowledged update.     *)
+Suffices(n) == Known /\ logged[n] > 0 /\ Reaches(n)
+
+(* Whatever the absent logs have beyond it was not acknowledged. No log has *)
+(* as many updates as the history has states.                               *)
+Unacknowledged(n) == {<<starts, Len(history)>> : starts \in Log(n).starts..(NextStarts(n) - 1)}
+
+RestartWithoutOthers(n) ==
+    /\ Suffices(n) /\ NotPutBack(n)
+    /\ ReloadWith(n, Unacknowledged(n))
+    /\ UNCHANGED acknowledged
 
 (* The operator restarts the group from any log, and gives up what it       *)
 (* lacks.                                                                   *)
@@ -211,13 +233,15 @@ LoseWatermarks ==
 DurableInv == acknowledged \subseteq Now.updates
 
 (* No Overwriting. A member that may write has all the updates of its log.  *)
+(* (RestartWithoutOthers gives that up for unacknowledged updates.)         *)
 NoOverwritingInv ==
     \A n \in Node : joined[n] > 0 /\ ~ Refused(n) => Log(n).updates \subseteq Now.updates
 
 (* The next two hold if storage never fails and no restart is forced.       *)
 (*                                                                          *)
 (* One Restart. Whoever is back, the same node restarts the group; and one  *)
-(* does when all are back, without an operator.                             *)
+(* does when all are back, without an operator. (It speaks of Restart; the  *)
+(* name of a group lets only one of several others succeed.)                *)
 OneRestartInv == Now.members = <<>> => Cardinality({n \in Node : MayRestart(n)}) = 1
 
 (* No joiner is refused.                                                    *)

@@ -81,7 +81,9 @@ ToStore(n, v)  == IF n \in Durable THEN v ELSE 0
 ShownWith(m)   == value[m]
 
 (* Assumption. Among the nodes that restart a cluster, one has installed    *)
-(* its last view and has a data directory.                                  *)
+(* its last view and has a data directory. A restart by a majority has one  *)
+(* with the last view that all its sites installed, and only in such a view *)
+(* is a raise complete (MajorityRestart!RememberedInv).                     *)
 Remembered(Q) == \E n \in Q \cap Durable : installed[n] = Len(views)
 
 (****************************************************************************)

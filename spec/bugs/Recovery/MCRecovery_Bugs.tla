@@ -43,6 +43,15 @@ KnownByViews == watermark # <<0, 0>>
 (* A restart makes the watermarks known, but leaves that of the views at 0. *)
 KnownTooSoon(n) == watermark
 
+(* The group restarts without the others, whatever the watermark says.      *)
+AnyLogSuffices(n) == logged[n] > 0
+
+(* It does so although the watermarks are lost.                             *)
+TrustsLostWatermarks(n) == logged[n] > 0 /\ Reaches(n)
+
+(* A member that was absent is refused for its unacknowledged updates.      *)
+RefusesTheAbsent(n) == {<<Log(n).starts, Count(Log(n))>>}
+
 (* The assumption is dropped: all logs of the last view may be damaged.     *)
 AllLogsDamaged == TRUE
 

@@ -8,7 +8,7 @@ EXTENDS Recovery, TLC
 CONSTANTS
     MaxStates,
     MaxUpdates,
-    Faults,        \* of "lose", "put back", "force" and "watermarks"
+    Faults,        \* of "lose", "put back", "force", "watermarks" and "absent"
     MaxFaults
 
 VARIABLE faults
@@ -30,6 +30,7 @@ Fault ==
             \/ "lose" \in Faults /\ Lose(n)
             \/ "put back" \in Faults /\ PutBack(n)
             \/ "force" \in Faults /\ Force(n)
+            \/ "absent" \in Faults /\ RestartWithoutOthers(n)
 
 Next == (Works /\ UNCHANGED faults) \/ (Fault /\ faults' = faults + 1)
 
@@ -38,6 +39,7 @@ Spec == RecoveryInit /\ faults = 0 /\ [][Next]_<<vars, faults>>
 SometimesJoinerRestartsInv ==
     ~ (acknowledged # {} /\ Now.members = <<2>> /\ history[Len(history) - 1].members = <<>>)
 SometimesNeedsOperatorInv == Now.members = <<>> => \E n \in Node : MayRestart(n)
+SometimesDropsUpdatesInv  == NoOverwritingInv
 SometimesRefusedInv       == NoRefusalInv
 SometimesSurvivesDamageStep == ~ (damaged # {} /\ acknowledged # {} /\ started' > started)
 SometimesGivesUpStep        == acknowledged \subseteq acknowledged'
