@@ -4,9 +4,9 @@ Each *attempt* of a node to become a site (a "life" in the specification) has a 
 its ``Hello``. If no node belongs to a system, the first one proposes a system with the attempts of all; they pledge
 themselves to it, and bootstrap it when all have. If a system is running, its oldest site grants each seeking node an
 incarnation: the number of the next view. So nodes need no storage, and still there is only one system, in which no
-incarnation occurs twice.
+incarnation occurs twice. Nodes with data directories need not wait for all (``vsync.node.majority_restart``).
 
-Spec: Discovery.
+Spec: Discovery, MajorityRestart.
 Paper: Birman and Joseph 1987, section 2.1 (recovery).
 """
 
@@ -15,7 +15,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 
 from vsync.node import frames
-from vsync.node.frames import Hello
+from vsync.node.frames import Hello, Record
+from vsync.node.majority_restart import is_superseded, may_restart, records_in, system_name
 from vsync.protocols.site_views import majority
 from vsync.types import SITE_MAX, Address, SiteView
 
@@ -42,6 +43,8 @@ class DiscoveryMachine:
         self.new = new
         self.system = ""
         self.incarnation = 0
+        self.generation = 0  # that of the last system that the node has been in
+        self.record: Record | None = None  # what the node has stored, while it is willing to restart the cluster
         self.grants: dict[int, tuple[str, int]] = {}  # those of the bootstrap, and those that it has made since
         self.sites: tuple[Address, ...] = ()  # the view in which it received its grant, or made its last one
 
@@ -68,6 +71,8 @@ class DiscoveryMachine:
             incarnation=self.incarnation,
             grants=dict(self.grants),
             sites=tuple((site.site, site.incarnation) for site in self.sites),
+            generation=self.generation,
+            record=self.record,
         )
 
     # -- Decisions ------------------------------------------------------------------------------
@@ -77,10 +82,32 @@ class DiscoveryMachine:
         new = self.new + sum(hello.new for hello in seeking.values())
         return len(seeking) + 1 == self.nodes or 2 * new > self.nodes
 
+    def may_restart(self, others: Heard) -> bool:
+        """Whether this node and the others have the records for a restart.  Spec: MajorityRestart!MayRestart."""
+        return self.record is not None and may_restart(records_in([self.hello(), *others.values()]), self.nodes)
+
+    def founders(self, heard: Heard) -> Heard | None:
+        """Return the other nodes of the system that this node may propose, if any.  Spec: MajorityRestart!Invite."""
+        seeking = {number: hello for number, hello in heard.items() if not hello.system}
+        if len(seeking) == len(heard) and self.enough(seeking):
+            others = seeking
+        else:
+            others = {number: hello for number, hello in seeking.items() if hello.record}
+            hellos = [self.hello(), *others.values()]
+            is_alive = any(each.system and not is_superseded(each.system, hellos) for each in heard.values())
+            if is_alive or not self.may_restart(others):
+                return None
+        return others if all(number > self.number for number in others) else None
+
     def all_pledged(self, heard: Heard) -> bool:
-        """Whether all proposed nodes have pledged, which a running site implies.  Spec: Discovery!AllPledged."""
+        """Whether all proposed nodes have pledged, and are still enough. A running site implies that.
+
+        Spec: Discovery!AllPledged, MajorityRestart!MayFound.
+        """
         pledged = {number: hello for number, hello in heard.items() if hello.system == self.system}
-        return any(hello.incarnation for hello in pledged.values()) or self.grants.keys() <= {self.number, *pledged}
+        if any(hello.incarnation for hello in pledged.values()):
+            return True
+        return self.grants.keys() <= {self.number, *pledged} and (self.enough(pledged) or self.may_restart(pledged))
 
     def may_grant(self, hello: Hello, view: SiteView) -> bool:
         """Whether a node seeks, and has no grant for this attempt or in this view.  Spec: Discovery!MayGrant."""
@@ -108,11 +135,11 @@ class DiscoveryMachine:
                 else:
                     self.incarnation = incarnation
                     self.sites = tuple(Address.of_site(*site) for site in hello.sites)
-        is_first = all(not hello.system and number > self.number for number, hello in heard.items())
-        if not self.system and is_first and self.enough(heard):
-            self.system = self.attempt
+        if not self.system and (others := self.founders(heard)) is not None:
+            generation = max([self.generation, *(hello.generation for hello in others.values())])
+            self.system = system_name(generation + 1, self.attempt)
             self.grants = {self.number: (self.attempt, 1)} | {
-                number: (hello.attempt, 1) for number, hello in heard.items()
+                number: (hello.attempt, 1) for number, hello in others.items()
             }
         if self.system and not self.incarnation and self.all_pledged(heard):
             self.incarnation = 1

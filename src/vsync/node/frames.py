@@ -52,6 +52,15 @@ class Remembered(msgspec.Struct, frozen=True):
     view: SiteView | None
 
 
+class Record(msgspec.Struct, frozen=True):
+    """What a node has stored of its last system: its sites, their last view, and the proposals accepted in that."""
+
+    system: str
+    sites: tuple[Address, ...]
+    view: SiteView | None
+    accepted: tuple[SiteView, ...]
+
+
 class Hello(_Frame, frozen=True, kw_only=True):
     """A node's description of itself. It is the first frame of a connection, and is sent again when it changes.
 
@@ -62,7 +71,8 @@ class Hello(_Frame, frozen=True, kw_only=True):
 
     From version 5 on, ``lease_ms`` is the length of its leases, and ``watermarks`` are those that it has stored as of
     this ``view``. ``congested`` lists its destinations with a slow reader, and ``awaiting`` its processes that wait for
-    a state, each with the name of the group.
+    a state, each with the name of the group. ``generation`` is that of the last system that it has been in, and it
+    announces a ``record`` while it is willing to restart the cluster.
     """
 
     versions: tuple[int, int]
@@ -82,6 +92,8 @@ class Hello(_Frame, frozen=True, kw_only=True):
     watermarks: dict[str, int] = {}
     congested: tuple[Address, ...] = ()
     awaiting: tuple[tuple[str, Address], ...] = ()
+    generation: int = 0
+    record: Record | None = None
 
 
 class Datagrams(_Frame, frozen=True):

@@ -33,10 +33,10 @@ FORCE_SECONDS: Final = 10
 
 
 def remembered(storage: PersistentState, running: Address | None) -> Remembered | None:
-    """Return what a node announces about its ended sites."""
+    """Return what a node announces about its ended sites. Sealed votes are no witnesses."""
     ended = {k: votes for k, votes in storage.stored.votes.items() if not running or k != running.incarnation}
     last = max((votes.known[-1] for votes in ended.values() if votes.known), default=None)
-    sites = tuple(Address.of_site(storage.stored.number, k) for k in ended)
+    sites = tuple(Address.of_site(storage.stored.number, k) for k in ended if not storage.stored.sealed)
     return Remembered(storage.stored.system, sites, last) if ended else None
 
 

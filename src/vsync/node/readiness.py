@@ -9,14 +9,18 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from vsync.node import majority_restart
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Driver
 from vsync.node.peers import Peers
+from vsync.node.persistent_state import StoredState
 from vsync.node.settings import Settings
 from vsync.types import SITE_MAX, Address
 
 
-def waits_for(settings: Settings, peers: Peers, discovery: DiscoveryMachine, driver: Driver | None) -> str:
+def waits_for(
+    settings: Settings, peers: Peers, discovery: DiscoveryMachine, driver: Driver | None, stored: StoredState
+) -> str:
     """Return what the node waits for; empty if it can serve its processes."""
     if driver and driver.site.has_directory():
         if driver.check_activity():
@@ -36,8 +40,25 @@ def waits_for(settings: Settings, peers: Peers, discovery: DiscoveryMachine, dri
         cause = _not_admitted(peers.statuses.get(number), address, settings, peers)
         return f"admission by {address}{cause}"
     if absent := [address for number, address in peers.others.items() if number not in peers.heard]:
-        return f"{_listed(absent)} to bootstrap the cluster: all nodes must be running and connected"
+        return _no_restart(absent, settings, peers, stored)
     return "the other nodes to bootstrap the cluster"
+
+
+def _no_restart(absent: Collection[str], settings: Settings, peers: Peers, stored: StoredState) -> str:
+    """Return why the nodes that run do not start the cluster without the ``absent`` ones."""
+    records = majority_restart.records_in([peers.hello, *peers.heard.values()])
+    if not stored.counts and not records:
+        return f"{_listed(absent)} to bootstrap the cluster: all nodes must be running and connected"
+    restore = "if they are lost for good, see `vsync restore`"
+    if 2 * len(records) > len(settings.nodes) and (awaited := majority_restart.awaited(records)):
+        names = _listed([settings.nodes[number] for number in awaited])
+        return f"{names}, which ran last and may have continued without these nodes: start them; {restore}"
+    if 2 * len(absent) >= len(settings.nodes):
+        return f"{_listed(absent)} to restart the cluster: more than half of the nodes must be running; {restore}"
+    return (
+        f"{_listed(absent)}; without them, the cluster restarts in a few seconds if more than half of the nodes have "
+        f"their data directories and run this release. If it does not, start them; {restore}"
+    )
 
 
 def running_node(peers: Peers) -> int | None:

@@ -23,7 +23,7 @@ from vsync.node.notices import Notices
 from vsync.node.peers import Peers
 from vsync.node.settings import Settings
 from vsync.node.transfers import Key, Pipe, Upload
-from vsync.node.watermarks import Watermarks
+from vsync.node.watermarks import MIXED, VIEW, Watermarks
 from vsync.types import Address, SiteView
 
 
@@ -99,6 +99,8 @@ class SiteServices:
         """Raise a watermark, and answer once all sites have it. Raise ``LocalProtocolError`` beyond a limit."""
         if refusal := self._owner.watermarks.refusal(call.name, call.value):
             raise LocalProtocolError(refusal)
+        if call.name.startswith(VIEW) and not self.may_stream():
+            self._owner.raise_watermark(MIXED + call.name, call.value)
         self._raising.append((call, notices))
         self._owner.raise_watermark(call.name, call.value)
 

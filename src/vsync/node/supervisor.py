@@ -2,7 +2,7 @@
 
 It also detects some failures faster than a timeout would: when the port of a site refuses connections.
 
-Spec: Discovery (Restart).
+Spec: Discovery (Restart), MajorityRestart.
 Paper: Birman and Joseph 1987, sections 2.1 and 2.2.
 """
 
@@ -20,7 +20,7 @@ from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.messages import JoinRequest, ViewProposal
-from vsync.node import bulk, readiness
+from vsync.node import bulk, majority_restart, readiness
 from vsync.node.database import StorageError
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Client, Driver
@@ -34,6 +34,7 @@ from vsync.node.frames import (
     Hello,
     LeaseFrame,
     RaiseWatermark,
+    Record,
     Status,
     Summons,
     Testimony,
@@ -48,7 +49,7 @@ from vsync.node.quorum_recovery import QuorumRecovery, remembered, testify
 from vsync.node.recorder import SiteRecorder
 from vsync.node.settings import Settings
 from vsync.node.site_services import SiteServices
-from vsync.node.watermarks import Watermarks
+from vsync.node.watermarks import Watermarks, logged_services
 from vsync.protocols.lease import promise_ms
 from vsync.site import Site
 from vsync.types import Address
@@ -83,7 +84,7 @@ class SiteSupervisor:
         self.is_open = False
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
-        self._waited_seconds = 0
+        self._waited_seconds = self._stranded_seconds = 0
         self._waits_for = self._stays_for = ""
         self._is_done = False
         self._idle_since = 0.0  # since when this node has had no site that could grant a lease
@@ -155,7 +156,7 @@ class SiteSupervisor:
 
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
-        return readiness.waits_for(self.settings, self.peers, self.discovery, self.driver)
+        return readiness.waits_for(self.settings, self.peers, self.discovery, self.driver, self.storage.stored)
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
@@ -167,6 +168,9 @@ class SiteSupervisor:
         self._waited_seconds = self._waited_seconds + 1 if is_joining else 0
         if self._waited_seconds > JOIN_TIMEOUT_SECONDS:
             self._restart_site(f"it was not admitted to a view within {JOIN_TIMEOUT_SECONDS} s")
+        self._stranded_seconds = self._stranded_seconds + 1 if self._is_stranded() else 0
+        if self._stranded_seconds > majority_restart.PATIENCE_SECONDS * max(1, self.settings.failure_seconds):
+            self._restart_site("its view has no majority, so the nodes that run restart the cluster from their logs")
         self.reconsider()
         if not self.discovery.system and (number := readiness.running_node(self.peers)) is not None:
             self.peers.send(number, Status())
@@ -183,6 +187,8 @@ class SiteSupervisor:
         """Take the steps that new announcements of other nodes, or a new view, have made possible."""
         if not self.is_open:
             return
+        if self.driver and self._is_superseded(self.driver):
+            self.driver.end("the other nodes have restarted the cluster without this one")
         if self.driver and self.driver.ended:
             self.counts["exclusions"] += 1
             self.peers.mark_overdue()
@@ -191,6 +197,7 @@ class SiteSupervisor:
             for hello in self.peers.heard.values():
                 self.watermarks.adopt(hello.watermarks)
         if self.driver is None and self.is_open:
+            self._show_record()
             self.discovery.seek(self.peers.heard)
             self._begin_site()
         if self.driver:
@@ -312,16 +319,52 @@ class SiteSupervisor:
 
     def _store_attempt(self) -> None:
         with self._storing():
+            if self.discovery.system and not self.discovery.site:
+                self.storage.store_pledge(self.discovery.system)
             self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
 
+    def _show_record(self) -> None:
+        self.discovery.generation, self.discovery.record = self.storage.stored.generation, self._record()
+
+    def _record(self) -> Record | None:
+        """Return the node's record if it is willing to restart the cluster.
+
+        Without a site, it first waits for its leases to end, and looks for a running site. With one, it is willing if
+        that has no majority, and all state is in logs.
+        """
+        settings, driver = self.settings, self.driver
+        if driver is None:
+            lease_ms = max([settings.lease_ms, *(hello.lease_ms for hello in self.peers.last.values())])
+            patience = majority_restart.PATIENCE_SECONDS * max(1, settings.failure_seconds)
+            idle_seconds = asyncio.get_running_loop().time() - self._idle_since if self.is_open else 0
+            is_willing = idle_seconds >= promise_ms(lease_ms) / 1000 + patience
+        else:
+            is_willing = not driver.has_majority and not majority_restart.unlogged(
+                driver.site.all_groups(), logged_services(self.watermarks.values)
+            )
+        return self.storage.stored.record() if is_willing else None
+
+    def _is_stranded(self) -> bool:
+        """Whether the site has no majority, and only keeps a restart from happening, or has never begun to work."""
+        driver = self.driver
+        if not driver or not self.discovery.record or not (view := driver.site.agreed_view()):
+            return False
+        return (view.id == 1 and not driver.was_active) or self.discovery.may_restart(self.peers.heard)
+
+    def _is_superseded(self, driver: Driver) -> bool:
+        has_lost = driver.site.agreed_view() and not driver.has_majority
+        return bool(has_lost) and majority_restart.is_superseded(self.discovery.system, self.peers.heard.values())
+
     def _hello(self) -> Hello:
+        self._show_record()
         ended = remembered(self.storage, self.discovery.site)
         unreached = () if self.discovery.system else self.peers.unreached()
+        hello = self.discovery.hello()
         hello = replace(
-            self.discovery.hello(),
+            hello,
             unreached=unreached,
             done=self._is_done,
-            remembered=ended,
+            remembered=ended or majority_restart.dismissal(hello, self.peers.heard.values()),
             lease_ms=self.settings.lease_ms,
             watermarks=self.watermarks.values,
         )

@@ -26,9 +26,20 @@ TOKENS: Final = "tokens"
 #: the number of its starts.
 VIEW, STARTS = "view of ", "starts of "
 
+MIXED: Final = "older release in "
+"""The prefix of a watermark that has the last value to which another was raised beside a node of an older release.
+
+Such a node does not store watermarks, and its members acknowledge updates without raising them.
+"""
+
 NAME_BYTES_MAX: Final = 512
 NAMES_MAX: Final = 4096
 VALUE_MAX: Final = 1 << 62
+
+
+def logged_services(watermarks: Iterable[str]) -> list[str]:
+    """Return the names of the logged services that have ever run, given the names of the watermarks."""
+    return sorted(name.removeprefix(VIEW) for name in watermarks if name.startswith(VIEW))
 
 
 def forced_start(service: str, system: str, waiting: Iterable[Address]) -> str:

@@ -86,7 +86,7 @@ async def test_an_excluded_node_is_not_a_survivor(live: Live) -> None:
     await asyncio.sleep(3)
     live.crash(1, 2)
     one, _ = await live.start(1, 2, new=True)
-    await asyncio.sleep(10)
+    await asyncio.sleep(4)  # after that they restart by themselves, as a majority with data directories
     assert not one.status()["ready"]
     live.wires.cut.clear()
     await one.ready()

@@ -1,0 +1,112 @@
+"""Restart by a majority: when the stored votes of some nodes prove that the old system can never act again.
+
+Those nodes then bootstrap a new system without waiting for the rest, which may be down or partitioned. Each announces a
+``Record`` of what it has stored. A system's name begins with its *generation*, which tells which of two is the later.
+
+This module has the decisions; ``vsync.node.discovery`` takes the steps.
+
+Spec: MajorityRestart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Final
+
+from vsync.node.events import LOBBY
+from vsync.node.frames import Hello, Record, Remembered
+from vsync.types import SITE_MAX, Address, Group, SiteView
+
+PATIENCE_SECONDS: Final = 4
+"""How long a node looks for a running site after its leases have ended, in units of ``failure_seconds``.
+
+A restart loses the state that is only in memory, so a site that can be reached has to be found first.
+"""
+
+Records = Mapping[int, Record]
+"""The records of the nodes that count, by node number."""
+
+
+def system_name(generation: int, attempt: str) -> str:
+    """Return the name of the system that this attempt proposes."""
+    return f"{generation}-{attempt}"
+
+
+def generation_of(system: str) -> int:
+    """Return the generation of a system; 0 if there is none, or an older release has named it."""
+    number, dash, _ = system.partition("-")
+    return int(number) if dash and number.isdecimal() else 0
+
+
+def records_in(hellos: Iterable[Hello]) -> dict[int, Record]:
+    """Return the records that these nodes announce."""
+    return {hello.number: hello.record for hello in hellos if hello.record}
+
+
+def blocks(ended: Collection[Address], view: SiteView) -> bool:
+    """Whether these sites meet every majority of the view.  Spec: MajorityRestart!Blocks."""
+    return 2 * sum(site in ended for site in view.sites) >= len(view.sites)
+
+
+def last_views(records: Records, system: str) -> list[SiteView]:
+    """Return the views that may be the last one of a system.  Spec: MajorityRestart!LastViews."""
+    own = [record for record in records.values() if record.system == system]
+    last = max((record.view.id for record in own if record.view), default=0)
+    latest = [(record.view, *record.accepted) for record in own if record.view and record.view.id == last]
+    return [view for views in latest for view in views]
+
+
+def ended(records: Records, system: str) -> set[Address]:
+    """Return the sites of a system that never vote again.  Spec: MajorityRestart!Ended."""
+    return {
+        site
+        for number, record in records.items()
+        for site in (record.sites if record.system == system else [Address.of_site(number)])
+    }
+
+
+def newest(records: Records) -> list[str]:
+    """Return the systems of the greatest generation.  Spec: MajorityRestart!Newest."""
+    greatest = max((generation_of(record.system) for record in records.values()), default=0)
+    return sorted({record.system for record in records.values() if generation_of(record.system) == greatest})
+
+
+def have_ended(records: Records) -> bool:
+    """Whether the latest systems can never act again.  Spec: MajorityRestart!HaveEnded."""
+    return all(
+        (views := last_views(records, system)) and all(blocks(ended(records, system), view) for view in views)
+        for system in newest(records)
+    )
+
+
+def may_restart(records: Records, nodes: int) -> bool:
+    """Whether the nodes with these records may restart a cluster of so many.  Spec: MajorityRestart!MayRestart."""
+    return 2 * len(records) > nodes and have_ended(records)
+
+
+def awaited(records: Records) -> set[int]:
+    """Return the other nodes of the views that these records do not block. Those may have continued."""
+    views = [
+        view for system in newest(records) for view in last_views(records, system)
+        if not blocks(ended(records, system), view)
+    ]  # fmt: skip
+    return {site.site for view in views for site in view.sites}.difference(records)
+
+
+def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
+    """Whether one of these nodes has been in a later system.  Spec: MajorityRestart!SupersededInv."""
+    return any(hello.generation > generation_of(system) for hello in hellos)
+
+
+def dismissal(own: Hello, hellos: Iterable[Hello]) -> Remembered | None:
+    """Return what ends a site of a superseded system, also in a release without generations: a view without it."""
+    for hello in hellos:
+        if own.incarnation and hello.incarnation and is_superseded(hello.system, [own]):
+            return Remembered(hello.system, (), SiteView(id=SITE_MAX, sites=(Address.of_site(own.number),)))
+    return None
+
+
+def unlogged(groups: Iterable[Group], logged: Collection[str]) -> list[str]:
+    """Return the names of the groups whose state would not survive a restart, given those of the logged services."""
+    stateful = [group.name for group in groups if group.sharing or group.configuration]
+    return sorted(name for name in stateful if name not in logged and not name.startswith(LOBBY))
