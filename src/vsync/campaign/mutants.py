@@ -16,7 +16,7 @@ from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders
 from vsync.node.settings import Settings
 from vsync.testing import virtual_loop
-from vsync.tools import boards, caller, recovery
+from vsync.tools import boards, caller, restart
 from vsync.tools.client import Client
 from vsync.tools.divergence import Doubts
 from vsync.tools.envelopes import Ask
@@ -97,8 +97,8 @@ def excludes_the_last_holder(plant: Planting) -> None:
 @_mutant("Recovery loses what was seen", "durability|serializability")
 def restarts_from_any_log(plant: Planting) -> None:
     """An empty or outdated log counts as a witness, and a joiner never compares its log with the group's."""
-    plant.setattr(recovery, "may_be_behind", lambda *_: "")
-    plant.setattr(recovery, "is_ahead", lambda *_: False)
+    plant.setattr(restart, "may_be_behind", lambda *_: "")
+    plant.setattr(restart, "is_ahead", lambda *_: False)
 
 
 @_mutant("Order ends at the group", "delivery order")

@@ -41,7 +41,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
 
     ``starter`` names the process that has made this start. ``restarts`` has the marks of the logs from which the group
     was last restarted, oldest first. An empty log says whether its member ``has_joined``; if not, it may replace one
-    that was lost.
+    that was lost. One of the ``restarts`` has ``sufficed`` if the watermark showed it to have all acknowledged updates.
     """
 
     starts: int = 0
@@ -51,6 +51,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     has_joined: bool = False
     starter: str = ""
     restarts: tuple[Mark, ...] = ()
+    sufficed: bool = False
 
     @property
     def reach(self) -> tuple[int, int, int]:

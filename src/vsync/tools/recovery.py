@@ -1,10 +1,7 @@
 """The recovery manager: members log their items, and one of the last to fail restarts the group.
 
 Whoever finds no group waits in a lobby, a group in which each shows the position (``Mark``) of its log.
-
-Logs get lost, and are put back from backups. So before a member acknowledges anything in a view, it raises a watermark
-to that view, which all nodes keep. A log that falls short of it may lack acknowledged updates, and restarts the group
-only if an operator says so. A second watermark counts the starts, so that no two have the same number.
+``vsync.tools.restart`` has the rules by which they decide.
 
 Spec: Recovery.
 Paper: Birman and Joseph 1987, sections 3.6 and 3.8; Skeen 1985.
@@ -16,78 +13,32 @@ import asyncio
 import contextlib
 import os
 from collections.abc import AsyncIterator, Mapping, Sequence
-from pathlib import Path
-from typing import Final
-from urllib.parse import quote
-
-from msgspec.structs import replace
+from typing import Final, NamedTuple
 
 from vsync.node import Node, Refused
 from vsync.node.client.state import paced
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
-from vsync.node.watermarks import STARTS, VIEW, forced_start
+from vsync.node.watermarks import MIXED, STARTS, VIEW, forced_start
+from vsync.tools import restart
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
+from vsync.tools.log_copies import log_path, write_log
 from vsync.tools.log_writer import LogWriter
 from vsync.tools.replicated import LOGGED
 from vsync.tools.replies import Unanswered
 from vsync.tools.service import Service
 
 RETRY_SECONDS: Final = 0.2
-RESTARTS_MAX: Final = 32
-"""How many restarts a ``Mark`` remembers."""
+DISCARDED: Final = ".discarded"
+"""The suffix of the copy of a log whose last updates were never acknowledged, and are not in the group."""
 
 
-def last_to_fail(marks: Mapping[str, Mark], nodes: Sequence[str]) -> tuple[str, list[str]]:
-    """Which of the nodes with these logs restarts the group, and for whom it has to wait.  Spec: Recovery!Restarts."""
-    reach = {node: mark.reach for node, mark in marks.items()}
-    awaited = marks[max(reach, key=reach.__getitem__)].nodes or nodes
-    return max(awaited, key=lambda node: reach.get(node, ())), [node for node in awaited if node not in marks]
+class _Start(NamedTuple):
+    """A member's decision to restart the group."""
 
-
-def position(mark: Mark) -> int:
-    """The start and the view of a log, as the value of a watermark."""
-    return mark.starts << 32 | mark.view
-
-
-def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
-    """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
-
-    Spec: Recovery!MayBeBehind. It has one watermark for the cluster. Here, two nodes may have continued alone and lost
-    their directories, so that the others have an old one.
-    """
-    farthest = max(marks.values(), key=lambda mark: mark.reach)
-    if position(farthest) < view:
-        return "the group has gone farther than any of these logs"
-    empty = [node for node in farthest.nodes if node in marks and not marks[node].starts]
-    if empty and not (starts and marks.keys() >= set(nodes)):
-        return f"the log of {empty[0]} is empty, and may have been the latest"
-    lost = [node for node, mark in marks.items() if not mark.starts and not mark.has_joined]
-    if len(lost) > 1 and set(lost).intersection(empty):
-        return f"the logs of {' and '.join(lost)} are lost, and the watermark may be lost with them"
-    return ""
-
-
-def is_ahead(log: Mark, group: Mark) -> bool:
-    """Whether a joiner's log may have updates that the group has lost.  Spec: Recovery!IsAhead.
-
-    Unlike the specification, this compares views before updates: a member that failed may have logged a CBCAST which
-    the survivors never got, and which nobody was told of.
-    """
-    if not log.updates:
-        return False
-    if log.starts == group.starts:
-        return log.view >= group.view or not _may_be_same(log.starter, group.starter)
-    oldest = group.restarts[0] if group.restarts else group  # an older release remembers no restarts
-    if log.starts < oldest.starts:
-        return log.updates > oldest.updates
-    sources = [each for each in group.restarts if each.starts == log.starts and _may_be_same(each.starter, log.starter)]
-    return not any(log.reach <= source.reach for source in sources)
-
-
-def _may_be_same(starter: str, other: str) -> bool:
-    """Without watermarks, two starts can have one number. An older release does not say who has made a start."""
-    return starter == other or not (starter and other)
+    number: int
+    view: int  # the watermark of the view, which only a later start can raise
+    sufficed: bool  # whether it goes without the logs of absent members
 
 
 async def force_recovery(node: Node, name: str) -> None:
@@ -114,7 +65,8 @@ class Recovery:
     """Makes the ``Replicated`` items, boards and stores of a service durable, with a log at each member.
 
     An update that has returned survives the failure of all members. Entering the service then waits until one of the
-    last members to fail has restarted the group from its log. The service may have one member at each node.
+    last members to fail has restarted the group from its log. Members whose nodes are down are not waited for if that
+    log is known to have every acknowledged update. The service may have one member at each node.
 
     Args:
         service: The service, which must not have joined yet.
@@ -145,7 +97,7 @@ class Recovery:
             raise Refused("no directory for the log: pass directory= here, or give the node a data directory")
         if service.node.address not in self.nodes or not set(self.nodes) <= set(service.node.cluster):
             raise Refused(f"nodes={self.nodes} is invalid: list nodes of the cluster, including {service.node.address}")
-        self.path = Path(directory, quote(service.name, safe=" ") + ".log.sqlite")
+        self.path = log_path(directory, service.name)
         self.has_restarted = False
         self._writer = LogWriter(service, log_bytes)
         self._raised = 0  # the watermark of the view, as far as this member has raised it
@@ -168,7 +120,9 @@ class Recovery:
                     try:
                         await block.enter_async_context(service._member.serving(create=bool(start)))
                         self.has_restarted = service.group.brought_state
-                        self._check_not_ahead(mark)
+                        if start and self.has_restarted and await self._watermark(VIEW) > start.view:
+                            raise NoGroup("another member has restarted the group since, and has logged more")
+                        await self._check_not_ahead(file, mark)
                         await self._may_write()
                     except (NoGroup, StateLost, Unanswered):
                         await block.aclose()
@@ -178,11 +132,11 @@ class Recovery:
                         yield
                     return
 
-    async def _wait_in_lobby(self, mark: Mark) -> int:
-        """Wait until there is a group to join, and return 0; or until this node is to make the start of this number."""
+    async def _wait_in_lobby(self, mark: Mark) -> _Start | None:
+        """Wait until there is a group to join, and return None; or until this node is to restart it."""
         node, name, reported = self.service.node, self.service.name, None
         if await node.lookup(name):
-            return 0
+            return None
         lobby = Service(node, LOBBY + name)
         lobby.entry(lambda request: mark, name="mark")
         async with lobby:
@@ -190,21 +144,32 @@ class Recovery:
             while not await node.lookup(name):
                 replies = await lobby.ask("mark", returns=Mark)
                 marks = {node.address_of(sender): each for each, sender in replies}
-                names = VIEW + name, STARTS + name, forced_start(name, process.system, (r.sender for r in replies))
-                view, starts, forced = [(await process.raise_watermark(each, 0)).value for each in names]
-                first, missing = last_to_fail(marks, self.nodes)
-                doubt = may_be_behind(marks, self.nodes, view, starts)
+                order = forced_start(name, process.system, (reply.sender for reply in replies))
+                forced = (await process.raise_watermark(order, 0)).value
+                view, starts, mixed = [await self._watermark(each) for each in (VIEW, STARTS, MIXED + VIEW)]
+                first, missing = restart.last_to_fail(marks, self.nodes)
+                doubt = restart.may_be_behind(marks, self.nodes, view, starts)
+                alone = ""
                 if forced > starts:
-                    first, missing, doubt = max(sorted(marks), key=lambda each: marks[each].reach), [], ""
+                    first, missing, doubt = restart.farthest_of(marks), [], ""
+                elif alone := restart.without_the_absent(marks, self._running_nodes(), view, mixed):
+                    first, missing = alone, []
                 if first == node.address and not missing and not doubt:
                     start = max(mark.starts, starts) + 1
-                    await process.raise_watermark(VIEW + name, position(mark))
+                    await process.raise_watermark(VIEW + name, restart.position(mark))
                     await process.raise_watermark(STARTS + name, start)
-                    return start
+                    return _Start(start, max(view, restart.position(mark)), sufficed=bool(alone))
                 await asyncio.sleep(RETRY_SECONDS)
                 if (missing or doubt) and (missing or doubt) != reported and len(lobby.members) <= len(marks):
                     self._report(reported := missing or doubt, marks)
-        return 0
+        return None
+
+    async def _watermark(self, prefix: str) -> int:
+        process = await self.service.node._running()
+        return (await process.raise_watermark(prefix + self.service.name, 0)).value
+
+    def _running_nodes(self) -> list[str]:
+        return [*self.service.node.status()["sites"].values()] or self.nodes
 
     def _report(self, cause: list[str] | str, marks: Mapping[str, Mark]) -> None:
         log, name = self.service._member.log, self.service.name
@@ -214,11 +179,10 @@ class Recovery:
             event = "the logs may be behind: start the node that has the latest one, or see `vsync force-recovery`"
             log.warning(event, group=name, reason=cause, updates={node: mark.updates for node, mark in marks.items()})
 
-    async def _reload(self, stored: Batch, start: int) -> None:
+    async def _reload(self, stored: Batch, start: _Start) -> None:
         process = await self.service.node._sending_process()
-        restarts = (*stored.mark.restarts, replace(stored.mark, nodes=(), restarts=()))[-RESTARTS_MAX:]
         starter = f"{process.system[:12]}/{process.address}"
-        self._writer.mark = replace(stored.mark, starts=start, has_joined=False, starter=starter, restarts=restarts)
+        self._writer.mark = restart.restarted(stored.mark, start.number, starter, sufficed=start.sufficed)
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
@@ -226,13 +190,18 @@ class Recovery:
             except Exception as error:
                 raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
 
-    def _check_not_ahead(self, own: Mark) -> None:
-        if not self.has_restarted and is_ahead(own, self._writer.mark):
+    async def _check_not_ahead(self, file: LogFile, own: Mark) -> None:
+        name, group = self.service.name, self._writer.mark
+        if self.has_restarted or not restart.is_ahead(own, group):
+            return
+        if not restart.is_unacknowledged(own, group):
             raise StorageError(
-                f"{self.path} has updates that {self.service.name!r} lacks, since that was restarted from an older "
-                "log. Move this file away to join without them. To keep them, stop the other members, move their "
-                "logs away, start this one, and run `vsync force-recovery`"
+                f"{self.path} has updates that {name!r} lacks, since that was restarted from an older log. To join "
+                "without them, keep this file under another name. To go back to them, see `vsync restore`"
             )
+        copy = self.path.with_name(self.path.name + DISCARDED)
+        await write_log(copy, await off_loop(file.read))
+        self.service._member.log.info("the group has restarted without unacknowledged updates", group=name, copy=copy)
 
     async def _may_write(self) -> None:
         """Wait until an older member has logged a view with this one.  Spec: Recovery!MayWrite."""
@@ -244,6 +213,6 @@ class Recovery:
 
     async def _raise_watermark(self, written: Mark) -> None:
         """Spec: Recovery!Raise."""
-        if position(written) > self._raised:
-            await self.service._member.process.raise_watermark(VIEW + self.service.name, position(written))
-            self._raised = position(written)
+        if (position := restart.position(written)) > self._raised:
+            await self.service._member.process.raise_watermark(VIEW + self.service.name, position)
+            self._raised = position

@@ -10,7 +10,7 @@ from vsync.node.operator_commands import force_restart, waiting_to_restart
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
 from vsync.tools.log import Mark
-from vsync.tools.recovery import is_ahead
+from vsync.tools.restart import is_ahead
 
 LOG = "till.log.*"
 

@@ -17,7 +17,7 @@ from itertools import count
 from typing import Any
 
 from vsync.learn.mutants.planting import Planting
-from vsync.tools import recovery
+from vsync.tools import restart
 from vsync.tools.cohorts import CohortMachine
 from vsync.tools.locks import Lock, LocksMachine
 from vsync.tools.migration import Roster
@@ -163,5 +163,5 @@ _WRAPPED: list[tuple[object, tuple[str, ...], Callable[..., Iterator[Step]]]] = 
     (Roster, ("announce", "hand_over", "ranked"), _migration),
     (CohortMachine, ("take_over",), _cohort),
     (CallMachine, ("answered", "gone"), _call),
-    (recovery, ("last_to_fail",), _recovery),
+    (restart, ("last_to_fail",), _recovery),
 ]

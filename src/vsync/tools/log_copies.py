@@ -1,0 +1,39 @@
+"""Whole logs as files in a data directory: their names, and how a copy is written.
+
+Spec: Recovery (logged).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from pathlib import Path
+from typing import Final
+from urllib.parse import quote, unquote
+
+from vsync.node.atomic import replacing
+from vsync.node.client.state import paced
+from vsync.tools.log import Batch, LogFile, off_loop
+
+SUFFIX: Final = ".log.sqlite"
+
+
+def log_path(directory: str | os.PathLike[str], service: str) -> Path:
+    """Return the path of a service's log."""
+    return Path(directory, quote(service, safe=" ") + SUFFIX)
+
+
+def logs_in(directory: Path) -> dict[str, Path]:
+    """Return the logs in a directory, by the names of their services."""
+    return {unquote(path.name.removesuffix(SUFFIX)): path for path in sorted(directory.glob("*" + SUFFIX))}
+
+
+async def write_log(path: Path, content: Batch) -> None:
+    """Make a log with this content, in place of any that is there: all of it, or nothing."""
+    with replacing(path) as partial:
+        with contextlib.closing(LogFile(partial)) as file:
+            async with file.rewriting() as write:
+                await write(content.mark, {item: paced(chunks) for item, chunks in (content.checkpoint or {}).items()})
+            await off_loop(lambda: file.append(content.mark, content.changes))
+        if partial.with_name(partial.name + "-wal").exists():  # closing has failed to merge it into the file
+            raise OSError("the log is incomplete")

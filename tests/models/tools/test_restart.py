@@ -1,0 +1,121 @@
+"""A logged service restarts without the members whose nodes are down, if a log has every acknowledged update.
+
+Spec: Recovery (RestartWithoutOthers).
+"""
+
+import asyncio
+import contextlib
+
+import pytest
+from msgspec.structs import replace
+
+from vsync import tools
+from vsync.node.peers import Peers
+from vsync.testing import simulate
+from vsync.tools.log import LogFile, Mark
+from vsync.tools.restart import is_unacknowledged
+
+RESTART_SECONDS = 9
+
+pytestmark = pytest.mark.slow
+
+
+class Total:
+    value = 0
+
+    def update(self, amount: int) -> int:
+        self.value += amount
+        return self.value
+
+
+def run(script, members=3):
+    """Three nodes, of which the first have members. The script gets their recoveries and totals, by node number."""
+    tills = {}
+
+    async def main(node):
+        if node.number <= members:
+            total = tools.Replicated(service := tools.Service(node, "till"), "total", Total)
+            total.recovery = tools.Recovery(service, nodes=node.cluster[:members])
+            async with service:
+                tills[node.number] = total
+                await service.serve()
+
+    async def faults(cluster):
+        async def come_back(*numbers):
+            tills.clear()
+            cluster.start(*numbers)
+            await asyncio.sleep(RESTART_SECONDS)
+            assert all(cluster.nodes[number].status()["has_majority"] for number in numbers)
+            return {number: total.data.value for number, total in tills.items()}
+
+        await asyncio.sleep(2)
+        await tills[1].update(1)
+        await script(cluster, tills, come_back)
+        cluster.crash(*cluster.numbers)
+
+    simulate(main, faults=faults, directories=True)
+
+
+def test_the_absent_member_joins_later_and_keeps_a_copy_of_what_only_it_has_logged():
+    """That update was never acknowledged. The member has missed two restarts."""
+
+    async def script(cluster, tills, come_back):
+        path = tills[3].recovery.path
+        cluster.crash(1, 2, 3, power=False)
+        await asyncio.sleep(0.1)
+        with contextlib.closing(LogFile(path)) as file:
+            log = file.read()
+            file.append(replace(log.mark, updates=2), log.changes)
+        assert await come_back(1, 2) == {1: 1, 2: 1}
+        await tills[1].update(10)
+        cluster.crash(1, 2)
+        assert await come_back(1, 2) == {1: 11, 2: 11}
+        cluster.start(3)
+        await asyncio.sleep(2)
+        assert tills[3].data.value == 11
+        with contextlib.closing(LogFile(path.with_name("till.log.sqlite.discarded"))) as file:
+            assert file.mark().updates == 2
+
+    run(script)
+
+
+def test_a_majority_waits_for_the_only_log_with_an_acknowledged_update():
+    """Node 3 has no member, but its watermark shows that node 1 has continued without node 2."""
+
+    async def script(cluster, tills, come_back):
+        cluster.crash(2)
+        await tills[1].update(10)
+        cluster.crash(1, 3)
+        assert await come_back(2, 3) == {}
+        assert "no member runs at 127.0.0.1:7001" in cluster.nodes[2].status()["waits_for"]
+        cluster.start(1)
+        await asyncio.sleep(2)
+        assert tills[2].data.value == 11
+
+    run(script, members=2)
+
+
+def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monkeypatch):
+    """A member of that release would have acknowledged updates without raising the watermark."""
+
+    async def script(cluster, tills, come_back):
+        cluster.crash(1, 2, 3)
+        assert await come_back(1, 2) == {}
+
+    monkeypatch.setattr(Peers, "any_is_old", lambda self, sites: True)
+    run(script)
+
+
+@pytest.mark.parametrize(
+    ("log", "restarts", "expected"),
+    [
+        (Mark(1, 5, 9), (Mark(1, 4, 8, sufficed=True),), True),
+        (Mark(1, 5, 9), (Mark(1, 4, 8),), False),  # an operator has forced the restart
+        (Mark(2, 1, 9), (Mark(1, 4, 8, sufficed=True),), True),  # it has restarted the group, and failed at once
+        (Mark(1, 5, 9), (Mark(1, 4, 8), Mark(2, 3, 8, sufficed=True)), False),
+        (Mark(1, 5, 9, starter="a"), (Mark(1, 4, 8, starter="b", sufficed=True),), False),
+    ],
+)
+def test_which_logs_are_ahead_only_by_unacknowledged_updates(log, restarts, expected):
+    """The group is in its third start."""
+    assert is_unacknowledged(log, Mark(3, 2, 20, restarts=restarts)) == expected
