@@ -23,7 +23,7 @@ MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
     "standby": ("at_a_bad_moment", "at_a_bad_moment", "partition", "firewall"),
     "locks": ("total_failure", "lost_directory", "at_a_bad_moment"),
     "transactions": ("at_a_bad_moment", "pause", "total_failure"),
-    "recovery": ("total_failure", *FILE_FAULTS),
+    "recovery": ("total_failure", "blackout", *FILE_FAULTS),
     "state": ("majority_restart",),
 }
 """The faults that are most likely to harm each workload. They begin two rounds in five."""

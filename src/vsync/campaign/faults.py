@@ -11,7 +11,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Sequence
 from itertools import permutations
 from typing import Final
 
@@ -20,6 +20,7 @@ from vsync.campaign.workloads import Fault
 from vsync.sim.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
 from vsync.testing.cluster import Part
 from vsync.testing.virtual_loop import block
+from vsync.types import SITE_MAX
 
 Link = tuple[int, int]
 
@@ -42,7 +43,7 @@ OVERLAPPING: Final = (
     "at_a_bad_moment",
 )
 DAEMON_FAULTS: Final = ("application_crash", "daemon_crash", "application_pause", "daemon_pause")
-EXCLUSIVE: Final = ("total_failure", "majority_restart", "rolling_restart")
+EXCLUSIVE: Final = ("total_failure", "blackout", "majority_restart", "rolling_restart")
 FILE_FAULTS: Final = ("lost_log", "outdated_log", "lost_directory", "outdated_directory")
 """These hit one node during a total failure, in which the logs of the nodes differ."""
 
@@ -75,6 +76,7 @@ COUNTED: Final = (
     "skewed clocks",
     "faults at a bad moment",
     "total failures",
+    "blackouts that only a majority survives",
     "restarts of a majority",
     "rolling restarts",
     "lost logs",
@@ -112,6 +114,7 @@ class Faults:
         self._down: dict[int, Callable[[], object]] = {}  # what ends the crash of each node
         self._moments: list[asyncio.Future[int]] = []
         self.on_fault: Callable[[Fault, Collection[int]], Callable[[], object]] = lambda kind, numbers: lambda: None
+        self.expect_service: Callable[[Collection[int]], Awaitable[object]] = lambda numbers: asyncio.sleep(0)
         self.cluster.on_block = self._blocked
 
     async def inject(self, names: Sequence[str]) -> None:
@@ -177,6 +180,25 @@ class Faults:
         """All nodes fail, at once or one after the other, and come back in any order."""
         await self._fail_all()
         await self._start_all()
+
+    async def blackout(self) -> None:
+        """A bare majority comes back from a total failure, and has to work; the others are down, or partitioned."""
+        if not self.cluster.has_directories:
+            await self.total_failure()
+            return
+        self.count("blackouts that only a majority survives")
+        back = sorted(self._some(len(self.numbers) // 2 + 1))
+        others = [number for number in self.numbers if number not in back]
+        links = [link for p in back for q in others for link in ((p, q), (q, p))]
+        with self.cut(links if (is_partition := self.chance.random() < 0.4) else ()):
+            if is_partition:
+                self.premises.slow(others)
+                self.kill(*back, power=False)
+            else:
+                await self._fail_all(early_max=1)
+            await self._start_all(back)
+            await self.progress.expect("MembershipPrecision", lambda: self.progress.not_in_one_view(back))
+            await self.expect_service(back)
 
     async def majority_restart(self) -> None:
         """All nodes but one are killed at once, and start again."""
@@ -404,11 +426,11 @@ class Faults:
         await (self._short_wait() if power and self.chance.random() < 0.7 else asyncio.sleep(self._seconds()))
         self.start(*numbers)
 
-    async def _fail_all(self, last: int = 0) -> None:
+    async def _fail_all(self, last: int = 0, early_max: int = SITE_MAX) -> None:
         """Crash all nodes, a minority perhaps earlier than the others."""
         self.count("total failures")
         order = sorted(self._some(len(self.numbers)), key=lambda number: number == last)
-        early = self.chance.choice((0, 1, (len(order) - 1) // 2))
+        early = min(self.chance.choice((0, 1, (len(order) - 1) // 2)), early_max)
         self.kill(*order[:early])
         await asyncio.sleep(self.chance.uniform(0.3, 1) if early else 0)
         self.kill(*order[early:], power=self.chance.random() < 0.7)
@@ -419,9 +441,9 @@ class Faults:
             self.count("skewed clocks", f"node {number}, {seconds:+} s")
             self.cluster.skew_clock(number, seconds)
 
-    async def _start_all(self) -> None:
-        has_lost_the_time = self.chance.random() < 0.3
-        for number in self._some(len(self.numbers)):
+    async def _start_all(self, numbers: Sequence[int] = ()) -> None:
+        has_lost_the_time, numbers = self.chance.random() < 0.3, numbers or self.numbers
+        for number in self.chance.sample(numbers, len(numbers)):
             await asyncio.sleep(self.chance.uniform(0.01, 0.2))
             if has_lost_the_time:
                 self._skew(number, -86_400)

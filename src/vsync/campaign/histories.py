@@ -5,12 +5,15 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import Counter
+from collections.abc import Collection
 from random import Random
 from typing import Final
 
 from vsync.campaign.faults import Faults
 from vsync.campaign.premises import RECOVERY_SECONDS
 from vsync.campaign.workloads import WORKLOADS
+from vsync.campaign.workloads.recovery import Logged
+from vsync.campaign.workloads.workload import node_of
 from vsync.node import Node, Refused
 from vsync.sim.campaign import KIND, Verdict
 from vsync.testing import histories
@@ -37,6 +40,7 @@ class RecordedClients:
         self._name, self._progress = name, faults.progress
         self.workload.on_moment = faults.on_critical_moment
         faults.on_fault = lambda kind, numbers: self.workload.fault(kind, *numbers).ok
+        faults.expect_service = self._expect_service
         faults.note(f"workload {name}: {self.workload.variant}")
 
     async def main(self, node: Node) -> None:
@@ -73,6 +77,20 @@ class RecordedClients:
             Verdict(guarantee=each.property, cases=int(each.status != "undecided"), sentence=_sentence(each))
             for each in checked
         )
+
+    async def _expect_service(self, numbers: Collection[int]) -> None:
+        """Wait until a logged service works at these nodes, if it has run and no file was damaged."""
+        workload, began = self.workload, len(self.history)
+
+        def stalled() -> str:
+            later = [each for each in list(self.history)[began:] if each.outcome == "ok"]
+            nodes = sorted(set(numbers) - {node_of(each) for each in later if each.action in workload.PROGRESS})
+            return f"the logged service does not work at the nodes {nodes}, which are a majority" if nodes else ""
+
+        if isinstance(workload, Logged) and not workload.faults("lost files", "outdated files"):
+            writers = {node_of(each) for each in workload.succeeded(*workload.PROGRESS)}
+            if len(writers) == len(self._progress.cluster.numbers):
+                await self._progress.expect("CallTermination", stalled)
 
     async def _force_recovery(self) -> None:
         """Act as the operator. That may lose updates, so it comes after the checks; but the clients have to work."""
