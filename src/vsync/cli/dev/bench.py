@@ -14,6 +14,8 @@
 - `transfer`: a streamed state of `--megabytes` goes to a joiner, embedded and at daemons, while another group
   multicasts: the time, exclusions, the longest pause of that group, and the peak memory of each process.
 - `tools`: RPCs, updates, logged updates and locks on four real nodes, beside raw ABCASTs that are measured alike.
+  With `--peers`, instead a table with three members, beside etcd and PySyncObj: puts, reads, locks, transactions and
+  failover. That needs `etcd` and `go` on the path, and `pysyncobj` in this Python or in the folder.
 
 With `--beside PYTHON`, the release that is installed for that Python takes turns with this one in `checker`, `machines`
 and `live`. For `live` they alternate in short pairs (`vsync.dev.live.paired`), which takes about six minutes.
@@ -26,7 +28,8 @@ were measured: objects with the fields of the classes in `vsync.dev.bench`, and 
 one for `playing` and one for `search`; of `machines`, a list of them.
 `live` and `transfer` have lists, too, of the classes in `vsync.dev.live`. With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
-rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each.
+rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
+`table` has the figure of each round, by system and load.
 
 Spec: TraceService.
 """
@@ -36,6 +39,7 @@ import asyncio
 import itertools
 import shlex
 import shutil
+import tempfile
 from collections.abc import Callable
 from pathlib import Path
 from statistics import median
@@ -63,6 +67,7 @@ from vsync.dev.bench.measures import (
 )
 from vsync.dev.conformance.survey import REFERENCE
 from vsync.dev.live import peers
+from vsync.dev.live import table as tables
 from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
 from vsync.dev.live.paired import Ratio
 from vsync.dev.live.transfer import describe, measure_transfer
@@ -76,7 +81,11 @@ DESCRIPTION = (
     "without a network, of three real nodes, of a state transfer, and of the tools beside raw multicasts. The report "
     "names the processor."
 )
-EXAMPLES = ("vsync dev bench live tools --rounds 3", "vsync dev bench live --beside ../old/bin/python")
+EXAMPLES = (
+    "vsync dev bench live tools --rounds 3",
+    "vsync dev bench tools --peers",
+    "vsync dev bench live --beside ../old/bin/python",
+)
 EXIT_CODES = {0: "every part was measured, however slow", 2: "a part could not be measured, or invalid input"}
 
 Row = tuple[str, str, str]
@@ -84,6 +93,7 @@ Part = tuple[list[Row], dict[str, Any]]
 """The rows of the table, and the keys of the JSON object."""
 ONE_PROCESSOR = "one core, three sites"
 PAIRED_ROUNDS = 3
+TABLE_ROUNDS = 5
 JSON_NAMES = {"checker": "judge", "baseline": "the floor"}
 """The released words for a part and a system."""
 
@@ -134,13 +144,21 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         "--rounds",
         type=positive,
         metavar="N",
-        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside)",
+        help=f"measure real nodes N times, and take medians (default: 1; {PAIRED_ROUNDS} with --beside; "
+        f"{TABLE_ROUNDS} for tools with --peers)",
     )
     command.add_argument(
         "--program", dest="node", metavar="COMMAND", help="for conform: the program (default: the site)"
     )
     command.add_argument("--level", choices=LEVELS, default="views", metavar="LEVEL", help="its level (default: views)")
-    command.add_argument("--peers", type=Path, metavar="FOLDER", help="measure the systems there beside real nodes")
+    command.add_argument(
+        "--peers",
+        type=Path,
+        nargs="?",
+        const=Path(),
+        metavar="FOLDER",
+        help="also measure other systems: for live, those in the folder; for tools, etcd and PySyncObj",
+    )
     command.add_argument(
         "--megabytes",
         type=positive,
@@ -337,11 +355,34 @@ def _transfer(arguments: argparse.Namespace, meter: Meter) -> Part:
 
 
 def _tools(arguments: argparse.Namespace, meter: Meter) -> Part:
+    if arguments.peers:
+        return _table(arguments, meter)
     samples = asyncio.run(rates(arguments.seconds, arguments.rounds or 1))
     medians = {name: [*map(median, of_call)] for name, of_call in samples.items()}
     ranges = {name: [(min(each), max(each)) for each in of_call] for name, of_call in samples.items()}
     rows = [(name, _speed(one), f"{AT_ONCE} in flight: {_speed(many)}") for name, (one, many) in medians.items()]
     return rows, {"tools": medians, "tools_ranges": ranges}
+
+
+def _table(arguments: argparse.Namespace, meter: Meter) -> Part:
+    with tempfile.TemporaryDirectory(prefix="vsync-peers-") as scratch:
+        others, missing = tables.other_systems(arguments.peers, Path(scratch))
+        if not others:
+            raise EngineError("; ".join(missing))
+        rounds = arguments.rounds or TABLE_ROUNDS
+        samples = asyncio.run(tables.measure([tables.VSYNC, *others], arguments.seconds, rounds, meter.note))
+    rows: list[Row] = [(reason, "", "") for reason in missing]
+    for load, own in samples[tables.VSYNC.name].items():
+        beside = {each.name: median(samples[each.name][load]) for each in others if load in samples[each.name]}
+        if load == "gap":
+            gaps = ", ".join(f"{name}: {1000 * gap:,.0f} ms" for name, gap in beside.items())
+            rows.append(("longest gap when the leader is killed", f"{1000 * median(own):,.0f} ms", gaps))
+        else:
+            workload, in_flight = load.split()
+            ratios = (f"{median(own) / rate:.2f} x {name}: {_speed(rate)}" for name, rate in beside.items())
+            what = f"{tables.WORKLOADS[workload][0]}, {in_flight} in flight"
+            rows.append((what, _speed(median(own)), ", ".join(ratios)))
+    return rows, {"table": samples}
 
 
 def _conform(arguments: argparse.Namespace, meter: Meter) -> Part:

@@ -8,7 +8,6 @@ Paper: Birman and Joseph 1987, sections 5 and 7.
 from __future__ import annotations
 
 import asyncio
-import time
 from collections import Counter, deque
 from collections.abc import Awaitable, Callable
 from random import Random
@@ -16,6 +15,7 @@ from typing import Final
 
 from vsync import tools
 from vsync.dev.live.member import end_with_the_parent
+from vsync.dev.live.table_member import rate
 from vsync.dev.tools.applications import survives
 from vsync.dev.tools.scripting import wait_for_members
 from vsync.examples.demo_cluster import EXAMPLE, TIMEOUT_SECONDS, real_cluster
@@ -107,20 +107,8 @@ async def rates(seconds: float, rounds: int = 1) -> dict[str, tuple[list[float],
         samples = {name: (list[float](), list[float]()) for name in measured.calls()}
         for name, call in [*measured.calls().items()] * rounds:
             for rates_so_far, in_flight in zip(samples[name], (1, AT_ONCE), strict=True):
-                rates_so_far.append(await _rate(call, in_flight, seconds))
+                rates_so_far.append(await rate(call, in_flight, seconds))
         return samples
-
-
-async def _rate(call: Callable[[], Awaitable[object]], at_once: int, seconds: float) -> float:
-    async def repeat() -> int:
-        times = 0
-        while not times or time.monotonic() < began + seconds:
-            await call()
-            times += 1
-        return times
-
-    began = time.monotonic()
-    return sum(await asyncio.gather(*(repeat() for _ in range(at_once)))) / (time.monotonic() - began)
 
 
 if __name__ == "__main__":

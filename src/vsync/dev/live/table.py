@@ -1,0 +1,155 @@
+"""A replicated table with three members on this host, in vsync, etcd and PySyncObj: rates, and the time to fail over.
+
+The systems take turns. In each round, each gets a new cluster, and no other one runs meanwhile. The calls are made at
+the leader, which is the oldest member in vsync: by that member itself, or for etcd by a client in Go. At the end the
+leader is killed, while another node puts one value after another.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import importlib.util
+import shutil
+import subprocess
+import tempfile
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AbstractAsyncContextManager
+from functools import partial
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from vsync.dev.live.peers import HERE
+from vsync.errors import EngineError
+from vsync.node.local import LocalCluster, free_addresses
+
+WORKLOADS: Final = {
+    "put": ("logged puts", (1, 32, 512)),
+    "memory": ("puts in memory", (1, 32, 512)),
+    "read": ("linearizable reads", (1, 32, 512)),
+    "local": ("local reads", (1,)),
+    "lock": ("one lock, taken and released", (1, 32)),
+    "transaction": ("logged transactions on two keys", (1, 32)),
+}
+"""By the word that the members know: a description, and the numbers of calls in flight."""
+MEMBERS: Final = (1, 2, 3)
+CLIENT: Final = 4
+WARM_UP_SECONDS: Final = 0.2
+GAP_SECONDS: Final = 1.0
+"""For how long the puts go on around the kill, at least."""
+TIMEOUT_SECONDS: Final = 120
+
+Samples = dict[str, dict[str, list[float]]]
+"""One figure for each round: by system, and by "WORKLOAD IN_FLIGHT" or "gap"."""
+
+
+class System(NamedTuple):
+    """A system, its workloads, and how to make its cluster in a folder. It may have a process for the ``client``."""
+
+    name: str
+    workloads: Sequence[str]
+    cluster: Callable[[Path], LocalCluster]
+    client: int = 0
+
+
+def _vsync(folder: Path) -> LocalCluster:
+    """A refused connection does not count as a failure, as between hosts: the others wait for the lease to end."""
+    arguments = "-m", "vsync.dev.live.table_member"
+    return LocalCluster(arguments, len(MEMBERS), directory=f"{folder}/{{number}}", trust_refusals="false")
+
+
+def _syncobj(installed: Path | None, folder: Path) -> LocalCluster:
+    cluster = LocalCluster((str(HERE / "syncobj_table.py"),), len(MEMBERS))
+    for command in cluster.commands.values() if installed else ():
+        command[:0] = "env", f"PYTHONPATH={installed}"
+    return cluster
+
+
+def _etcd(client: Path, folder: Path) -> LocalCluster:
+    cluster = LocalCluster((), CLIENT)
+    addresses = [f"http://{each}" for each in free_addresses(2 * len(MEMBERS))]
+    peers, endpoints = addresses[::2], addresses[1::2]
+    listed = ",".join(f"{number}={peer}" for number, peer in zip(MEMBERS, peers, strict=True))
+    for number, peer, endpoint in zip(MEMBERS, peers, endpoints, strict=True):
+        options = {"name": number, "data-dir": folder / str(number), "initial-cluster": listed}
+        options |= {"listen-peer-urls": peer, "initial-advertise-peer-urls": peer}
+        options |= {"listen-client-urls": endpoint, "advertise-client-urls": endpoint}
+        cluster.commands[number] = ["etcd", *(f"--{name}={value}" for name, value in options.items())]
+    cluster.commands[CLIENT] = [str(client), *endpoints]
+    return cluster
+
+
+VSYNC: Final = System("vsync", tuple(WORKLOADS), _vsync)
+
+
+def other_systems(installed: Path | None, scratch: Path) -> tuple[list[System], list[str]]:
+    """Return the other systems that can be measured, and what the rest lack. This builds the client of etcd."""
+    systems, missing = [], []
+    if shutil.which("etcd") and shutil.which("go"):
+        command = "go", "build", "-buildvcs=false", "-o", str(scratch / "client"), "."
+        if (built := subprocess.run(command, cwd=HERE / "etcd", capture_output=True, text=True)).returncode:
+            missing.append(f"the client of etcd cannot be built: {built.stderr.strip()}")
+        else:
+            workloads = "put", "read", "lock", "transaction"
+            systems.append(System("etcd", workloads, partial(_etcd, scratch / "client"), CLIENT))
+    else:
+        missing.append("etcd is not measured: install `etcd` and `go`")
+    installed = installed.resolve() if installed and (installed / "pysyncobj").exists() else None
+    if installed or importlib.util.find_spec("pysyncobj"):
+        systems.append(System("PySyncObj", ("memory",), partial(_syncobj, installed)))
+    else:
+        missing.append("PySyncObj is not measured: run `pip install pysyncobj`")
+    return systems, missing
+
+
+async def measure(systems: Sequence[System], seconds: float, rounds: int, note: Callable[[str], object]) -> Samples:
+    """Measure each load for so many seconds in each round. Raises ``EngineError`` if a system fails."""
+    samples: Samples = {system.name: {} for system in systems}
+    for number in range(rounds):
+        for system in systems:
+            note(f"{system.name}, round {number + 1} of {rounds}")
+            for name, figure in (await _round(system, seconds)).items():
+                samples[system.name].setdefault(name, []).append(figure)
+    return samples
+
+
+@contextlib.asynccontextmanager
+async def started(make: Callable[[Path], AbstractAsyncContextManager[LocalCluster]]) -> AsyncIterator[LocalCluster]:
+    """Make a cluster in a temporary folder."""
+    with tempfile.TemporaryDirectory(prefix="vsync-table-") as folder:
+        async with make(Path(folder)) as cluster:
+            yield cluster
+
+
+async def ask(cluster: LocalCluster, number: int, line: str) -> list[float]:
+    """Give a line to a process, and return the numbers of its answer."""
+    stdin = cluster.processes[number].stdin
+    assert stdin is not None
+    stdin.write(f"{line}\n".encode())
+    try:
+        async with asyncio.timeout(TIMEOUT_SECONDS):
+            return list(map(float, (await cluster.line())[1].split()))
+    except TimeoutError:
+        raise EngineError(f"no answer to {line!r} within {TIMEOUT_SECONDS} s") from None
+
+
+async def _round(system: System, seconds: float) -> dict[str, float]:
+    async def run(node: int, workload: str, in_flight: int = 1, seconds: float = 0) -> float:
+        return (await ask(cluster, system.client or node, f"{node} {workload} {in_flight} {seconds}"))[0]
+
+    async def kill_the_leader() -> None:
+        await asyncio.sleep(GAP_SECONDS / 2)
+        await cluster.kill(leader)
+
+    figures = {}
+    async with started(system.cluster) as cluster:
+        await cluster.start()
+        leader = [int(await run(node, "leader")) for node in MEMBERS][-1]
+        for workload in system.workloads:
+            for in_flight in WORKLOADS[workload][1]:
+                await run(leader, workload, in_flight, min(seconds, WARM_UP_SECONDS))
+                figures[f"{workload} {in_flight}"] = await run(leader, workload, in_flight, seconds)
+        leader = int(await run(leader, "leader"))
+        survivor = leader % len(MEMBERS) + 1
+        figures["gap"], _ = await asyncio.gather(run(survivor, "gap", 1, GAP_SECONDS), kill_the_leader())
+    return figures

@@ -1,0 +1,113 @@
+"""A member of the replicated table that `vsync.dev.live.table` measures.
+
+Each line of the input is "NODE WORKLOAD IN_FLIGHT SECONDS", and is answered by a line with one number: the operations
+per second of a workload; for "leader", the node of the oldest member; for "gap", the longest time between two puts.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from random import random
+from typing import Final
+
+from vsync import tools
+from vsync.dev.live.member import end_with_the_parent
+from vsync.node import Node, run
+from vsync.tools.boards import Table
+
+MEMBERS: Final = 3
+KEYS: Final = [f"key {number}" for number in range(1000)]
+VALUE: Final = bytes(64)
+
+Operation = Callable[[], Awaitable[object]]
+
+
+class ReadableTable(Table):
+    """A table whose values can be read by key."""
+
+    def read(self, key: str) -> bytes | None:
+        return self.values.get(key)
+
+
+def any_key() -> str:
+    """Choose a key at random."""
+    return KEYS[int(random() * len(KEYS))]
+
+
+async def rate(operation: Operation, in_flight: int, seconds: float) -> float:
+    """Return the operations per second of so many tasks, each of which waits for its result."""
+
+    async def repeat() -> int:
+        times = 0
+        while not times or time.monotonic() < began + seconds:
+            await operation()
+            times += 1
+        return times
+
+    began = time.monotonic()
+    return sum(await asyncio.gather(*(repeat() for _ in range(in_flight)))) / (time.monotonic() - began)
+
+
+async def gap(operation: Operation, seconds: float) -> float:
+    """Repeat an operation, and return the longest time that it takes."""
+    began = last = time.monotonic()
+    longest = 0.0
+    while last < began + seconds:
+        await operation()
+        longest, last = max(longest, time.monotonic() - last), time.monotonic()
+    return longest
+
+
+def commands() -> asyncio.Queue[list[str]]:
+    """Return the words of each line of the input. The process ends with its input."""
+    loop, lines = asyncio.get_running_loop(), asyncio.Queue[list[str]]()
+    end_with_the_parent(lambda line: loop.call_soon_threadsafe(lines.put_nowait, line.split()))
+    return lines
+
+
+async def main(node: Node) -> None:
+    """Serve the table in memory, with a log, and with transactions; and run the workloads that are asked for."""
+    lines = commands()
+    services = plain, durable, bank = [tools.Service(node, name) for name in ("plain", "durable", "bank")]
+    in_memory, logged = (tools.Replicated(each, "table", ReadableTable) for each in (plain, durable))
+    doors, store = tools.Semaphores(plain), tools.Store(bank, "accounts", bytes)
+    tools.Recovery(durable)
+    tools.Recovery(bank)
+
+    async def lock() -> None:
+        async with doors.hold("door"):
+            pass
+
+    async def transaction() -> None:
+        first = int(random() * (len(KEYS) - 1))
+        async with store.transaction() as each:
+            for key in KEYS[first : first + 2]:
+                await each.get(key, for_update=True)
+                await each.put(key, VALUE)
+
+    operations: dict[str, Operation] = {
+        "put": lambda: logged.update({any_key(): VALUE}),
+        "memory": lambda: in_memory.update({any_key(): VALUE}),
+        "read": lambda: logged.read(any_key(), linearizable=True),
+        "local": lambda: logged.read(any_key()),
+        "lock": lock,
+        "transaction": transaction,
+    }
+    async with plain, durable, bank:
+        for service in services:
+            while len(service.members) < MEMBERS:
+                await asyncio.sleep(0.05)
+        while True:
+            _, workload, in_flight, seconds = await lines.get()
+            if workload == "leader":
+                print(durable.members[0].site)
+            elif workload == "gap":
+                print(await gap(operations["put"], float(seconds)))
+            else:
+                print(await rate(operations[workload], int(in_flight), float(seconds)))
+
+
+if __name__ == "__main__":
+    run(main)
