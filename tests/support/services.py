@@ -4,7 +4,7 @@ import asyncio
 
 import vsync
 from support.node_clusters import Live, until
-from vsync.tools import Client, Service
+from vsync.tools import Client, Recovery, Service
 
 VIRTUAL = ("virtual", "virtual daemons")
 
@@ -24,4 +24,13 @@ async def services(live: Live, build, how_many: int = 3) -> tuple[list[Service],
         members.append(serving(await node.spawn().__aenter__(), build))
         await until(lambda: all(len(each.members) == len(members) for each in members))
     await asyncio.sleep(0.05)
+    return members, Client(nodes[-1], "s")
+
+
+async def logged_services(live: Live, build) -> tuple[list[Service], Client]:
+    """A member with a log at each node, and a client at the last node."""
+    nodes = await live.start()
+    members = [serving(await node.spawn().__aenter__(), lambda s: (Recovery(s), build(s))[1]) for node in nodes]
+    await until(lambda: all(len(each.members) == len(nodes) for each in members))
+    await asyncio.sleep(0.2)
     return members, Client(nodes[-1], "s")

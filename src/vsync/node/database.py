@@ -13,6 +13,15 @@ from vsync.errors import InputError
 from vsync.node.forks import leak_on_fork
 
 DAMAGED: Final = "keep the file, and read docs/operations/backups.md before you start without it"
+PRAGMAS: Final = (
+    "locking_mode = EXCLUSIVE",
+    "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps
+    "journal_mode = WAL",
+    "journal_size_limit = 8000000",
+    "synchronous = FULL",
+    "fullfsync = ON",
+    "secure_delete = FAST",  # some builds would write each page that is freed
+)
 
 
 class StorageError(InputError):
@@ -35,7 +44,7 @@ class Database:
                 os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600))
             self._connection = sqlite3.connect(path, timeout=0, isolation_level=None, check_same_thread=False)
             opened.callback(self.close)
-            for pragma in ("locking_mode = EXCLUSIVE", "journal_mode = WAL", "synchronous = FULL", "fullfsync = ON"):
+            for pragma in PRAGMAS:
                 self._connection.execute(f"PRAGMA {pragma}")
             with self.transaction() as sql:
                 if not sql.execute("SELECT 1 FROM sqlite_master").fetchone():
@@ -51,10 +60,16 @@ class Database:
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
         """Commit the block's changes durably and atomically, or raise ``StorageError``."""
+        with self.statement(), self._connection:
+            self._connection.execute("BEGIN IMMEDIATE")
+            yield self._connection
+
+    @contextlib.contextmanager
+    def statement(self) -> Iterator[sqlite3.Connection]:
+        """Like ``transaction``, but each statement of the block is committed by itself."""
         if os.getpid() != self._owner:
             raise StorageError(f"{self.path} belongs to the parent process: open a node of its own in a forked child")
-        with self._failures(), self._connection:
-            self._connection.execute("BEGIN IMMEDIATE")
+        with self._failures():
             yield self._connection
 
     def close(self) -> None:

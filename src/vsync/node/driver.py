@@ -6,7 +6,7 @@ the application runs inside a step: events go to queues, and their readers are w
 The site's votes are stored, and its trace is written, before any datagram that follows from them is sent.
 
 While a site holds few messages and nobody waits in ``flush``, it acknowledges deliveries as late as it may: those
-packets would add to the latency of single messages.
+packets would add to the latency of single messages. When somebody does wait, it acknowledges at the end of the step.
 
 The site is *active* while it holds a lease (``vsync.node.leases``). Only then does it serve its processes.
 
@@ -132,6 +132,7 @@ class Driver:
         self._loop = asyncio.get_running_loop()
         self._now_ms = 0
         self._waited_ms = self._received_bytes = 0  # since the last acknowledgement of deliveries
+        self._acknowledging: asyncio.TimerHandle | None = None
         self._datagrams: list[SendDatagram] = []  # of the present input, in the order of their links
         self._busy: dict[Client, None] = {}
         self._revision = self.site.directory_revision()
@@ -214,6 +215,9 @@ class Driver:
             if self._awaits_more and not self.ended:
                 self._awaits_more = False
                 self._carry_out(self.linked.timer_fired(BATCH_TIMER, self._now_ms))
+            if self._acknowledging and self.site.is_acknowledgement_awaited() and not self.ended:
+                self._acknowledging.cancel()
+                self._fire(ACKNOWLEDGE, self._now_ms)
         except Exception as error:
             is_remote = isinstance(error, RemoteProtocolError)
             cause = "another node has violated the protocol" if is_remote else "internal error in vsync"
@@ -322,11 +326,14 @@ class Driver:
             self._awaits_more = True  # all calls that are coming are made in this step
         else:
             due_ms = self._now_ms + in_ms
-            self._loop.call_at(due_ms / 1000, self.step, self._fire, timer, due_ms)
+            handle = self._loop.call_at(due_ms / 1000, self.step, self._fire, timer, due_ms)
+            if timer == ACKNOWLEDGE and not self.host.withholds_acknowledgements():
+                self._acknowledging = handle
 
     def _fire(self, timer: str, due_ms: int) -> None:
         self._now_ms = max(self._now_ms, due_ms)  # the loop may be a little early, and an early timer is ignored
         if timer == ACKNOWLEDGE:
+            self._acknowledging = None
             self._waited_ms += ACKNOWLEDGE_MS[0]
             if self._may_wait() or self.host.withholds_acknowledgements():
                 self._set_timer(timer, ACKNOWLEDGE_MS[0])

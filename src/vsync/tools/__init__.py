@@ -28,6 +28,7 @@ from vsync.tools.monitors import watching
 from vsync.tools.news import News
 from vsync.tools.protection import check_joins, check_senders
 from vsync.tools.recovery import Recovery, force_recovery
+from vsync.tools.replica import Snapshot
 from vsync.tools.replicated import Data, Item, ReadableData, Replicated
 from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
 from vsync.tools.request import Request
@@ -65,6 +66,7 @@ __all__ = [
     "Semaphores",
     "Sensors",
     "Service",
+    "Snapshot",
     "StorageError",
     "Store",
     "Transaction",

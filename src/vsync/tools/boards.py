@@ -13,6 +13,7 @@ from vsync.node.bodies import UNREADABLE, decoder_of, encoded
 from vsync.node.events import T
 from vsync.tools.client import ANY
 from vsync.tools.envelopes import raw
+from vsync.tools.replica import Snapshot
 from vsync.tools.replicated import Replicated
 from vsync.tools.request import Request
 from vsync.tools.service import Service
@@ -35,7 +36,7 @@ class Table:
                 self.values[key] = value
 
     def checkpoint(self) -> Iterable[bytes]:
-        return map(encoded, self.values.items())
+        return Snapshot(map(encoded, self.values.copy().items()))
 
     async def restore(self, chunks: AsyncIterator[bytes]) -> None:
         decode = decoder_of(tuple[str, bytes])

@@ -17,7 +17,7 @@ import hashlib
 from collections import defaultdict
 from collections.abc import Collection, Coroutine
 from itertools import count
-from typing import Any
+from typing import Any, Final
 
 from attrs import Factory, define
 
@@ -27,9 +27,12 @@ from vsync.node.bodies import UNREADABLE, decoder_of
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.events import Excluded, no_group
-from vsync.tools.envelopes import Ask, Envelope, is_envelope, raw
+from vsync.tools.batches import BatchCall
+from vsync.tools.envelopes import Answer, Answers, Ask, is_envelope, raw
 from vsync.tools.replies import CallMachine, Replies, Unanswered, Wants
 from vsync.types import Address
+
+_decode: Final = decoder_of(Ask | Answer | Answers)
 
 
 @define
@@ -43,6 +46,7 @@ class Watch:
     entries: dict[str, Primitive | None] = Factory(dict)  # with the multicast that each requires
     last: int = 0  # the number of the last request to it
     ended: asyncio.Event = Factory(asyncio.Event)  # set when it is gone, or this process has ended
+    barrier: asyncio.Task[None] | None = None  # a round to all members that has yet to begin, and can be shared
 
 
 class Caller:
@@ -54,9 +58,11 @@ class Caller:
         self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)  # for groups that tasks join in turn
         self.tickets = count(1)  # for what tools have to tell apart within the process
         self._detached: dict[asyncio.Task[None], None] = {}
+        self._loop = asyncio.get_running_loop()
         self._watches: dict[str, Watch] = {}
         self._monitors: dict[int, Watch] = {}
         self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
+        self._batched: dict[int, BatchCall] = {}  # by the number of each of its requests
         # Addresses repeat when the cluster restarts. The ids of requests do not, because their numbers start elsewhere.
         run = hashlib.blake2b(process.system.encode(), digest_size=7).digest() if process.system else b""
         self._number = int.from_bytes(run)
@@ -91,13 +97,22 @@ class Caller:
             raise Unanswered(no_group(name))
         return watch
 
-    def post(self, watch: Watch, entry: str, body: object, kind: Primitive, *, wants_replies: bool = False) -> int:
+    def post(
+        self,
+        watch: Watch,
+        entry: str,
+        body: object,
+        kind: Primitive,
+        *,
+        wants_replies: bool = False,
+        batched: bool = False,
+    ) -> int:
         """Send a request without waiting, and return its number. Raises ``Refused``, ``Excluded`` or ``Unanswered``."""
         if watch.is_gone or not watch.address:
             raise Unanswered(f"all members of {watch.name!r} have failed or left")
         to = (watch.address, self.process.address) if wants_replies else (watch.address,)
         route: Route = to, "uniform" if kind == "abcast" else kind
-        self.process.post(route, Ask(self._number + 1, entry, kind, wants_replies, raw(body)))
+        self.process.post(route, Ask(self._number + 1, entry, kind, wants_replies, raw(body), batched))
         watch.last = self._number = self._number + 1
         return self._number
 
@@ -127,6 +142,16 @@ class Caller:
             raise Excluded(self.process.ended)
         return call.result(f"{entry!r} of {watch.name!r}")
 
+    def ask_all(self, watch: Watch, entry: str, body: object, kind: Primitive) -> BatchCall:
+        """Send a request that wants all replies, as ``post`` does. It is the last one of the call that is returned."""
+        number = self.post(watch, entry, body, kind, wants_replies=True, batched=True)
+        call, batch = self._batched.get(number - 1), self.process.outbox.batches
+        if call is None or call.batch != batch:
+            call = BatchCall(watch, number, batch)
+        self._batched[number] = call
+        call.waiting.append(self._loop.create_future())
+        return call
+
     def narrow(self) -> None:
         """Let the calls stop waiting for members that were removed from their ``among``."""
         for _, call, done in self._calls.values():
@@ -139,12 +164,18 @@ class Caller:
     def intercept(self, sender: Address, body: bytes) -> bool:
         """Consume a message for this process if it is its own request or an answer to one; return whether it was."""
         try:
-            envelope = decoder_of(Envelope)(body) if is_envelope(body) else None
+            envelope = _decode(body) if is_envelope(body) else None
         except UNREADABLE:
             return False
         if envelope is None or (sender if type(envelope) is Ask else envelope.caller) != self.process.address:
             return False
-        if envelope.number in self._calls:
+        if batch := self._batched.get(envelope.number):
+            if type(envelope) is not Ask:
+                self._answered(sender, envelope)
+            elif envelope.number == batch.first:
+                batch.delivered(batch.watch.members)
+                self._finish_if_over(batch)
+        elif envelope.number in self._calls:
             watch, call, done = self._calls[envelope.number]
             if type(envelope) is Ask:
                 call.delivered(watch.members)
@@ -170,6 +201,24 @@ class Caller:
                     done.set()
                 for watch in self._watches.values():
                     watch.ended.set()
+                for batch in dict.fromkeys(self._batched.values()):
+                    batch.finish()
+                self._batched.clear()
+
+    def _answered(self, member: Address, answer: Answer | Answers) -> None:
+        """A member does not know where one batch ends, so its answers may cover several."""
+        number, rest = answer.number, answer.bodies if isinstance(answer, Answers) else [answer]
+        while rest and (batch := self._batched.get(number)):
+            size = batch.first + len(batch.waiting) - number
+            batch.answered(member, number, rest[:size])
+            self._finish_if_over(batch)
+            number, rest = number + size, rest[size:]
+
+    def _finish_if_over(self, batch: BatchCall) -> None:
+        if batch.is_over:
+            for number in range(batch.first, batch.first + len(batch.waiting)):
+                del self._batched[number]
+            batch.finish()
 
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]
@@ -179,6 +228,10 @@ class Caller:
                 call.gone(member)
                 if call.is_over:
                     done.set()
+        for batch in dict.fromkeys(self._batched.values()):
+            if batch.watch is watch:
+                batch.gone(member)
+                self._finish_if_over(batch)
         if not watch.members:
             self._forget(monitor)
             self.process.send(calls.Unmonitor(monitor))

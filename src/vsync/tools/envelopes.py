@@ -20,13 +20,14 @@ NOTHING: Final = Raw(encoded(None))
 
 
 class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
-    """A request. ``number`` counts the requests of its sender."""
+    """A request. ``number`` counts the requests of its sender. If it ``takes_batches``, ``Answers`` may reply."""
 
     number: int
     entry: str
     kind: Primitive
     wants_replies: bool
     body: Raw
+    takes_batches: bool = False
 
 
 class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer"):
@@ -47,6 +48,14 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer")
     body: Raw = NOTHING
     quorum: int = 0
     is_last: bool = False
+
+
+class Answers(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answers"):
+    """A member's replies to consecutive requests of one caller, from the request with this ``number`` on."""
+
+    caller: Address
+    number: int
+    bodies: list[Raw]
 
 
 Envelope = Ask | Answer

@@ -2,7 +2,9 @@
 
 SQLite does not notice damage inside a value, so each record has a checksum, and the ``Mark`` counts them.
 
-Reading, and writing a large checkpoint, take time that grows with the state. So a thread does that.
+The log is the table ``records``. Its successor is built in the table ``staged``, in short transactions, and takes its
+place in one. The old log becomes ``retired``, and is deleted in short transactions too. A reader ignores these two
+tables. So no step takes time that grows with the state, and appends go on between the steps.
 
 Spec: Recovery (logged).
 Paper: Birman and Joseph 1987, section 3.6.
@@ -15,6 +17,7 @@ import contextlib
 import sqlite3
 import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from concurrent.futures import Executor, ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from typing import Final, TypeVar
@@ -26,14 +29,28 @@ from vsync.node.database import Database, StorageError
 
 FORMAT: Final = "log of a vsync service"
 VERSION: Final = 1
-TABLES: Final = ("CREATE TABLE records (number INTEGER PRIMARY KEY, data BLOB, checksum INTEGER)",)
+COLUMNS: Final = "(number INTEGER PRIMARY KEY, data BLOB, checksum INTEGER)"
+TABLES: Final = (f"CREATE TABLE records {COLUMNS}",)
 ALL_RECORDS: Final = "SELECT data, checksum FROM records ORDER BY number"
-PART_BYTES: Final = 1 << 20
-"""About how much of a checkpoint is written at a time. Less than that is not worth a thread."""
+PART_BYTES: Final = 1 << 19
+"""About how much of a checkpoint is written at a time."""
 RECORD_BYTES: Final = 64
+ROWS_MAX: Final = 128
+"""The rows of one statement. After each statement, the thread has to wait for the interpreter's lock."""
+DELETE_SOME: Final = f"""
+    DELETE FROM retired WHERE number <= (
+        SELECT max(number) FROM (
+            SELECT number, sum(size) OVER (ORDER BY number) - size AS earlier
+            FROM (SELECT number, length(data) AS size FROM retired ORDER BY number LIMIT 4096)
+        ) WHERE earlier < {4 * PART_BYTES})"""
+SPARE_PAGES: Final = 512
+SPARE_FACTOR: Final = 3
+"""Free pages go back to the file system when there are more than ``SPARE_PAGES``, and than this many for each page in
+use. Fewer would be needed again by the next checkpoint."""
 
 T = TypeVar("T")
 Record = tuple[str, str, bytes]
+Change = tuple[str, bytes]
 
 
 class Mark(Struct, frozen=True, omit_defaults=True):
@@ -70,14 +87,24 @@ class Batch(Struct):
 class LogFile:
     """Record 0 has the mark, and the number of the others. Each of those is a chunk or a change of an item.
 
-    Each method raises ``StorageError`` if the file fails.
+    Each method raises ``StorageError`` if the file fails. The plain methods block: call them through ``in_thread``.
     """
 
     def __init__(self, path: Path) -> None:
         self._database = Database(path, FORMAT, VERSION, *TABLES)
         self._records = 0
         self._mark = Mark()
-        self.close = self._database.close
+        self._has_retired = False
+        self._thread = ThreadPoolExecutor(1, "vsync log")  # its own, so that the application's work cannot delay it
+
+    def close(self) -> None:
+        """Release the file."""
+        self._thread.shutdown(wait=False)
+        self._database.close()
+
+    def in_thread(self, work: Callable[[], T]) -> Awaitable[T]:
+        """Do work on this file, after that which was begun before."""
+        return off_loop(work, self._thread)
 
     def mark(self) -> Mark:
         """How far the log goes, after a check of all its records."""
@@ -96,11 +123,12 @@ class LogFile:
                 chunks.setdefault(item, []).extend([data] if what == "chunk" else [])
         return Batch(self._mark, chunks if self._mark != Mark() else None, changes)
 
-    def append(self, mark: Mark, changes: list[tuple[str, bytes]]) -> None:
+    def append(self, mark: Mark, changes: list[Change]) -> None:
         """Add changes, each with its item, and set the mark: all of it, or nothing."""
-        with self._database.transaction() as sql:
-            count = _append(sql, self._records, [("change", *each) for each in changes])
-            _set_mark(sql, mark, count)
+        count = self._records + len(changes)
+        rows = [_head(mark, count), *_rows(self._records, [("change", *each) for each in changes])]
+        with self._database.statement() if len(rows) <= ROWS_MAX else self._database.transaction() as sql:
+            _put(sql, "records", rows)
         self._records = count
 
     @contextlib.asynccontextmanager
@@ -109,35 +137,64 @@ class LogFile:
 
         The block gets a function that writes the mark and the chunks of each item, and returns their size in bytes.
         """
-        count = size = 0
+        staging, marks = Staging(self), []
 
         async def write(mark: Mark, items: Mapping[str, AsyncIterator[bytes]]) -> int:
-            nonlocal count, size
-            records: list[Record] = [("item", item, b"") for item in items]
-            written = 0
+            marks.append(mark)
             for item, chunks in items.items():
-                async for chunk in chunks:
-                    records.append(("chunk", item, chunk))
-                    size += len(chunk)
-                    if size - written + RECORD_BYTES * len(records) > PART_BYTES:
-                        count = await off_loop(partial(_append, sql, count, records))
-                        records, written = [], size
-            count = _append(sql, count, records)
-            _set_mark(sql, mark, count)
-            return size
+                await staging.add_item(item, chunks)
+            return staging.size
 
-        def commit() -> None:
-            sql.execute("DELETE FROM records WHERE number > ?", (count,))
-            transaction.close()
+        yield write
+        await staging.commit(marks[-1], [])
+        await self.reclaim()
 
-        with contextlib.ExitStack() as transaction:
-            sql = transaction.enter_context(self._database.transaction())
-            yield write
-            if max(size, RECORD_BYTES * max(count, self._records)) > PART_BYTES:
-                await off_loop(commit)
-            else:
-                commit()
-        self._records = count
+    async def reclaim(self) -> None:
+        """Delete the log that was replaced, and shrink the file if most of it is then free."""
+        while self._has_retired:
+            await self.in_thread(self._delete_some)
+        used, free = await self.in_thread(self._pages)
+        if free > max(SPARE_PAGES, SPARE_FACTOR * used):
+            for _ in range(0, free, SPARE_PAGES):
+                await self.in_thread(self._free_some)
+            await self.in_thread(partial(self._execute, "PRAGMA wal_checkpoint(TRUNCATE)"))
+
+    def _stage(self, before: int, records: list[Record], mark: Mark | None) -> None:
+        """Stage records after the first ``before`` ones. With a mark, they are the last, and become the log."""
+        with self._database.transaction() as sql:
+            if not before:
+                for leftover in ("staged", "retired"):  # of a crash
+                    sql.execute(f"DROP TABLE IF EXISTS {leftover}")
+                sql.execute(f"CREATE TABLE staged {COLUMNS}")
+            _put(sql, "staged", _rows(before, records))
+            if mark is None:
+                return
+            _put(sql, "staged", [_head(mark, before + len(records))])
+            is_small = _count(sql, "page_count") <= SPARE_PAGES
+            sql.execute("DROP TABLE records" if is_small else "ALTER TABLE records RENAME TO retired")
+            sql.execute("ALTER TABLE staged RENAME TO records")
+        self._records, self._has_retired = before + len(records), not is_small
+
+    def _delete_some(self) -> None:
+        with self._database.transaction() as sql:
+            sql.execute(DELETE_SOME)
+            if not sql.execute("SELECT 1 FROM retired LIMIT 1").fetchall():
+                sql.execute("DROP TABLE retired")
+                self._has_retired = False
+
+    def _pages(self) -> tuple[int, int]:
+        with self._database.statement() as sql:
+            free = _count(sql, "freelist_count")
+            return _count(sql, "page_count") - free, free
+
+    def _free_some(self) -> None:
+        """The file of an older release cannot shrink in steps until it has been rebuilt once."""
+        with self._database.statement() as sql:
+            sql.executescript(f"PRAGMA incremental_vacuum({SPARE_PAGES})" if _count(sql, "auto_vacuum") else "VACUUM")
+
+    def _execute(self, statement: str) -> None:
+        with self._database.statement() as sql:
+            sql.executescript(statement)
 
     def _read(self) -> Iterator[Record]:
         self._mark, self._records, place = Mark(), 0, 0
@@ -159,12 +216,57 @@ class LogFile:
             raise StorageError(f"{self._database.path}: the log is damaged ({error}): {advice}") from None
 
 
-async def off_loop(work: Callable[[], T]) -> T:
+class Staging:
+    """The successor of a log: a checkpoint of ``size`` bytes, and later changes. It has no effect until ``commit``."""
+
+    def __init__(self, file: LogFile) -> None:
+        self.size = 0
+        self._file = file
+        self._part: list[Record] = []
+        self._part_bytes = self._staged = 0
+
+    async def add_item(
+        self, item: str, chunks: AsyncIterator[bytes], note_progress: Callable[[], None] = lambda: None
+    ) -> None:
+        """Add the checkpoint of an item."""
+        self._part.append(("item", item, b""))
+        async for chunk in chunks:
+            note_progress()
+            self.size += len(chunk)
+            if self._add(("chunk", item, chunk)):
+                await self._write(None)
+
+    async def add_changes(self, changes: list[Change]) -> None:
+        """Add changes that follow the checkpoint."""
+        for item, change in changes:
+            if self._add(("change", item, change)):
+                await self._write(None)
+
+    async def commit(self, mark: Mark, changes: list[Change]) -> None:
+        """Add the last changes, and replace the log."""
+        await self.add_changes(changes)
+        await self._write(mark)
+
+    def _add(self, record: Record) -> bool:
+        """Add a record to the next part, and return whether that is full."""
+        self._part.append(record)
+        self._part_bytes += RECORD_BYTES + len(record[2])
+        return self._part_bytes > PART_BYTES
+
+    async def _write(self, mark: Mark | None) -> None:
+        part, self._part, self._part_bytes = self._part, [], 0
+        await self._file.in_thread(partial(self._file._stage, self._staged, part, mark))
+        self._staged += len(part)
+        if mark is None:
+            await asyncio.sleep(0)  # so that appends come between the parts in virtual time, too
+
+
+async def off_loop(work: Callable[[], T], thread: Executor | None = None) -> T:
     """Do blocking work in a thread; in virtual time, directly. If this is cancelled, the work still ends first."""
     loop = asyncio.get_running_loop()
     if getattr(loop, "is_virtual", False):
         return work()
-    running = loop.run_in_executor(None, work)
+    running = loop.run_in_executor(thread, work)
     try:
         return await asyncio.shield(running)
     finally:
@@ -173,15 +275,22 @@ async def off_loop(work: Callable[[], T]) -> T:
                 await asyncio.wait([running])
 
 
-def _append(sql: sqlite3.Connection, before: int, records: list[Record]) -> int:
-    """Write records after the first ``before`` ones; return the new total."""
-    _put(sql, list(enumerate(map(encoded, records), before + 1)))
-    return before + len(records)
+def _rows(before: int, records: list[Record]) -> list[tuple[int, bytes]]:
+    """Encode and number the records that follow the first ``before`` ones."""
+    return list(enumerate(map(encoded, records), before + 1))
 
 
-def _set_mark(sql: sqlite3.Connection, mark: Mark, count: int) -> None:
-    _put(sql, [(0, encoded((mark, count)))])
+def _head(mark: Mark, count: int) -> tuple[int, bytes]:
+    return 0, encoded((mark, count))
 
 
-def _put(sql: sqlite3.Connection, rows: list[tuple[int, bytes]]) -> None:
-    sql.executemany("REPLACE INTO records VALUES (?, ?, ?)", [(n, data, zlib.crc32(data, n)) for n, data in rows])
+def _put(sql: sqlite3.Connection, table: str, rows: list[tuple[int, bytes]]) -> None:
+    for start in range(0, len(rows), ROWS_MAX):
+        some = rows[start : start + ROWS_MAX]
+        values = [value for number, data in some for value in (number, data, zlib.crc32(data, number))]
+        sql.execute(f"REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * len(some))}", values)
+
+
+def _count(sql: sqlite3.Connection, pragma: str) -> int:
+    ((count,),) = sql.execute(f"PRAGMA {pragma}").fetchall()
+    return int(count)

@@ -1,5 +1,11 @@
 """The write path of a member's log: it collects updates, writes them in batches, and then lets their replies go.
 
+One write is in flight at a time, in the thread of the log. Meanwhile the member orders and applies further updates, and
+these form the next batch. So a single update waits for one sync and no timer, and batches grow with the load.
+
+A checkpoint is staged beside the log, in parts, between those writes. The updates since it was taken are staged after
+it, and one write then replaces the log with both. A joiner's first write is such a replacement.
+
 Spec: Recovery (Write).
 Paper: Birman and Joseph 1987, section 3.6.
 """
@@ -9,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
+from functools import partial
 from typing import Final
 
 from msgspec.structs import replace
@@ -16,7 +23,7 @@ from msgspec.structs import replace
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.tools.background import in_background
-from vsync.tools.log import Batch, LogFile, Mark
+from vsync.tools.log import Change, LogFile, Mark, Staging
 from vsync.tools.replica import Replica
 from vsync.tools.replicated import LOGGED
 from vsync.tools.request import Request
@@ -24,23 +31,33 @@ from vsync.tools.service import Service
 from vsync.tools.states import AttributeState
 
 CHANGE_BYTES: Final = 32
+"""What an update counts towards the size of the log besides its own bytes."""
+UNIFORM: Final = ("abcast", "uniform")
 
 OnWritten = Callable[[Mark], Awaitable[None]]
 
 
 class LogWriter:
-    """Logs the views and updates of a service. ``mark`` is the position of its replicas, and part of its state."""
+    """Logs the views and updates of a service."""
 
     def __init__(self, service: Service, log_bytes: int) -> None:
         self.service = service
         self.mark = Mark()
-        self._log_bytes = self._bytes_to_checkpoint = log_bytes
-        self._batch = Batch()
-        self._replies: list[Callable[[], None]] = []
-        self._written: Mark | None = None
+        self._member = service._member
+        self._log_bytes = log_bytes
+        self._clear()
         service.states["recovery"] = AttributeState(self, "mark", Mark)
         service.on_view(self._view_changed)
         service.entry(self._logged, name=LOGGED)
+
+    @property
+    def mark(self) -> Mark:
+        """The position of the replicas. It is part of the state of the service."""
+        return replace(self._mark, updates=self._updates)
+
+    @mark.setter
+    def mark(self, mark: Mark) -> None:
+        self._mark, self._updates = mark, mark.updates
 
     @property
     def items(self) -> dict[str, Replica]:
@@ -49,7 +66,8 @@ class LogWriter:
 
     def reset(self) -> None:
         """Prepare for a join. From now on, updates are collected and their replies are held."""
-        self._batch, self._replies, self._bytes_to_checkpoint, self._written = Batch(), [], -1, None
+        self._clear()
+        self._member.replies.take()
         for item in self.items.values():
             item.on_update = self._updated
 
@@ -59,82 +77,123 @@ class LogWriter:
 
         ``on_written`` is awaited with the mark of each write, before anything that it covers is acknowledged.
         """
-        async with in_background(lambda: self._keep_writing(file, on_written)):
+        async with in_background(partial(self._keep_writing, file, on_written), partial(self._keep_compacting, file)):
             await self.service.until(lambda: self._written)
             yield
             await self._write_the_rest()
 
+    # -- Events ---------------------------------------------------------------------------------
+
+    def _clear(self) -> None:
+        self._changes: list[Change] = []  # for the next write
+        self._tail: list[Change] | None = None  # those after the checkpoint in progress that are not staged yet
+        self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
+        self._written: Mark | None = None
+        self._needs_flush = True
+        self._logged_bytes, self._checkpoint_bytes = 0, 0
+        self._has_work, self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event(), asyncio.Event()
+
     def _view_changed(self, view: View) -> None:
         nodes = tuple(map(self.service.node.address_of, self.service.group.view.members))
-        self.mark = replace(self.mark, view=view.number, nodes=nodes)
+        self._mark, self._needs_flush = replace(self._mark, view=view.number, nodes=nodes), True
+        self._has_work.set()
 
-    def _updated(self, item: str, change: bytes, reply: Callable[[], None]) -> None:
-        self.mark = replace(self.mark, updates=self.mark.updates + 1)
-        self._batch.changes.append((item, change))
-        self._bytes_to_checkpoint -= CHANGE_BYTES + len(change)
-        self._replies.append(reply)
+    def _updated(self, item: str, change: bytes, request: Request) -> None:
+        if not self._changes:
+            self._has_work.set()
+        self._changes.append((item, change))
+        if self._tail is not None:
+            self._tail.append((item, change))
+        self._updates += 1
+        self._logged_bytes += CHANGE_BYTES + len(change)
+        if request._ask.kind not in UNIFORM and request.sender == self._member.group.me:
+            self._needs_flush = True
 
     def _logged(self, request: Request[str | None]) -> None:
         members = self.service.group.view.members
         if not request.body or request.sender in members[members.index(self.service.me) + 1 :]:
             request.defer()
-            self._replies.append(lambda: request._finish(True))
+            self._member.replies.add_single(request, True)
+            self._has_work.set()
+
+    # -- Writes ---------------------------------------------------------------------------------
+
+    async def _keep_writing(self, file: LogFile, on_written: OnWritten) -> None:
+        """Spec: Recovery!Write."""
+        while True:
+            await self._has_work.wait()
+            self._has_work.clear()
+            if self._written or self._staged:
+                mark, replies = self.mark, self._member.replies.take()
+                if self._staged or mark != self._written:
+                    await self._write(file, mark)
+                    await on_written(mark)
+                self._member.replies.send(replies)
+
+    async def _write(self, file: LogFile, mark: Mark) -> None:
+        """Write the updates so far, when they are sure to be those of the group.
+
+        A uniform update is, once it is delivered. An own CBCAST is delivered at once, and needs a flush.
+        """
+        changes, self._changes = self._changes, []
+        staged, self._staged = self._staged, None
+        needs_flush, self._needs_flush = self._needs_flush, False
+        if staged:
+            changes, self._tail = self._tail or [], None
+        await self._member.doubts.settled()
+        if needs_flush:
+            await self.service.group.flush()
+        await (staged.commit(mark, changes) if staged else file.in_thread(partial(file.append, mark, changes)))
+        self._written = mark
+        self._member.waiters.wake()
+        if staged:
+            self._is_replaced.set()
+        if self._logged_bytes > max(self._log_bytes, self._checkpoint_bytes):
+            self._is_long.set()
 
     async def _write_the_rest(self) -> None:
         """Wait until the log has the updates for which nobody has waited; not for long, since that needs a majority."""
         try:
             async with asyncio.timeout(LEAVE_SECONDS):
-                await self.service._member.drained()
-                updates = self.mark.updates
+                await self._member.drained()
+                updates = self._updates
                 await self.service.until(lambda: self._written and self._written.updates >= updates)
         except TimeoutError:
-            self.service._member.log.warning("the last updates may not be logged", group=self.service.name)
+            self._member.log.warning("the last updates may not be logged", group=self.service.name)
 
-    async def _keep_writing(self, file: LogFile, on_written: OnWritten) -> None:
-        """Write the pending updates as one batch, after a flush; then reply.  Spec: Recovery!Write."""
-        service = self.service
+    # -- Checkpoints ----------------------------------------------------------------------------
+
+    async def _keep_compacting(self, file: LogFile) -> None:
         while True:
-            await service.until(lambda: self._replies or self.mark != self._written)
-            batch, replies = (
-                await self._write_checkpoint(file) if self._bytes_to_checkpoint < 0 else await self._write_batch(file)
-            )
-            self._written = batch.mark
-            service._member.waiters.wake()
-            await on_written(batch.mark)
-            for reply in replies:
-                reply()
+            self._staged = await self._stage_checkpoint(Staging(file))
+            self._has_work.set()
+            await self._is_replaced.wait()
+            self._is_replaced.clear()
+            await file.reclaim()
+            await self._is_long.wait()
 
-    async def _write_batch(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
-        batch, replies = self._take_batch()
-        if batch.mark != self._written:
-            await self.service._member.doubts.settled()
-            await self.service.group.flush()
-            file.append(batch.mark, batch.changes)
-        return batch, replies
+    async def _stage_checkpoint(self, staging: Staging) -> Staging:
+        """The service gets no events while chunks are taken, unless they are those of a ``Snapshot``."""
+        snapshots: dict[str, AsyncIterator[bytes]] = {}
 
-    async def _write_checkpoint(self, file: LogFile) -> tuple[Batch, list[Callable[[], None]]]:
-        """The service gets no events while the chunks are taken."""
-        service, taken = self.service, []
+        async def take(note_progress: Callable[[], None]) -> None:
+            self._tail, self._logged_bytes = [], 0
+            self._is_long.clear()
+            for name, item in self.items.items():
+                chunks, is_snapshot = await item.checkpoint()
+                if is_snapshot:
+                    snapshots[name] = chunks
+                else:
+                    await staging.add_item(name, chunks, note_progress)
 
-        async def take_chunks(note_progress: Callable[[], None]) -> None:
-            async def chunks_of(item: Replica) -> AsyncIterator[bytes]:
-                async for chunk in item.save_chunks():
-                    note_progress()
-                    yield chunk
-
-            taken.append((self._take_batch(), service._member.doubts.settlement()))
-            size = await write(self.mark, {name: chunks_of(item) for name, item in self.items.items()})
-            self._bytes_to_checkpoint = max(self._log_bytes, size)
-
-        async with file.rewriting() as write:
-            await service._member.process.between_events(service.name, take_chunks)
-            service._member.waiters.wake()
-            ((batch, settled),) = taken
-            await settled()
-            await service.group.flush()
-        return batch
-
-    def _take_batch(self) -> tuple[Batch, list[Callable[[], None]]]:
-        batch, replies = replace(self._batch, mark=self.mark), self._replies
-        self._batch, self._replies = Batch(), []
-        return batch, replies
+        await self._member.process.between_events(self.service.name, take)
+        self._member.waiters.wake()
+        for name, chunks in snapshots.items():
+            await staging.add_item(name, chunks)
+        self._checkpoint_bytes = staging.size
+        if self._logged_bytes <= max(self._log_bytes, self._checkpoint_bytes):
+            self._is_long.clear()
+        for _ in range(2):  # the second round has what came during the first; the rest goes with the commit
+            tail, self._tail = self._tail or [], []
+            await staging.add_changes(tail)
+        return staging

@@ -26,6 +26,7 @@ from vsync.node.events import Event
 from vsync.node.log import Log
 from vsync.node.waiters import Waiters
 from vsync.tools.background import Work, in_background
+from vsync.tools.batches import ReplyBatch
 from vsync.tools.caller import Caller, Watch
 from vsync.tools.departure import STAYS, Departure, is_lock_loss
 from vsync.tools.divergence import OUTCOME, Doubts
@@ -56,6 +57,7 @@ class Member:
         self.waiters = Waiters()
         self.doubts = Doubts(self)
         self.entries = Entries(self.log, self.doubts.updated, self._tell_cohorts)
+        self.replies = ReplyBatch(self)
 
         # Hooks that tools add to, or replace.
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
@@ -184,6 +186,7 @@ class Member:
                             await self._departure.wait_for_another_holder()
                         raise
             finally:
+                self.replies.flush()
                 self.is_open = False
                 self.process.end_turns(self.name)
                 self.doubts.close()
@@ -224,14 +227,19 @@ class Member:
                 await asyncio.sleep(0)
 
     def _dispatch(self, event: Event) -> None:
+        if type(event) is Message and type(ask := event.body) is Ask:  # faster than a pattern, and most events are such
+            if event.sender == self.group.me and ask.number > self._last_own_request:
+                self._last_own_request = ask.number
+            request: Request = Request(ask, event.sender, self.members, self.caller.process)
+            request._post = self.doubts.post
+            self.entries.dispatch(request)
+        else:
+            self._dispatch_other(event)
+        self.waiters.wake()
+
+    def _dispatch_other(self, event: Event) -> None:
         match event:
-            case Message(Ask() as ask, sender):
-                if sender == self.group.me:
-                    self._last_own_request = max(self._last_own_request, ask.number)
-                request: Request = Request(ask, sender, self.members, self.process)
-                request._post = self.doubts.post
-                self.entries.dispatch(request)
-            case Message(answer, sender):
+            case Message(Answer() as answer, sender):
                 for notify in self.on_copies:
                     notify(answer, sender)
             case View():
@@ -241,4 +249,3 @@ class Member:
                 self.log.warning(
                     "ignored a message that is not a request", group=self.name, sender=sender, reason=reason
                 )
-        self.waiters.wake()

@@ -7,7 +7,7 @@ Paper: Birman and Joseph 1987, section 3.6.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from typing import Any
 
 from vsync.node import Refused
@@ -26,6 +26,23 @@ APPLIED, RAISED = b"+", b"!"
 """The first byte of a stored change, which says how it ended."""
 
 
+class Snapshot:
+    """Chunks that later updates do not change. If the data's ``checkpoint`` returns this, updates go on meanwhile.
+
+    Otherwise the service handles no event until the last chunk is in the log. A shallow copy is often enough:
+    ``Snapshot(map(encode, self.values.copy().items()))``.
+
+    Args:
+        chunks: The chunks of bytes. They are taken once, some time later.
+    """
+
+    def __init__(self, chunks: Iterable[bytes]) -> None:
+        self._chunks = chunks
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self._chunks)
+
+
 class Replica(Transferable):
     """The application's ``data``, which ``new`` makes. Saved whole, it is the array of its chunks."""
 
@@ -34,7 +51,7 @@ class Replica(Transferable):
         self.has_chunks = True
         self.name = name
         self.data = new()
-        self.on_update: Callable[[str, bytes, Callable[[], None]], None] | None = None  # the log, which replies
+        self.on_update: Callable[[str, bytes, Request], None] | None = None  # the log
         if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
             raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
         self.change_type = type_of_first(synchronous(self.data.update))
@@ -50,11 +67,7 @@ class Replica(Transferable):
 
     def update(self, request: Request) -> None:
         """The entry that applies a change. With a log, the reply waits until the change is written."""
-        change, result = encoded(request.body) if self.on_update or self._changes is not None else b"", None
-
-        def reply() -> None:
-            self._member.entries.run(lambda request: result, request, None)
-
+        change = encoded(request.body) if self.on_update or self._changes is not None else b""
         outcome = RAISED
         try:
             result, outcome = self.data.update(request.body), APPLIED
@@ -63,11 +76,10 @@ class Replica(Transferable):
             if self._changes is not None:
                 self._changes.append(outcome + change)
             if self.on_update:
-                self.on_update(self.name, outcome + change, reply)
-        if self.on_update:
-            request.defer()
-        else:
-            request._finish(result)
+                self.on_update(self.name, outcome + change, request)
+        request._is_deferred = True
+        if result is not None:
+            self._member.replies.add(request, result)
 
     # -- Saving and loading ---------------------------------------------------------------------
 
@@ -89,9 +101,21 @@ class Replica(Transferable):
         await self.load_chunks(paced(decoder_of(list[bytes])(data)))
 
     async def save_chunks(self) -> Chunks:
-        """Yield a checkpoint, or all changes so far if the data has none. No update may be applied meanwhile."""
-        yield CHECKPOINT if self._changes is None else CHANGES
-        async for chunk in paced(await resolved(self.data.checkpoint()) if self._changes is None else self._changes):
+        """Yield a checkpoint. No update may be applied meanwhile."""
+        async with contextlib.aclosing((await self.checkpoint())[0]) as chunks:
+            async for chunk in chunks:
+                yield chunk
+
+    async def checkpoint(self) -> tuple[Chunks, bool]:
+        """Return a checkpoint, or all changes so far if the data has none; and whether later updates leave it alone."""
+        if self._changes is not None:
+            return self._checked(CHANGES, self._changes.copy()), True
+        chunks = await resolved(self.data.checkpoint())
+        return self._checked(CHECKPOINT, chunks), isinstance(chunks, Snapshot)
+
+    async def _checked(self, first: bytes, chunks: Iterable[bytes]) -> Chunks:
+        yield first
+        async for chunk in paced(chunks):
             if not isinstance(chunk, bytes | bytearray | memoryview):
                 found = f"checkpoint() of {self.name!r} gave a chunk of type {type(chunk).__name__}"
                 raise Refused(f"{found}: return a list of chunks of bytes")

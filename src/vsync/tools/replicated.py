@@ -10,13 +10,15 @@ Paper: Birman and Joseph 1987, section 3.6.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar, overload
 
 from vsync.compat import keep_old_names
 from vsync.messages import Primitive
-from vsync.node.bodies import decoder_of
+from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.events import Excluded
 from vsync.node.log import Log
 from vsync.tools.caller import Caller, Watch
 from vsync.tools.client import ANY, Client
@@ -43,8 +45,8 @@ class Data(Protocol[A_contra, R_co]):
     """What a ``Replicated`` item holds: a deterministic state machine. ``Data[Change, Result]`` names its types.
 
     It may also have ``read`` (see ``ReadableData``), and ``checkpoint()``, which returns chunks of bytes, together with
-    ``restore(chunks)``. Without a checkpoint, all updates are kept forever. For large data, let ``checkpoint`` be a
-    generator and ``restore`` be ``async``: it then gets an async iterator.
+    ``restore(chunks)``. Without a checkpoint, all updates are kept forever. For large data, let ``checkpoint``
+    return a ``Snapshot`` or be a generator, and ``restore`` be ``async``: it then gets an async iterator.
     """
 
     def update(self, change: A_contra, /) -> R_co:
@@ -171,7 +173,17 @@ class Item(Generic[D]):
             Excluded: This process has failed.
         """
         caller, watch, kind = await self.client._resolve(entry := f"update {self.name}")
-        replies = await caller.ask(watch, entry, change, kind, ALL, returns)
+        await caller.process.wait_for_capacity((watch.address,))
+        batch = caller.ask_all(watch, entry, change, kind)
+        await batch.waiting[index := len(batch.waiting) - 1]
+        if batch.results:
+            try:
+                return decoder_of(returns)(batch.results[index])
+            except UNREADABLE:
+                pass  # reported below
+        if not batch.is_over:
+            raise Excluded(caller.process.ended)
+        replies = batch.single(index, returns).result(f"{entry!r} of {watch.name!r}")
         if replies.failed and LOGGED in watch.entries:  # else a failed member could restart the group without it
             await _caught_up_everywhere(caller, watch)
         if not replies:
@@ -318,6 +330,14 @@ class Replicated(Item[Own]):
 
 async def _caught_up_everywhere(caller: Caller, watch: Watch) -> None:
     """Wait until all members have applied every update that this process knows of, and logged it if they log."""
+    if watch.barrier is None:
+        watch.barrier = asyncio.Task(_barrier(caller, watch))  # never an eager one
+        watch.barrier.add_done_callback(lambda task: task.cancelled() or task.exception())  # all may have given up
+    await asyncio.shield(watch.barrier)
+
+
+async def _barrier(caller: Caller, watch: Watch) -> None:
+    watch.barrier = None
     entry, body = (LOGGED, None) if LOGGED in watch.entries else (ENTRIES, True)
     while (await caller.ask(watch, entry, body, "cbcast", ALL)).failed:
         pass

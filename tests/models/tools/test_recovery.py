@@ -15,10 +15,10 @@ import apsw
 import pytest
 
 import vsync
+from support.hooked_sqlite import hooked
 from support.node_clusters import Live, cluster_test, until
 from support.services import serving
 from vsync import tools
-from vsync.node import database
 from vsync.testing import simulate
 from vsync.tools.log import LogFile
 
@@ -124,48 +124,6 @@ def numbers_in(path) -> list[int]:
     numbers = [*map(int, (batch.checkpoint or {}).get("numbers", ())[1:]), *changes]
     assert len(numbers) == batch.mark.updates
     return numbers
-
-
-@contextlib.contextmanager
-def hooked(hook):
-    """Let the product's statements run on a SQLite that calls the hook before and after each write and sync."""
-
-    def around(name: str):
-        def method(self, *arguments) -> None:
-            hook(f"before {name}")
-            getattr(apsw.VFSFile, name)(self, *arguments)
-            hook(f"after {name}")
-
-        return method
-
-    def translated(name: str):
-        def method(self, *arguments):
-            try:
-                return getattr(self.real, name)(*arguments)
-            except apsw.Error as error:
-                raise sqlite3.OperationalError(str(error)) from None
-
-        return method
-
-    class Connection:
-        execute, executemany, close = map(translated, ("execute", "executemany", "close"))
-
-        def __init__(self, path, **_) -> None:
-            self.real = apsw.Connection(str(path), vfs="hooked")
-
-        def __enter__(self) -> None:
-            pass
-
-        def __exit__(self, error, *_) -> None:
-            if self.real.in_transaction:
-                self.execute("ROLLBACK" if error else "COMMIT")
-
-    file = type("File", (apsw.VFSFile,), {name: around(name) for name in ("xWrite", "xSync", "xTruncate")})
-    system = type("System", (apsw.VFS,), {"xOpen": lambda self, name, flags: file("", name, flags)})("hooked", "")
-    with pytest.MonkeyPatch.context() as patch, contextlib.ExitStack() as registered:
-        registered.callback(system.unregister)
-        patch.setattr(database.sqlite3, "connect", Connection)
-        yield
 
 
 def update_alone(folder, times: int, acknowledged: list) -> None:
