@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import signal
-import tempfile
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -110,21 +110,20 @@ def each_scenario(
         except (VsyncError, OSError) as error:
             raise _Carried(error) from None
 
-    with _temporary_storage(), _carried_past_hypothesis(stops):
+    with _no_storage(), _carried_past_hypothesis(stops):
         for drawn in range(0, count, DRAWS_AT_ONCE):
             hypothesis.seed(f"{seed} {drawn}")(with_each)()
 
 
 @contextlib.contextmanager
-def _temporary_storage() -> Iterator[None]:
-    """Keep Hypothesis from leaving its caches in the current directory. A caller's own tests keep their folder."""
+def _no_storage() -> Iterator[None]:
+    """Keep Hypothesis from leaving a cache in the current directory. It does without one that it cannot write."""
     before: Any = configuration.storage_directory(intent_to_write=False)
-    with tempfile.TemporaryDirectory(prefix="vsync-") as folder:
-        configuration.set_hypothesis_home_dir(folder)
-        try:
-            yield
-        finally:
-            configuration.set_hypothesis_home_dir(getattr(before, "path", before))  # older versions give the path
+    configuration.set_hypothesis_home_dir(os.devnull)
+    try:
+        yield
+    finally:
+        configuration.set_hypothesis_home_dir(getattr(before, "path", before))  # older versions give the path
 
 
 class _Carried(BaseException):
@@ -255,7 +254,10 @@ class Batch:
         return self._still_fails(scenario)
 
     def _still_fails(self, scenario: Scenario) -> bool:
-        """Return whether a scenario fails in the same kind of way, and keep its run if it is the smallest so far."""
+        """Return whether a scenario fails in the same kind of way, and keep its run if it is the smallest so far.
+
+        A violation may also replace a lack of progress, because it shows the step that is wrong.
+        """
         best = self.tally.failed
         assert best is not None
         assert best.failure is not None
@@ -267,7 +269,8 @@ class Batch:
             failure = result.failure
             if failure and failure.is_costly:
                 self._shrink_steps += SHRINK_STEPS_MAX // 3
-            self._fails[scenario] = bool(failure and failure.kind == best.failure.kind and not failure.is_costly)
+            kinds = ("progress", "safety") if best.failure.kind == "progress" else (best.failure.kind,)
+            self._fails[scenario] = bool(failure and failure.kind in kinds and not failure.is_costly)
             if self._fails[scenario] and self._goal.size(result) < self._goal.size(best):
                 self.tally.failed = result
         return self._fails.get(scenario, False)

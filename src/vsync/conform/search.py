@@ -19,6 +19,7 @@ from vsync.conform.repeatability import first_difference
 from vsync.conform.results import RunResult, play
 from vsync.conform.slicing import sliced
 from vsync.errors import EngineError, InputError
+from vsync.jobs.cluster import is_cancelled
 from vsync.jobs.runner import run_seeds
 from vsync.locate import how_to_install
 
@@ -225,7 +226,12 @@ def _search(
 
 def _search_elsewhere(words: list[str], folder: str, first: RunResult, differs: bool, batch: tuple[int, int]) -> Tally:
     with Processes(words, first.settings.memory_mib, folder if os.path.isdir(folder) else None) as nodes:
-        return _search(nodes, first, differs, batch, lambda runs: None)
+        return _search(nodes, first, differs, batch, _stop_if_cancelled)
+
+
+def _stop_if_cancelled(runs: int) -> None:
+    if is_cancelled():
+        raise EngineError("the search has ended, so this seed is not needed")
 
 
 def _rules(settings: Settings, features: Sequence[str]) -> list[str]:

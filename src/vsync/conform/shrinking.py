@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from msgspec.structs import asdict, replace
 
 from vsync.conform.levels import JOINS_MAX, NODES_MAX
-from vsync.conform.moves import Crash, Delay, Join, Move, Multicast, Scenario, Suspect, Wait, node_names
+from vsync.conform.moves import Crash, Delay, Join, Lose, Move, Multicast, Scenario, Suspect, Wait, node_names
 from vsync.conform.protocol import HARNESS
 from vsync.conform.results import RunResult
 from vsync.conform.slicing import sliced
@@ -111,6 +111,8 @@ def _plainer(move: Move) -> Iterator[Move]:
         yield Multicast(move.node)
     if isinstance(move, Crash) and move.when != "now":
         yield Crash(move.node, ms=move.ms)
+    if isinstance(move, Lose):  # a retransmission takes many steps
+        yield Delay(move.source, move.dest, max(move.ms, HELD_MS))
     if isinstance(move, Suspect):
         yield from (Crash(move.node), Crash(move.node, ms=move.ms))
 

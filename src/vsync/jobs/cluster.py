@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import hashlib
 import logging
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable
@@ -63,6 +64,21 @@ def results_of(
                 running = set()
             running |= {client.submit(work, argument, pure=False) for argument in islice(waiting, len(done))}
             yield from (_result(each, scheduler) for each in done)
+
+
+def is_cancelled() -> bool:
+    """Returns whether this thread runs a task of a Dask worker whose result is no longer wanted.
+
+    Dask does not interrupt such a task, so a long one asks from time to time.
+    """
+    if (distributed := sys.modules.get("distributed")) is None:
+        return False
+    try:
+        worker = distributed.get_worker()
+    except ValueError:
+        return False
+    task = worker.state.tasks.get(worker.get_current_task())
+    return task is None or task.state == "cancelled"
 
 
 def fingerprint() -> str:

@@ -5,13 +5,15 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
 from support.command_line import unwrapped
-from vsync.conform import Settings, assert_conforms, check_program
+from vsync.conform import Scenario, Settings, assert_conforms, check_program, run_scenario
+from vsync.conform.search import _search_elsewhere
 from vsync.conform.starters import STARTERS
 from vsync.errors import InputError
 from vsync.locate import traces_directory
@@ -139,15 +141,30 @@ def test_a_program_with_real_timers_is_tested_without_shrinking(program):
     assert (report.failed.failure.rule, report.shrink_runs) == ("WeakTotalOrder", 0)
 
 
+def assert_a_cancelled_batch_ends(client, program):
+    """Dask lets a cancelled task run on, and its nodes with it. This one would take hours."""
+    command = program(("    node = None\n", "    node = None\n    open('started', 'w')\n"))
+    first = run_scenario(command, Settings(level="fifo", nodes=2), Scenario(2, ()))
+    Path("started").unlink()
+    batch = client.submit(_search_elsewhere, command, os.getcwd(), first, False, (0, 10**6))
+    while not Path("started").exists():
+        assert not batch.done()
+        time.sleep(0.02)
+    batch.cancel()
+    assert client.submit(len, "the only thread is free").result(timeout=60)
+
+
 @pytest.mark.sockets
 def test_the_same_seeds_give_the_same_runs_on_cores_and_on_a_cluster(program):
-    from distributed import LocalCluster
+    from distributed import Client, LocalCluster
 
     command, settings = program(), Settings(level="fifo", nodes=2, faults=["delay"])
     here = check_program(command, settings, runs=110)
     on_cores = check_program(command, settings, runs=110, cores=2)
     with LocalCluster(n_workers=1, threads_per_worker=1, host="127.0.0.1", dashboard_address=None) as cluster:
         on_cluster = check_program(command, settings, runs=110, scheduler=cluster.scheduler_address)
+        with Client(cluster) as client:
+            assert_a_cancelled_batch_ends(client, program)
     assert here.runs == 110
     assert (
         (here.steps, here.exercised) == (on_cores.steps, on_cores.exercised) == (on_cluster.steps, on_cluster.exercised)
