@@ -104,11 +104,12 @@ def each_scenario(
     @hypothesis.given(strategy)
     def with_each(scenario: Scenario) -> None:
         if stops:
-            raise _Carried(stops[0])
+            raise _Enough
         try:
             test(scenario)
         except (VsyncError, OSError) as error:
-            raise _Carried(error) from None
+            stops.append(error)
+            raise _Enough from None
 
     with _no_storage(), _carried_past_hypothesis(stops):
         for drawn in range(0, count, DRAWS_AT_ONCE):
@@ -126,13 +127,9 @@ def _no_storage() -> Iterator[None]:
         configuration.set_hypothesis_home_dir(getattr(before, "path", before))  # older versions give the path
 
 
-class _Carried(BaseException):
-    """Holds an exception that Hypothesis would take for a failing example, and try to shrink."""
-
-
 @contextlib.contextmanager
 def _carried_past_hypothesis(stops: list[BaseException]) -> Iterator[None]:
-    """Raise what a `_Carried` holds, and what the handler of a signal has raised. The latter is also put into `stops`.
+    """In the end, raise the first of `stops`, to which the exceptions of signal handlers are added.
 
     Inside Hypothesis, a signal takes effect only with the next scenario. An exception there would pass for a failing
     example during a draw, and would be ignored in the callback that it gives the garbage collector.
@@ -144,7 +141,7 @@ def _carried_past_hypothesis(stops: list[BaseException]) -> Iterator[None]:
         except (SystemExit, KeyboardInterrupt) as stop:
             stops.append(stop)
             if not (frame and frame.f_globals.get("__name__", "").startswith("hypothesis")):
-                raise _Carried(stop) from None
+                raise _Enough from None
 
     is_main = threading.current_thread() is threading.main_thread()
     numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP) if is_main else ()
@@ -153,11 +150,9 @@ def _carried_past_hypothesis(stops: list[BaseException]) -> Iterator[None]:
         for number in handlers:
             signal.signal(number, carrying)
         yield
-    except _Carried as carried:
-        raise carried.args[0] from None
     except hypothesis.errors.Flaky as flaky:  # what Hypothesis makes of a draw that was interrupted
-        if isinstance(cause := flaky.__context__, _Carried | KeyboardInterrupt):
-            raise (cause.args[0] if isinstance(cause, _Carried) else cause) from None
+        if isinstance(cause := flaky.__context__, KeyboardInterrupt):
+            raise cause from None
         raise
     finally:
         for number, before in handlers.items():

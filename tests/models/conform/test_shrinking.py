@@ -42,6 +42,7 @@ def result_of_file(run):
     [
         ("waits_for_no_predecessor", Scenario(3, ANSWER_FIRST), 8),
         ("forwards_nothing", Scenario(3, (Crash("n1", "send", ("n2",)), Multicast("n1"))), 13),
+        ("forwards_nothing", Scenario(4, (Crash("n1", "send", ("n2",)), Multicast("n1"))), 30),
         ("orders_by_the_first_proposal", Scenario(2, (Multicast("n1", "abcast"), Multicast("n2", "abcast"))), 8),
     ],
 )
@@ -49,7 +50,7 @@ def test_the_reported_steps_are_a_run_with_the_same_violation(name, scenario, st
     """New nodes that get only these inputs write the same outputs, and each packet was sent in an earlier step."""
     with planted(name) as nodes:
         whole = play(nodes, VIEWS, scenario)
-        cut, copies, sent = sliced(whole), nodes.start(["n1", "n2", "n3"]), []
+        cut, copies, sent = sliced(whole), nodes.start(["n1", "n2", "n3", "n4"]), []
         for step in cut.steps:
             line = json.loads(step.line)
             assert line["src"] == HARNESS or (line["src"], line["dest"], line["body"]) in sent

@@ -185,7 +185,7 @@ def test_the_python_api_leaves_no_folder_and_keeps_the_one_of_its_caller(program
     script = f"""
 import vsync.conform
 from hypothesis.configuration import storage_directory
-vsync.conform.assert_conforms({program()}, "fifo", runs=5)
+vsync.conform.assert_conforms({program()}, "fifo", runs=30, nodes=2)
 print(getattr(folder := storage_directory(), "path", folder))
 """
     Path("suite.py").write_text(script)
