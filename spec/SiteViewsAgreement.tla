@@ -63,9 +63,9 @@ Leads(s) == Owner(Current(s), promised[s]) = s
 (* A site that leads has made its proposal, if it has accepted it itself.   *)
 Proposing(s) == Leads(s) /\ accepted[s].ballot = promised[s]
 
-(* These are a majority of the sites of the view, and may decide what comes *)
-(* after it.                                                                *)
-Enough(Q, view) == Majority(Q, Sites(view))
+(* These are a majority of the voters of the view, and may decide what      *)
+(* comes after it.                                                          *)
+Enough(Q, view) == Majority(Q, Voters(view))
 
 (* A site accepts a proposal unless it has promised a later ballot.         *)
 MayAccept(s, ballot) == promised[s] <= ballot
@@ -301,5 +301,5 @@ RememberedInv ==
         w.id = v.id + 1 =>
             Majority({s \in Site : \/ s \in crashed \ Witnesses
                                    \/ Len(known[s]) >= w.id
-                                   \/ accepted[s].view = w}, Sites(v))
+                                   \/ accepted[s].view = w}, Voters(v))
 =============================================================================

@@ -82,6 +82,16 @@ Remembers(s) == FALSE
 \* @type: Set(PROCESS);
 WrittenOff == {}
 
+(* The sites of a view that vote; whether a new list of nodes may follow a  *)
+(* view; and the next view with its list. (The list is fixed here, and all  *)
+(* sites vote. SiteViewsNodes overrides these.)                             *)
+\* @type: $siteView => Set(PROCESS);
+Voters(view) == Sites(view)
+\* @type: ($siteView, $change) => Bool;
+MayRelist(view, c) == FALSE
+\* @type: ($siteView, $siteView, Set($change)) => $siteView;
+WithNodes(next, view, changes) == next
+
 (* A witness whose host is down, or whose state is lost, never answers.     *)
 Witnesses == {s \in crashed : Remembers(s)}
 
@@ -182,6 +192,7 @@ Open(views, c) ==
       [] c.change = "stop"  -> /\ SiteOf[c.who] \in Sites(Last(views))
                                /\ \/ c.who \in Members(Last(views))
                                   \/ NewProcess(views, c.who)
+      [] OTHER              -> MayRelist(Last(views), c)
 
 \* @type: (Seq($siteView), Set($change)) => Set($change);
 StillOpen(views, changes) == {c \in changes : Open(views, c)}
@@ -211,8 +222,8 @@ Successors(view, changes) ==
         failing == Members(view) # {} /\ gone = Members(view)
         started == {x \in Whom(changes, "start") : SiteOf[x] \notin failed /\ ~ failing}
         group   == IF gone = {} /\ started = {} THEN view.group ELSE view.group + 1
-    IN  {SiteView(view.id + 1, Aged(view.sites, failed, list),
-                  group, Aged(view.members, gone, members)) :
+    IN  {WithNodes(SiteView(view.id + 1, Aged(view.sites, failed, list),
+                            group, Aged(view.members, gone, members)), view, changes) :
             list \in Orders(Whom(changes, "join") \ failed), members \in Orders(started)}
 
 (* The coordinator, for a site that wants these changes: the oldest site    *)
@@ -225,11 +236,14 @@ Coordinator(view, changes) == Without(view.sites, Gone(changes))[1]
 Suspects(s)  == Gone(wanted[s]) \cap Sites(Current(s))
 Suspected(s) == Whom(wanted[s], "fail")
 
-(* A view may be followed by one that keeps a majority of its sites, so a   *)
+(* A view may be followed by one that keeps a majority of its voters, so a  *)
 (* minority, which would have to exclude the others, blocks instead (Birman *)
 (* and Joseph 1987, section 2.1). Sites that are known to have ended count  *)
-(* as staying, because they cannot continue elsewhere.                      *)
-KeepsMajority(view, next) == Majority(Sites(next) \cup Witnesses \cup WrittenOff, Sites(view))
+(* as staying, because they cannot continue elsewhere. A view without       *)
+(* voters could have no successor.                                          *)
+KeepsMajority(view, next) ==
+    /\ Majority(Sites(next) \cup Witnesses \cup WrittenOff, Voters(view))
+    /\ Voters(next) # {}
 
 (****************************************************************************)
 (* The initial state                                                        *)
