@@ -1,6 +1,6 @@
 """Addresses and views: the values that all state machines share.
 
-An address is 8 bytes and names a site, a process or a group. A process runs at a site. A site that restarts after a
+An address names a site, a process or a group. A process runs at a site. A site that restarts after a
 crash has a new incarnation number, so none of its addresses occurs twice. A view lists the members of a group, oldest
 first. All members agree on this list, so a member's position in it serves as its rank.
 
@@ -23,8 +23,11 @@ from vsync.compat.values import FormerAttrsClass
 from vsync.errors import InputError
 
 _LAYOUT = struct.Struct(">HHHBB")  # site, incarnation, the lower part of the number, kind, the upper part
-#: The greatest number of a site or an incarnation, and that of a process or group within one.
+_WIDE_BYTES = 11  # three more bytes of the incarnation come first
+#: The greatest number of a site, and that of a process or group within an incarnation.
 SITE_MAX, NUMBER_MAX = (1 << 16) - 1, (1 << 24) - 1
+INCARNATION_MAX = (1 << 40) - 1
+"""Incarnations are numbered by views. At a thousand views per second, these last for 34 years."""
 _TEXT = re.compile(r"(g?)(\d+)\.(\d+)(?:\.(\d+))?")
 
 
@@ -64,15 +67,16 @@ class WireStruct(Struct, frozen=True, array_like=True, forbid_unknown_fields=Tru
 
 
 class Address(int, FormerAttrsClass):
-    """The 8-byte name of a site, a process or a group. No address is ever reused.
+    """The name of a site, a process or a group. No address is ever reused.
 
     An address is also the integer that its bytes make up, which makes the frequent comparisons fast. Addresses are
-    ordered by their fields, for numbers up to 65,535.
+    ordered by their fields, for incarnations and numbers up to 65,535. An address has 8 bytes, or 11 if its
+    incarnation is greater than that.
     Source: Birman and Joseph 1987, section 4; there the eighth byte names an entry point of the process.
 
     Args:
         site: The number of the site, from 1 to 65,535.
-        incarnation: The incarnation of the site, from 1 to 65,535.
+        incarnation: The incarnation of the site, from 1 to 2**40 - 1.
         number: The number of the process or group within the incarnation, up to 16,777,215, or 0 for the site itself.
         kind: What the address names.
 
@@ -87,15 +91,16 @@ class Address(int, FormerAttrsClass):
     kind: Kind
 
     def __new__(cls, site: int, incarnation: int, number: int = 0, kind: Kind = Kind.SITE) -> Self:
-        if not 0 <= site <= SITE_MAX or not 0 <= incarnation <= SITE_MAX or not 0 <= number <= NUMBER_MAX:
+        if not 0 <= site <= SITE_MAX or not 0 <= incarnation <= INCARNATION_MAX or not 0 <= number <= NUMBER_MAX:
             raise ValueError(
-                f"address {site}.{incarnation}.{number} is out of range: site and incarnation go from 0 to {SITE_MAX}, "
-                f"the number from 0 to {NUMBER_MAX}"
+                f"address {site}.{incarnation}.{number} is out of range: the site goes from 0 to {SITE_MAX}, "
+                f"the incarnation from 0 to {INCARNATION_MAX}, the number from 0 to {NUMBER_MAX}"
             )
         if not isinstance(kind, Kind):
             raise TypeError(f"the kind of an address must be a Kind, not {kind!r}")
         upper, lower = number >> 16, number & 0xFFFF
-        address = super().__new__(cls, site << 48 | incarnation << 32 | lower << 16 | kind << 8 | upper)
+        of_site = incarnation >> 16 << 64 | site << 48 | (incarnation & 0xFFFF) << 32
+        address = super().__new__(cls, of_site | lower << 16 | kind << 8 | upper)
         vars(address).update(site=site, incarnation=incarnation, number=number, kind=kind)
         return address
 
@@ -127,14 +132,14 @@ class Address(int, FormerAttrsClass):
         return bool(self.site and self.incarnation) and (self.kind is Kind.SITE) == (self.number == 0)
 
     @functools.cached_property
-    def encodable(self) -> int:
-        """The plain integer that encodes the address. Raises ``ValueError`` if the address names nothing."""
+    def encodable(self) -> int | bytes:
+        """The 64-bit integer, or else the bytes, that encode the address. Raises ``ValueError`` if it names nothing."""
         if not self.names_something:
             raise ValueError(f"{self} is not the address of a site, a process or a group")
-        return int(self)
+        return bytes(self) if self >> 64 else int(self)
 
     def __bytes__(self) -> bytes:
-        return self.to_bytes(8, "big")
+        return self.to_bytes(_WIDE_BYTES if self >> 64 else _LAYOUT.size, "big")
 
     @classmethod
     @functools.lru_cache(maxsize=1 << 8)  # a run uses few addresses, again and again
@@ -142,12 +147,13 @@ class Address(int, FormerAttrsClass):
         """Return the address that ``bytes(address)`` turned into ``data``.
 
         Raises:
-            InputError: If ``data`` is not 8 bytes that name something of a known kind.
+            InputError: If ``data`` is not 8 or 11 bytes that name something of a known kind.
         """
-        if len(data) != _LAYOUT.size:
-            raise InputError(f"an address has {_LAYOUT.size} bytes, not {len(data)}")
-        site, incarnation, lower, kind, upper = _LAYOUT.unpack(data)
-        number = upper << 16 | lower
+        wide = int.from_bytes(data[: -_LAYOUT.size])
+        if len(data) != (_WIDE_BYTES if wide else _LAYOUT.size):
+            raise InputError(f"an address has {_LAYOUT.size} bytes, or {_WIDE_BYTES} if it needs them, not {len(data)}")
+        site, incarnation, lower, kind, upper = _LAYOUT.unpack(data[-_LAYOUT.size :])
+        incarnation, number = wide << 16 | incarnation, upper << 16 | lower
         if kind not in tuple(Kind) or (kind == Kind.SITE) != (number == 0):
             raise InputError(f"these bytes are not an address: {data.hex()}")
         return cls(site, incarnation, number, Kind(kind))
@@ -241,6 +247,47 @@ class Group(WireStruct, frozen=True, kw_only=True):
         return {"group": str(self.address), "name": self.name, "view": self.view.as_json()}
 
 
+Role = Literal["voter", "learner", "non-voter"]
+"""A learner is a new node, which becomes a voter when it has its states. A non-voter never votes."""
+
+
+class ListedNode(WireStruct, frozen=True, kw_only=True):
+    """A node in the list of a cluster.
+
+    Attributes:
+        number: Its number, which its sites have too. It keeps it when its address changes.
+        address: Where the other nodes reach it.
+        machine: The name of its host.
+        role: Whether it votes.
+        added: The version of the list that added it. This tells it from a removed node with the same number.
+    """
+
+    number: Annotated[int, Meta(ge=1, le=SITE_MAX)]
+    address: str
+    machine: str
+    role: Role = "voter"
+    added: Natural = 0
+
+
+class NodeList(WireStruct, frozen=True, kw_only=True):
+    """The nodes of a cluster, in the order of their numbers.
+
+    Spec: SiteViewsNodes!NodeList.
+
+    Attributes:
+        version: It grows with each change. Version 0 is the list with which the cluster was created.
+        nodes: The nodes.
+    """
+
+    version: Natural
+    nodes: tuple[ListedNode, ...]
+
+    def voters_among(self, sites: tuple[Address, ...]) -> tuple[Address, ...]:
+        """Return those of the sites whose nodes vote.  Spec: SiteViewsNodes!VotersBy."""
+        numbers = {node.number for node in self.nodes if node.role == "voter"}
+        return tuple([site for site in sites if site.site in numbers])
+
+
 class SiteView(WireStruct, frozen=True, kw_only=True):
     """One view in the agreed sequence of views of the whole system.
 
@@ -253,12 +300,19 @@ class SiteView(WireStruct, frozen=True, kw_only=True):
         sites: The operational sites, oldest first.
         group: The number of the view of the process group.
         members: The members of the process group, oldest first.
+        nodes: The list of nodes, or None if it has never changed.
     """
 
     id: Ordinal
     sites: tuple[Address, ...]
     group: Natural = 0
     members: tuple[Address, ...] = ()
+    nodes: NodeList | None = None
+
+    @property
+    def voters(self) -> tuple[Address, ...]:
+        """The sites of which a majority decides the next view.  Spec: SiteViews!Voters."""
+        return self.nodes.voters_among(self.sites) if self.nodes else self.sites
 
     @property
     def group_view(self) -> View:

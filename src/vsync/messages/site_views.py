@@ -7,17 +7,19 @@ from __future__ import annotations
 
 from typing import Literal
 
-from vsync.types import Address, Ordinal, SiteView, WireStruct
+from vsync.types import Address, NodeList, Ordinal, SiteView, WireStruct
 
 
 class Change(WireStruct, frozen=True, kw_only=True):
-    """A change that a site asks for: a site fails or joins, a process starts or stops.
+    """A change that a site asks for: a site fails or joins, a process starts or stops, or the list of nodes changes.
 
-    ``change`` is ``"fail"``, ``"join"``, ``"start"`` or ``"stop"``.  Spec: SiteViews!Change.
+    ``change`` is ``"fail"``, ``"join"``, ``"start"``, ``"stop"`` or ``"relist"``. Only the last has ``nodes``, and its
+    ``who`` is the site that asks.  Spec: SiteViews!Change, SiteViewsNodes!Relist.
     """
 
-    change: Literal["fail", "join", "start", "stop"]
+    change: Literal["fail", "join", "start", "stop", "relist"]
     who: Address
+    nodes: NodeList | None = None
 
     def as_json(self) -> list[str]:
         """The value as it appears in a trace."""

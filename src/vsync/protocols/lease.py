@@ -76,10 +76,10 @@ class LeaseMachine:
 
     def receive_grant(self, site: Address, view: int, asked_ms: int) -> None:
         """Handle a site's grant of the request that was made in this view at this time.  Spec: Lease!ReceiveGrant."""
-        if self.view is None or self.view.id != view or site not in self.view.sites:
+        if self.view is None or self.view.id != view or site not in (voters := self.view.voters):
             return
         self.grants[site] = max(self.grants.get(site, asked_ms), asked_ms)
-        latest, majority = sorted(self.grants.values(), reverse=True), len(self.view.sites) // 2 + 1
+        latest, majority = sorted(self.grants.values(), reverse=True), len(voters) // 2 + 1
         if len(latest) >= majority:
             self.ends_ms = max(self.ends_ms, latest[majority - 1] + self.lease_ms)
 

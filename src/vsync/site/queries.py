@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from vsync.messages import ProcessMessage, Proposal
-from vsync.protocols.site_views import Votes, votes_of
+from vsync.protocols.site_views import Votes, majority, votes_of
 from vsync.site.layers import Layers
 from vsync.types import Address, Group, SiteView, Unknown, View
 
@@ -52,9 +52,11 @@ class SiteQueries:
         return self.views.is_outsider(site)
 
     def has_majority(self) -> bool:
-        """Return whether this site is in a view and suspects less than half of it."""
+        """Return whether this site is in a view and suspects less than half of its voters."""
         views = self.views
-        return bool(views.known) and 2 * len(views.suspects) < len(views.current.sites)
+        if not views.known or not (suspects := views.suspects):
+            return bool(views.known)
+        return majority(set(views.current.sites).difference(suspects), views.current.voters)
 
     def suspects(self) -> tuple[Address, ...]:
         """Return the sites of the view that are suspected, or superseded by a later incarnation."""

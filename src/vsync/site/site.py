@@ -33,13 +33,14 @@ from vsync.messages import (
 )
 from vsync.protocols.failure_detector import BEAT, Pace
 from vsync.protocols.site_views import JOIN
+from vsync.protocols.site_views.definitions import relist
 from vsync.protocols.state_transfer import Blocks, Limits
 from vsync.requests import Changing, Creating, Flushing, Joining, Killing, Multicasting, Request, checked, is_plain
 from vsync.site.batching import BATCH_TIMER
 from vsync.site.layers import Layers, as_view
 from vsync.site.queries import SiteQueries
 from vsync.symbol_table import SymbolTable, as_message
-from vsync.types import Address, Kind, SiteView
+from vsync.types import Address, Kind, NodeList, SiteView
 from vsync.wire.sizes import CALL_BYTES_LIMIT, CALL_BYTES_MAX, check_size
 
 
@@ -100,6 +101,10 @@ class Site(SiteQueries):
     def trust(self, site: Address) -> list[SiteEffect]:
         """Withdraw a suspicion. With a failure detector, only a packet from the site does that: it may have crashed."""
         return [] if self.detector else self._layers.run(self.views.trust(site))
+
+    def change_nodes(self, nodes: NodeList) -> list[SiteEffect]:
+        """Ask for a view with this list of nodes. Nothing happens unless it is the next version, and keeps a voter."""
+        return self._layers.run(self.views.ask(relist(self.who, nodes)))
 
     def restrict(self, excludable: Iterable[Address], spared: Iterable[Address] = ()) -> list[SiteEffect]:
         """Say which sites this one may vote out of its view, and which it must not propose for exclusion."""

@@ -16,14 +16,15 @@ from __future__ import annotations
 
 from functools import lru_cache
 from operator import attrgetter
-from typing import Any, Final
+from typing import Any, Final, get_args
 
 import msgspec
+from msgspec.structs import astuple, replace
 
 from vsync.errors import InputError, LocalProtocolError, RemoteProtocolError
-from vsync.messages import Bundle, Part, Payload, Vouch
+from vsync.messages import Bundle, Change, Part, Payload, Proposal, ViewsMessage, Vouch
 from vsync.symbol_table import BYTES_CODE, DEPTH_MAX, SYSTEM, TEXT_CODE, Field, FieldType, SymbolTable
-from vsync.types import Address
+from vsync.types import Address, SiteView
 from vsync.wire.rules import broken_rule
 
 VERSION: Final = 2
@@ -54,7 +55,7 @@ def encode(value: Any, bytes_max: int = BYTES_MAX) -> bytes:
         LocalProtocolError: If the value cannot be encoded, or the result would be larger than ``bytes_max``.
     """
     try:
-        data = _PREFIX + _ENCODER.encode(value)
+        data = _PREFIX + _ENCODER.encode(trimmed(value) if type(value) in _WITH_LISTS else value)
     except AttributeError as error:  # unknown to msgspec, and neither an address nor a symbol table
         raise LocalProtocolError(f"cannot encode a value of type {type(error.obj).__name__}") from None
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
@@ -104,12 +105,30 @@ def _packet(body: Body) -> Packets:
 
 def _is_canonical(body: Body, packet: Packets) -> bool:
     """Whether this is the canonical encoding of the packet, with numbers in their shortest form and sorted sets."""
-    again = _ENCODER.encode(packet)
+    again = _ENCODER.encode(trimmed(packet) if type(packet) in _WITH_LISTS else packet)
     return len(again) == len(body) and again.startswith(body)  # `==` would compare a view byte by byte
 
 
 def _invalid(reason: str) -> RemoteProtocolError:
     return RemoteProtocolError(f"invalid packet: {reason}")
+
+
+# -- Lists of nodes -------------------------------------------------------------------------------
+
+
+_WITH_LISTS: Final = frozenset({*get_args(ViewsMessage), Proposal, Change, SiteView})
+
+
+def trimmed(value: Any) -> Any:
+    """Prepare a value for encoding: a view or a change without a list of nodes omits that field.
+
+    Releases that do not know the field can then read it.
+    """
+    if type(value) in (SiteView, Change):
+        return value if value.nodes else astuple(value)[:-1]
+    if type(value) in _WITH_LISTS:
+        return replace(value, **{name: trimmed(getattr(value, name)) for name in value.__struct_fields__})
+    return tuple(map(trimmed, value)) if type(value) is tuple else value
 
 
 # -- Addresses ------------------------------------------------------------------------------------
@@ -120,10 +139,14 @@ _CACHED_ADDRESSES: Final = 1 << 9  # the same few addresses recur; the bound kee
 
 @lru_cache(maxsize=_CACHED_ADDRESSES)
 def _address(number: object) -> Address:
-    if type(number) is not int or not 0 <= number < 1 << 64:
-        raise ValueError("an address must be an unsigned 64-bit integer")
+    if type(number) is int and 0 <= number < 1 << 64:
+        data = number.to_bytes(8, "big")
+    elif type(number) is bytes and len(number) > 8:
+        data = number
+    else:
+        raise ValueError("an address must be an unsigned 64-bit integer, or bytes if it is longer")
     try:
-        address = Address.of_bytes(number.to_bytes(8, "big"))
+        address = Address.of_bytes(data)
     except InputError as error:
         raise ValueError(str(error)) from None
     if not address.names_something:

@@ -18,6 +18,9 @@ Every datagram carries an acknowledgement. Every fragment but the last has 4096 
 one way. A pure acknowledgement has no message bytes. Source and destination are different sites. The decoder rejects
 everything else: each packet has one encoding, and each encoding stands for one packet.
 
+The address of a site ends in four zero bytes. If its incarnation is above 65,535, they are the three upper bytes of the
+incarnation, with 255 in the place of the kind.
+
 Version 2 is the same with fragments of 64,000 bytes, for links over streams. A datagram has version 2 if and only if
 its length is more than 4096.
 
@@ -49,6 +52,7 @@ NUMBER_MAX = 2**64 - 1
 
 ACKNOWLEDGEMENT, FRAGMENT, LAST_FRAGMENT = 1, 2, 3
 
+_WIDE_KIND = 255
 _HEADER = struct.Struct(">BBHQQQQ")
 _CRC = struct.Struct(">I")
 _READ = struct.Struct(">BBH16sQQI").unpack_from  # both, with the two addresses as one field
@@ -103,12 +107,13 @@ def encode(packet: LinkPacket) -> bytes:
 
 def datagram(source: Address, to: Address, number: int, fragment: Fragment | None, acknowledgement: int) -> bytes:
     """The datagram of the packet with these fields."""
+    start, end = source if source < 1 << 64 else _folded(source), to if to < 1 << 64 else _folded(to)
     if fragment is None:
-        header = _HEADER.pack(VERSION, ACKNOWLEDGEMENT, 0, source, to, number, acknowledgement)
+        header = _HEADER.pack(VERSION, ACKNOWLEDGEMENT, 0, start, end, number, acknowledgement)
         return header + _CRC.pack(zlib.crc32(header))
     part, kind = fragment.part, LAST_FRAGMENT if fragment.last else FRAGMENT
     version, crc32 = (VERSION, zlib.crc32) if len(part) <= FRAGMENT_BYTES_MAX else (WIDE_VERSION, _wide_crc32())
-    header = _HEADER.pack(version, kind, len(part), source, to, number, acknowledgement)
+    header = _HEADER.pack(version, kind, len(part), start, end, number, acknowledgement)
     return header + _CRC.pack(crc32(part, crc32(header))) + part
 
 
@@ -163,9 +168,15 @@ def _ends(both: bytes) -> tuple[Address, Address]:
     return source, to
 
 
+def _folded(site: Address) -> int:
+    """The 64 bits for a site whose incarnation is above 65,535."""
+    upper = site >> 64
+    return site & NUMBER_MAX | upper >> 8 << 16 | _WIDE_KIND << 8 | upper & 0xFF
+
+
 def _site(data: bytes) -> Address:
     try:
-        address = Address.of_bytes(data)
+        address = Address.of_bytes(data[4:6] + data[7:] + data[:4] + bytes(4) if data[6] == _WIDE_KIND else data)
     except InputError as error:
         raise RemoteProtocolError(f"the datagram does not name two sites: {error}") from error
     if address.kind is not Kind.SITE or address.incarnation == 0:

@@ -32,12 +32,13 @@ from vsync.messages import (
     messages_in,
     senders_in,
 )
-from vsync.types import Address, Group, Kind, SiteView
+from vsync.types import Address, Group, Kind, NodeList, SiteView
 
 SUCCESSIVE = "the views must be consecutive, and at least one"
 SITES = "a view must have at least one site, and only distinct sites"
 AT_SITES = "the members of a view must be distinct, and at its sites"
-WHO = "only a site can fail or join, and a group cannot start or stop"
+WHO = "only a site can fail, join or ask for an ordered list of nodes, and a group cannot start or stop"
+NODES = "the nodes of a list must be in the order of their numbers, and one site of its view must vote"
 CONTENT = "the content of a message cannot be plain text"
 PREDECESSORS = "the predecessors of a message must be distinct"
 SENDER = "the sender of a message cannot be a group"
@@ -73,11 +74,17 @@ def _check_view(view: SiteView) -> str | None:
         return SITES
     if not _distinct(view.members) or not {member.at for member in view.members} <= set(view.sites):
         return AT_SITES
-    return None
+    return NODES if view.nodes and not (_is_ordered(view.nodes) and view.voters) else None
+
+
+def _is_ordered(listed: NodeList) -> bool:
+    return all(before.number < after.number for before, after in itertools.pairwise(listed.nodes))
 
 
 def _may_change(change: Change) -> bool:
-    of_site = change.change in ("fail", "join")
+    if (change.change == "relist") != bool(change.nodes) or (change.nodes and not _is_ordered(change.nodes)):
+        return False
+    of_site = change.change in ("fail", "join", "relist")
     return change.who.kind is Kind.SITE if of_site else change.who.kind is not Kind.GROUP
 
 

@@ -36,7 +36,7 @@ from vsync.sim.campaign import checked_run
 from vsync.sim.configuration import Configuration
 from vsync.sim.network import Network
 from vsync.symbol_table import DEPTH_MAX, NAME_BYTES_MAX, SENDER, FieldType, SymbolTable, as_message
-from vsync.types import Address, Group, Kind, MessageId, SiteView, View
+from vsync.types import Address, Group, Kind, MessageId, NodeList, SiteView, View
 from vsync.wire.codec import BYTES_MAX, VERSION, decode, encode
 from vsync.wire.rules import broken_rule
 
@@ -45,6 +45,7 @@ ADA, EVE = ONE.process(1), TWO.process(1)
 GROUP = Address(1, 1, 1, Kind.GROUP)
 CHAT = Group(address=GROUP, name="chat", credentials="", view=View(id=1, members=(ADA, EVE)))
 VIEW = SiteView(id=4, sites=(ONE, TWO), group=3, members=(ADA, EVE))
+NO_NODES = NodeList(version=1, nodes=())
 
 
 def with_predecessors(*to: frozenset[Address]) -> Data:
@@ -220,6 +221,12 @@ def test_malformed_input_is_rejected(data):
     assert refused(data)
 
 
+def test_a_view_or_change_without_a_list_of_nodes_omits_that_field():
+    """The previous release refuses a field that it does not know."""
+    report = Report(views=(SiteView(id=1, sites=(ONE,)),), wanted=(Change(change="join", who=TWO),))
+    assert encode(report) == bytes_of(0x43, [[1, [int(ONE)], 0, []]], [["join", int(TWO)]])
+
+
 def test_the_order_of_a_set_is_fixed():
     """A set has one encoding: its items in ascending order."""
     both = shown(msgspec.structs.replace(CHAT, sharing=frozenset({ADA, EVE})))
@@ -240,6 +247,8 @@ RULES = {
     "a site twice": (Commitment(views=(SiteView(id=1, sites=(ONE, ONE)),)), "only distinct sites"),
     "a process among the sites": (Commitment(views=(SiteView(id=1, sites=(ADA,)),)), "at least one site"),
     "a member elsewhere": (Commitment(views=(SiteView(id=1, sites=(ONE,), members=(EVE,)),)), "at its sites"),
+    "a view without voters": (Commitment(views=(SiteView(id=1, sites=(ONE,), nodes=NO_NODES),)), "must vote"),
+    "a relist without a list": (Report(views=(VIEW,), wanted=(Change(change="relist", who=ONE),)), "list of nodes"),
     "a process that fails": (Report(views=(VIEW,), wanted=(Change(change="fail", who=ADA),)), "only a site can fail"),
     "a group that starts": (Report(views=(VIEW,), wanted=(Change(change="start", who=GROUP),)), "a group cannot start"),
     "text between sites": (

@@ -19,7 +19,7 @@ from hypothesis import strategies as st
 
 from vsync.errors import RemoteProtocolError
 from vsync.protocols.link import Links
-from vsync.types import Address
+from vsync.types import INCARNATION_MAX, Address
 from vsync.wire import link_format
 from vsync.wire.link_format import (
     DATAGRAM_BYTES_MAX,
@@ -101,6 +101,14 @@ def test_only_canonical_datagrams_are_accepted(data: bytes) -> None:
 EXAMPLE = LinkPacket(
     source=Address(1, 2), to=Address(3, 4), number=5, fragment=Fragment(part=b"abc", last=True), acknowledgement=6
 )
+
+
+@given(st.integers(1, INCARNATION_MAX), st.integers(1, INCARNATION_MAX))
+def test_any_incarnation_fits_the_header(one: int, other: int) -> None:
+    """Those above 65,535 use the bytes that the address of a site leaves empty."""
+    packet = LinkPacket(source=Address(1, one), to=Address(2, other), number=0, fragment=None, acknowledgement=0)
+    assert link_format.decode(link_format.encode(packet)) == packet
+    assert (Address(1, one) < Address(1, other)) == (one < other)
 
 
 def test_the_bytes_are_those_of_the_table() -> None:

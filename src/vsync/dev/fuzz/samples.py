@@ -12,8 +12,10 @@ from random import Random
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin, get_type_hints
 
+from msgspec.structs import replace
+
 from vsync.symbol_table import Field, FieldType, SymbolTable
-from vsync.types import Address, Group, Kind, MessageId, Ordinal, SiteView, View, WireStruct
+from vsync.types import Address, Group, Kind, ListedNode, MessageId, NodeList, Ordinal, SiteView, View, WireStruct
 from vsync.wire import codec, link_format
 from vsync.wire.link_format import Fragment, LinkPacket
 from vsync.wire.rules import broken_rule
@@ -90,6 +92,8 @@ class Sampler:
             values["members"] = self._members()
         if python is Group:
             values["address"] = self.address(Kind.GROUP)
+        if "change" in values and "nodes" in values:
+            values["nodes"] = self.node_list(self.site_view().sites) if values["change"] == "relist" else None
         if "views" in values:
             values["views"] = self.views()
         return python(**values)
@@ -107,6 +111,7 @@ class Sampler:
         """A random address of this kind, often a small one."""
         top = 3 if self.chance.random() < 0.8 else 0xFFFF
         site, incarnation, number = (self.chance.randint(1, top) for _ in range(3))
+        incarnation <<= 24 * (self.chance.random() > 0.95)
         return Address(site, incarnation, 0 if kind is Kind.SITE else number, kind)
 
     def site_view(self) -> SiteView:
@@ -118,13 +123,20 @@ class Sampler:
             sites=sites,
             group=self.chance.randint(0, 100),
             members=members if self.chance.random() < 0.8 else (),
+            nodes=None if self.chance.random() < 0.7 else self.node_list(sites),
         )
+
+    def node_list(self, sites: tuple[Address, ...]) -> NodeList:
+        """A random list of nodes, in which those of these sites vote."""
+        numbers = sorted({site.site for site in sites})
+        nodes = [ListedNode(number=number, address=self.value(str), machine=self.value(str)) for number in numbers]
+        return NodeList(version=self.chance.randint(1, 100), nodes=tuple(nodes))
 
     def views(self) -> tuple[SiteView, ...]:
         """Some random views, numbered consecutively."""
         ids = itertools.count(self.chance.randint(1, 80))
         views = [self.site_view() for _ in range(self.chance.randint(1, 3))]
-        return tuple(SiteView(id=next(ids), sites=view.sites, group=view.group, members=view.members) for view in views)
+        return tuple(replace(view, id=next(ids)) for view in views)
 
     def table(self) -> SymbolTable:
         """A random symbol table."""

@@ -92,8 +92,8 @@ class Agreement(ViewHistory):
         return next(b for b in range(self.promised + 1, self.promised + n + 1) if owner(self.current, b) == self.who)
 
     def enough(self) -> bool:
-        """Whether a majority of the current view has replied.  Spec: SiteViews!Enough."""
-        return majority(self.replies, self.current.sites)
+        """Whether a majority of the current view's voters has replied.  Spec: SiteViews!Enough."""
+        return majority(self.replies, self.current.voters)
 
     def may_accept(self, ballot: int) -> bool:
         """Whether the site has not promised a higher ballot.  Spec: SiteViews!MayAccept."""
@@ -134,7 +134,8 @@ class Agreement(ViewHistory):
         if found := self.bound():
             return found.view
         view = successor(self.current, self.wanted)
-        return view if majority((*view.sites, *self.witnesses, *self.evicted), self.current.sites) else None
+        keeps_majority = majority((*view.sites, *self.witnesses, *self.evicted), self.current.voters)
+        return view if keeps_majority and view.voters else None
 
     def may_take_over(self) -> bool:
         """Whether this site is the successor of a coordinator that it suspects.  Spec: SiteViews!TakeOver."""

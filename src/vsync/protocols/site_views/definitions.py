@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from vsync.messages import Change, Proposal
-from vsync.types import Address, SiteView
+from vsync.types import Address, NodeList, SiteView
 
 FIRST_BALLOT = 1
 
@@ -28,6 +28,16 @@ def start(process: Address) -> Change:
 def stop(process: Address) -> Change:
     """The change that removes a process that has crashed or leaves."""
     return Change(change="stop", who=process)
+
+
+def relist(site: Address, nodes: NodeList) -> Change:
+    """The change by which a site asks for the next list of nodes.  Spec: SiteViewsNodes!Relist."""
+    return Change(change="relist", who=site, nodes=nodes)
+
+
+def follows_list(view: SiteView, nodes: NodeList) -> bool:
+    """Whether a list is based on that of the view, and leaves it a voter.  Spec: SiteViewsNodes!FollowsList."""
+    return nodes.version == (view.nodes.version if view.nodes else 0) + 1 and bool(nodes.voters_among(view.sites))
 
 
 def whom(changes: Iterable[Change], kind: str) -> tuple[Address, ...]:
@@ -68,7 +78,7 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
 
     If no member stays, no process starts in that view. The failure of the whole group therefore has a view of its own,
     without members, and new processes start in the view after it.
-    Spec: one of SiteViews!Successors.
+    Spec: one of SiteViews!Successors, with SiteViewsNodes!WithNextList.
     """
     failed, stopped = gone(view.sites, changes), whom(changes, "stop")
     joining = whom(changes, "join")
@@ -77,11 +87,13 @@ def successor(view: SiteView, changes: tuple[Change, ...]) -> SiteView:
     failing = bool(view.members) and not stay
     started = () if failing else tuple(x for x in whom(changes, "start") if x.at not in failed)
     changed = bool(started) or stay != view.members
+    sites = tuple(s for s in (*view.sites, *joining) if s not in removed)
     return SiteView(
         id=view.id + 1,
-        sites=tuple(s for s in (*view.sites, *joining) if s not in removed),
+        sites=sites,
         group=view.group + 1 if changed else view.group,
         members=stay + started,
+        nodes=next((c.nodes for c in changes if c.nodes and c.nodes.voters_among(sites)), view.nodes),
     )
 
 

@@ -22,7 +22,7 @@ from typing import Any, assert_never
 from vsync.actions import action, as_json
 from vsync.effects import SendToSite, SiteViewsEffect
 from vsync.messages import Change, ViewsMessage
-from vsync.protocols.site_views.definitions import earlier
+from vsync.protocols.site_views.definitions import earlier, follows_list
 from vsync.types import Address, SiteView
 
 MessageWithViews = Callable[[tuple[SiteView, ...]], ViewsMessage]
@@ -68,6 +68,8 @@ class ViewHistory:
             case "stop":
                 member = c.who in self.current.members
                 return c.who.at in self.current.sites and (member or self._is_new(c.who))
+            case "relist":
+                return c.nodes is not None and follows_list(self.current, c.nodes)
             case _:
                 assert_never(c.change)
 
@@ -75,7 +77,8 @@ class ViewHistory:
         """Whether the site or process of a change was in a forgotten view, and is in no view that is kept."""
         if c.change == "join":
             return c.who.incarnation <= self.incarnations.get(c.who.site, 0)
-        return c.change != "fail" and self._is_new(c.who) and c.who.number <= self.numbers.get(c.who.at, 0)
+        is_of_process = c.change in ("start", "stop")
+        return is_of_process and self._is_new(c.who) and c.who.number <= self.numbers.get(c.who.at, 0)
 
     def excluded_by(self, message: ViewsMessage) -> bool:
         """Whether the message shows that this site has been excluded.  Spec: SiteViews!Excludes."""

@@ -112,7 +112,7 @@ class SiteViewsMachine(Agreement):
         """Ask for a change of the view. A change that can no longer be made is ignored.
 
         Args:
-            c: A site joins, or a local process starts or stops.
+            c: A site joins, a local process starts or stops, or the list of nodes changes.
 
         Raises:
             LocalProtocolError: If the change is the failure of a site.
