@@ -14,6 +14,8 @@ __version__ = "0.2.0"
 
 __all__ = [
     "Address",
+    "Admin",
+    "ChangeUnconfirmed",
     "Configured",
     "Destinations",
     "Event",
@@ -25,6 +27,7 @@ __all__ = [
     "Message",
     "NoGroup",
     "Node",
+    "NodeInfo",
     "ProcessEvent",
     "ProcessFailed",
     "ProcessJoined",
@@ -55,6 +58,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from vsync.node import (
         Address,
+        Admin,
+        ChangeUnconfirmed,
         Configured,
         Destinations,
         Event,
@@ -65,6 +70,7 @@ if TYPE_CHECKING:
         Majority,
         Message,
         Node,
+        NodeInfo,
         NoGroup,
         ProcessEvent,
         ProcessFailed,

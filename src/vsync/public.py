@@ -120,6 +120,7 @@ INTERNAL: Final = {
     "vsync.conform.RunResult": "made steps __init__.made __init__.steps",
     "vsync.conform.moves.Move": ALL,
     "vsync.conform.Settings": "guarantees possible_faults reaches used_features used_primitives",
+    "vsync.node.Admin": "__init__.network request",
     "vsync.node.Group": "__init__",
     "vsync.node.Node": "__init__.through",
     "vsync.protocols.state_transfer.inbox.Inbox": ALL,
@@ -130,7 +131,7 @@ INTERNAL: Final = {
     "vsync.testing.Cluster": "__init__ sites",
     "vsync.tools.Request": "__init__",
     "vsync.tools.Transaction": "__init__",
-    "vsync.node.Settings": "check_site digest lease_ms machine_of nodes number trusts_refusals",
+    "vsync.node.Settings": "check_site contacts digest lease_ms machine machine_of names_nodes nodes number",
 }
 """The members, and ``member.parameter`` pairs, of public classes that are internal although they have no underscore.
 

@@ -19,6 +19,7 @@ from vsync.node.settings import settings_of
 from vsync.testing.cluster import joined_by_run
 from vsync.testing.virtual_loop import VirtualLoop
 from vsync.testing.virtual_network import Plug, Wires
+from vsync.types import ListedNode, NodeList
 
 EMBEDDED = ("virtual", "real")
 VIRTUAL = ("virtual",)
@@ -55,6 +56,12 @@ class Member:
     @property
     def size(self) -> int:
         return len(self.group.view.members) if self.group else 0
+
+
+def node_list(size: int) -> NodeList:
+    """The first list of a cluster of so many nodes."""
+    nodes = [ListedNode(number=n, address=f"127.0.0.1:{7000 + n}", machine="127.0.0.1") for n in range(1, size + 1)]
+    return NodeList(version=0, nodes=tuple(nodes))
 
 
 async def until(is_so, seconds: float = 30) -> None:
@@ -165,11 +172,13 @@ class Live:
         self.cuts |= {(p, q) for p in self.addresses for q in self.addresses if (p in some) != (q in some)}
 
 
-def cluster_test(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=False, errors=(), **settings):
+def cluster_test(
+    size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), remember=False, errors=(), seconds=300, **settings
+):
     """Turn a coroutine that takes a ``Live`` into a test for each of the ``worlds``.
 
     The traces of the nodes are checked, and only the expected ``errors`` may be logged. With ``remember``, the nodes
-    have data directories.
+    have data directories. ``seconds`` limits the virtual time.
     """
 
     def make(body):
@@ -181,7 +190,7 @@ def cluster_test(size: int = 3, *, worlds=(*EMBEDDED, "virtual daemons"), rememb
 
             async def run() -> None:
                 try:
-                    async with asyncio.timeout(300 if live.wires else 90):
+                    async with asyncio.timeout(seconds if live.wires else 90):
                         await body(live)
                 finally:
                     live.crash(*live.nodes, *live.daemons)

@@ -23,6 +23,7 @@ GROUPS: Final = {
         "key": "generate the shared key of a cluster",
         "node": "run a node as a daemon for the processes of one host",
         "status": "show the state of a running node",
+        "member": "list, add, remove or replace the nodes of a running cluster",
         "evict": "remove a hung process from its groups",
         "force-quorum": "continue after the majority of nodes is permanently lost",
         "force-recovery": "restart a service from a log that may be out of date",

@@ -26,6 +26,7 @@ _VALUES: Final = {
     "socket": ("PATH", "the Unix socket that processes connect to"),
     "address": ("HOST:PORT", "the address at which the other nodes reach this one"),
     "cluster": ("LIST", "the addresses of all nodes, separated by commas"),
+    "join": ("LIST", "instead of --cluster: nodes of a running cluster, to which this one adds itself"),
     "listen": ("HOST:PORT", "the address to bind, if it differs from --address"),
     "keys": ("FILES", "the key of the cluster, or several separated by commas"),
     "directory": ("DIR", "the data directory, for the node's persistent state"),

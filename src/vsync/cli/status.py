@@ -19,8 +19,8 @@ from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.node.events import LOBBY
 from vsync.node.network import Network
+from vsync.node.requests import status_of
 from vsync.node.settings import PREFIX, expanded, split_list
-from vsync.node.status import status_of
 
 DESCRIPTION = "Show the state of a running node: its view, groups, suspected nodes, queues and message rates."
 EXIT_CODES = {0: "the node is ready", 1: "the node is running, but not ready", 2: "the node does not answer"}
@@ -46,7 +46,7 @@ def network_of(arguments: argparse.Namespace) -> Iterator[Network]:
 def with_keys(text: str, arguments: argparse.Namespace) -> str:
     """Add the given `--key` options to each operator command that a text suggests."""
     options = "".join(f" --key {shlex.quote(key)}" for key in arguments.key)
-    return re.sub(r"`(vsync (?:status|evict|force-)[^`]*)`", lambda command: f"`{command[1]}{options}`", text)
+    return re.sub(r"`(vsync (?:status|member|evict|force-)[^`]*)`", lambda command: f"`{command[1]}{options}`", text)
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
@@ -60,8 +60,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
 
 
 def _rows(status: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    roles = {node["address"]: node["role"] for node in status.get("nodes", ())}
     for index, (site, address) in enumerate(status["sites"].items()):
-        remark = ", suspected" if address in status["suspected"] else ""
+        remark = f", {roles[address]}" if roles.get(address, "voter") != "voter" else ""
+        remark += ", suspected" if address in status["suspected"] else ""
         remark += ", but kept for a state transfer: see `vsync evict`" if address in status.get("spared", ()) else ""
         yield "" if index else f"view {status['view']}", f"site {site} at {address}{remark}"
     for address, reason in status["unconnected"].items():

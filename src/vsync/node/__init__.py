@@ -15,6 +15,7 @@ from vsync.effects import (
     SiteRecovered,
 )
 from vsync.errors import InputError, VsyncError
+from vsync.node.admin import Admin, ChangeUnconfirmed, NodeInfo
 from vsync.node.client.group import Group
 from vsync.node.database import StorageError
 from vsync.node.events import (
@@ -39,6 +40,8 @@ from vsync.types import Address
 
 __all__ = [
     "Address",
+    "Admin",
+    "ChangeUnconfirmed",
     "Configured",
     "Destinations",
     "Event",
@@ -50,6 +53,7 @@ __all__ = [
     "Message",
     "NoGroup",
     "Node",
+    "NodeInfo",
     "ProcessEvent",
     "ProcessFailed",
     "ProcessJoined",

@@ -183,14 +183,40 @@ Call = (
 )  # fmt: skip
 
 
+class Former(msgspec.Struct, frozen=True):
+    """The address and host that the sites of a node had up to this ``incarnation``, before another took its number."""
+
+    number: int
+    incarnation: int
+    address: str
+    machine: str
+
+
 class About(_Tagged, frozen=True):
-    """This node's ``number``, the addresses and hosts of all ``nodes`` by number, and its status."""
+    """This node's ``number``, the addresses and hosts of all ``nodes`` by number, and its status.
+
+    ``unlisted`` has the numbers that no node has now. Their addresses are those of removed nodes, or empty.
+    """
 
     number: int
     nodes: tuple[str, ...]
     machines: tuple[str, ...]
     status: dict[str, Any]
     version: int = 1
+    unlisted: tuple[int, ...] = ()
+    former: tuple[Former, ...] = ()
+
+    @property
+    def listing(self) -> object:
+        """All that depends on the list of nodes."""
+        return self.nodes, self.machines, self.unlisted, self.former
+
+    def place_of(self, who: Address) -> tuple[str, str]:
+        """Return the address and the host of the node at which a process or site runs; both empty if it is unknown."""
+        for each in self.former:
+            if each.number == who.site and who.incarnation <= each.incarnation:
+                return each.address, each.machine
+        return (self.nodes[who.site - 1], self.machines[who.site - 1]) if who.site <= len(self.nodes) else ("", "")
 
 
 class Ready(_Tagged, frozen=True):

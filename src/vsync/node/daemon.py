@@ -105,8 +105,9 @@ class AboutCache:
         """Return the frame. Its counters may be a little old, but not its view, groups, processes and readiness."""
         driver, period = self._site.supervisor.driver, asyncio.get_running_loop().time() // ABOUT_SECONDS
         key = driver and driver.is_active and (driver, driver.site.directory_revision(), len(driver.clients), period)
-        if not key or key != self._key:
-            self._key, self._data = key, framed(self._site.about())
+        version = self._site.supervisor.roster.listed.version
+        if not key or (key, version) != self._key:
+            self._key, self._data = (key, version), framed(self._site.about())
         return self._data
 
 

@@ -16,9 +16,10 @@ from collections.abc import Collection, Mapping
 
 from vsync.node import frames
 from vsync.node.frames import Hello, Record
-from vsync.node.majority_restart import is_superseded, may_restart, records_in, system_name
+from vsync.node.majority_restart import founding_list, is_superseded, may_restart, records_in, system_name
+from vsync.node.roster import numbers_of
 from vsync.protocols.site_views import majority
-from vsync.types import SITE_MAX, Address, SiteView
+from vsync.types import SITE_MAX, Address, NodeList, SiteView
 
 Heard = Mapping[int, Hello]
 """The last ``Hello`` of each connected node, by node number."""
@@ -28,16 +29,16 @@ class DiscoveryMachine:
     """One attempt of a node to become a site.
 
     Args:
-        cluster: The digest of the list of nodes.
-        nodes: The number of nodes.
+        cluster: The name of the cluster.
+        listed: The list of nodes. From the pledge on, it is that of the new system.
         number: The number of this node.
         attempt: The random name of this attempt.
         new: Whether the node knows that it has never been a site.
     """
 
-    def __init__(self, cluster: str, nodes: int, number: int, attempt: str, *, new: bool) -> None:
+    def __init__(self, cluster: str, listed: NodeList, number: int, attempt: str, *, new: bool) -> None:
         self.cluster = cluster
-        self.nodes = nodes
+        self.listed = listed
         self.number = number
         self.attempt = attempt
         self.new = new
@@ -55,9 +56,15 @@ class DiscoveryMachine:
 
     @property
     def bootstrap_view(self) -> SiteView | None:
-        """The first view, if this site bootstraps the system. It has all nodes; absent ones count as failed."""
-        sites = tuple(map(Address.of_site, range(1, self.nodes + 1)))
-        return SiteView(id=1, sites=sites) if self.incarnation == 1 else None
+        """The first view, if this site bootstraps the system. It has all ``members``; absent ones count as failed."""
+        sites = tuple(map(Address.of_site, sorted(self.members)))
+        nodes = self.listed if self.listed.version else None
+        return SiteView(id=1, sites=sites, nodes=nodes) if self.incarnation == 1 else None
+
+    @property
+    def members(self) -> frozenset[int]:
+        """The nodes that vote, or may have been promoted since this list. Non-voters take no part in a bootstrap."""
+        return numbers_of(self.listed, "voter", "learner")
 
     def hello(self) -> Hello:
         """Return what this node announces to the others."""
@@ -73,6 +80,7 @@ class DiscoveryMachine:
             sites=tuple((site.site, site.incarnation) for site in self.sites),
             generation=self.generation,
             record=self.record,
+            founding=self.listed if self.system and self.incarnation <= 1 and self.listed.version else None,
         )
 
     # -- Decisions ------------------------------------------------------------------------------
@@ -80,16 +88,18 @@ class DiscoveryMachine:
     def enough(self, seeking: Heard) -> bool:
         """Whether this node and the seeking ones are enough to bootstrap a system.  Spec: Discovery!Enough."""
         new = self.new + sum(hello.new for hello in seeking.values())
-        return len(seeking) + 1 == self.nodes or 2 * new > self.nodes
+        return self.members <= {self.number, *seeking} or (not self.listed.version and 2 * new > len(self.members))
 
     def may_restart(self, others: Heard) -> bool:
         """Whether this node and the others have the records for a restart.  Spec: MajorityRestart!MayRestart."""
-        return self.record is not None and may_restart(records_in([self.hello(), *others.values()]), self.nodes)
+        return self.record is not None and may_restart(records_in([self.hello(), *others.values()]), self.listed)
 
     def founders(self, heard: Heard) -> Heard | None:
         """Return the other nodes of the system that this node may propose, if any.  Spec: MajorityRestart!Invite."""
-        seeking = {number: hello for number, hello in heard.items() if not hello.system}
-        if len(seeking) == len(heard) and self.enough(seeking):
+        if self.number not in (members := self.members):
+            return None
+        seeking = {number: hello for number, hello in heard.items() if not hello.system and number in members}
+        if not any(hello.system for hello in heard.values()) and self.enough(seeking):
             others = seeking
         else:
             others = {number: hello for number, hello in seeking.items() if hello.record}
@@ -112,7 +122,13 @@ class DiscoveryMachine:
     def may_grant(self, hello: Hello, view: SiteView) -> bool:
         """Whether a node seeks, and has no grant for this attempt or in this view.  Spec: Discovery!MayGrant."""
         attempt, incarnation = self.grants.get(hello.number, ("", 0))
-        return not hello.system and attempt != hello.attempt and incarnation <= view.id < SITE_MAX
+        knows_all = not view.nodes or (hello.nodes is not None and hello.nodes.version >= view.nodes.version)
+        return not hello.system and attempt != hello.attempt and incarnation <= view.id and knows_all
+
+    def is_orphaned(self, heard: Heard, view: SiteView) -> bool:
+        """Whether this site has no vote, and the voters that it hears have all restarted. It only blocks them then."""
+        hellos = [heard[site.site] for site in view.voters if site.site in heard]
+        return self.site not in view.voters and bool(hellos) and all(hello.system != self.system for hello in hellos)
 
     def given_up(self, heard: Heard, view: SiteView) -> list[Address]:
         """Return the sites granted in this view whose nodes seek again. Joining them forces the next view."""
@@ -128,15 +144,18 @@ class DiscoveryMachine:
         """Take the steps towards a site that are possible now.  Spec: Discovery!Pledge, Found, Join."""
         for hello in heard.values():
             attempt, incarnation = hello.grants.get(self.number, ("", 0))
-            if not self.system and attempt == self.attempt:
+            is_outdated = incarnation == 1 and (hello.founding.version if hello.founding else 0) < self.listed.version
+            if not self.system and attempt == self.attempt and not is_outdated:
                 self.system = hello.system
                 if incarnation == 1:
+                    self.listed = hello.founding or self.listed
                     self.grants = dict(hello.grants)
                 else:
                     self.incarnation = incarnation
                     self.sites = tuple(Address.of_site(*site) for site in hello.sites)
         if not self.system and (others := self.founders(heard)) is not None:
             generation = max([self.generation, *(hello.generation for hello in others.values())])
+            self.listed = founding_list(records_in([self.hello(), *others.values()]), self.listed)
             self.system = system_name(generation + 1, self.attempt)
             self.grants = {self.number: (self.attempt, 1)} | {
                 number: (hello.attempt, 1) for number, hello in others.items()
@@ -150,14 +169,15 @@ class DiscoveryMachine:
         The new sites request their own joins, so no view counts on a site that never started and left no witness.
         Nothing is granted without a majority to admit the site, because it would time out long before it is in a view.
         Nor is it granted to a node that lacks a connection with a member, because that would block all until it is
-        excluded again.
+        excluded again. Older releases cannot read an incarnation above 65,535.
 
         Spec: Discovery!Grant.
         """
         seeking = [hello for hello in heard.values() if view.sites[0] == self.site and self.may_grant(hello, view)]
         numbers = {hello.number for hello in seeking}
         staying = [site for site in view.sites if site not in suspects and site.site not in numbers]
-        if not majority(staying, view.sites):
+        has_old_nodes = any(hello.versions[1] < frames.NODES_VERSION for hello in heard.values())
+        if not majority(staying, view.voters) or (has_old_nodes and view.id >= SITE_MAX):
             return []
         seeking = [hello for hello in seeking if not any(site.site in hello.unreached for site in staying)]
         for hello in seeking:

@@ -123,7 +123,8 @@ class Driver:
         self.host = host
         self.recorder = recorder
         self.clients: dict[Address, Client] = {}
-        self.numbers, self.tickets = count(1), count(1)  # for processes, and for monitors
+        self.processes_started = 0
+        self.tickets = count(1)  # for monitors
         self.lease_ends_ms: float = 0
         self.is_active = self.was_active = False  # as last reported to the clients; at any time so far
         self.needs_review = False  # whether the host must review the site after this step

@@ -34,6 +34,7 @@ class Embedded:
         self.supervisor = SiteSupervisor(settings, network, self.status)
         self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
+        self._closing: asyncio.Task[None] | None = None
 
     def status(self) -> dict[str, Any]:
         """Return the status of the node."""
@@ -41,9 +42,7 @@ class Embedded:
 
     def about(self) -> calls.About:
         """Return the description of the node for an application."""
-        nodes = tuple(self.settings.nodes.values())
-        machines = tuple(map(self.settings.machine_of, nodes))
-        return calls.About(self.settings.number, nodes, machines, self.status(), calls.VERSION)
+        return self.supervisor.roster.about(self.status())
 
     async def open(self) -> None:
         """Listen, and start dialling the other nodes. Raise ``InputError`` if a port or a file cannot be used."""
@@ -63,7 +62,7 @@ class Embedded:
             self._opened = opened.pop_all()
         for file in supervisor.network.keys.readable_by_all():
             supervisor.log.warning("every user of this host can read the key", file=file, remedy="chmod o-r")
-        supervisor.open(on_failure=self.abort)
+        supervisor.open(on_failure=self.abort, on_removal=self._close_soon)
         supervisor.start(self._tick_every_second())
 
     async def start(self, listener: calls.NoticeListener, version: int = calls.VERSION) -> ProcessProxy:
@@ -79,14 +78,13 @@ class Embedded:
         await self.supervisor.stay_while_needed()
 
     async def close(self) -> None:
-        """Send what is still queued, and stop."""
+        """Send what is still queued, give up the vote, and stop."""
         try:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(LINGER_SECONDS):
                     if driver := self.supervisor.driver:
                         await driver.waiters.until(lambda: not driver.has_to_send())
-            if self.supervisor.is_open and (services := self.supervisor.services):
-                services.resign("the node is closed")
+            await self.supervisor.resign()
         finally:
             self.abort()
             await self.supervisor.closed()
@@ -94,6 +92,9 @@ class Embedded:
     def abort(self) -> None:
         """Stop at once."""
         self._opened.close()
+
+    def _close_soon(self) -> None:
+        self._closing = asyncio.create_task(self.close())
 
     async def _tick_every_second(self) -> None:
         """Drive the timeouts. They count seconds in which this loop ran, so a node that was paused blames nobody."""

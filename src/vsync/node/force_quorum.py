@@ -14,7 +14,7 @@ from vsync.errors import InputError
 from vsync.node.frames import ForceQuorum
 from vsync.node.network import Network
 from vsync.node.quorum_recovery import FORCE_SECONDS, RETRY_SECONDS
-from vsync.node.status import answer_of, status_of
+from vsync.node.requests import answer_of, status_of
 from vsync.types import Address
 
 

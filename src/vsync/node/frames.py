@@ -10,22 +10,28 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Literal
 
 import msgspec
+from msgspec.structs import replace
 
 from vsync.errors import RemoteProtocolError
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.calls import Piece
-from vsync.types import SITE_MAX, Address, SiteView
+from vsync.types import INCARNATION_MAX, SITE_MAX, Address, NodeList, SiteView
+from vsync.wire.codec import trimmed
 
-VERSIONS = (4, 5)
+VERSIONS = (4, 6)
 """The oldest and the newest wire version that this release speaks."""
 LEASES_VERSION: Final = 5
 """The version that adds leases, watermarks, flow control by destination and streamed states."""
+NODES_VERSION: Final = 6
+"""The version that adds changes of the list of nodes, and incarnations above 65,535."""
 
 LENGTH_BYTES: Final = 4
 BYTES_MAX: Final = 1 << 25
+NAME_MAX: Final = 300
+"""The longest address or name of a host in a list of nodes."""
 _COPIED_BYTES_MAX: Final = 1 << 12
 _COUNT: Final = struct.Struct(">I")
 _DATAGRAM_HEAD: Final = b"\x82\xa4type\xa9datagrams\xa9datagrams\xdd\0\0\0\1\xc6"
@@ -34,6 +40,7 @@ _DATAGRAM: Final = struct.Struct(f">I{len(_DATAGRAM_HEAD)}sI")
 _DATAGRAM_OVERHEAD: Final = _DATAGRAM.size - LENGTH_BYTES
 
 Number = Annotated[int, msgspec.Meta(ge=1, le=SITE_MAX)]
+Incarnation = Annotated[int, msgspec.Meta(ge=1, le=INCARNATION_MAX)]
 
 
 class FrameTooLong(RemoteProtocolError):
@@ -53,12 +60,16 @@ class Remembered(msgspec.Struct, frozen=True):
 
 
 class Record(msgspec.Struct, frozen=True):
-    """What a node has stored of its last system: its sites, their last view, and the proposals accepted in that."""
+    """What a node has stored of its last system: its sites, their last view, and the proposals accepted in that.
+
+    ``founders`` is the length of the cluster's first list, which a view without a list has.
+    """
 
     system: str
     sites: tuple[Address, ...]
     view: SiteView | None
     accepted: tuple[SiteView, ...]
+    founders: int = 0
 
 
 class Hello(_Frame, frozen=True, kw_only=True):
@@ -73,6 +84,9 @@ class Hello(_Frame, frozen=True, kw_only=True):
     this ``view``. ``congested`` lists its destinations with a slow reader, and ``awaiting`` its processes that wait for
     a state, each with the name of the group. ``generation`` is that of the last system that it has been in, and it
     announces a ``record`` while it is willing to restart the cluster.
+
+    From version 6 on, it has its ``address``, and once the list of nodes has been changed, the latest ``nodes`` that it
+    knows. While it bootstraps a system, ``founding`` is the list of the first view.
     """
 
     versions: tuple[int, int]
@@ -81,9 +95,9 @@ class Hello(_Frame, frozen=True, kw_only=True):
     attempt: str = msgspec.field(name="life")
     new: bool
     system: str
-    incarnation: Annotated[int, msgspec.Meta(ge=0, le=SITE_MAX)]
-    grants: dict[Number, tuple[str, Number]]
-    sites: tuple[tuple[Number, Number], ...]
+    incarnation: Annotated[int, msgspec.Meta(ge=0, le=INCARNATION_MAX)]
+    grants: dict[Number, tuple[str, Incarnation]]
+    sites: tuple[tuple[Number, Incarnation], ...]
     done: bool = False
     remembered: Remembered | None = None
     unreached: tuple[Number, ...] = ()
@@ -94,6 +108,9 @@ class Hello(_Frame, frozen=True, kw_only=True):
     awaiting: tuple[tuple[str, Address], ...] = ()
     generation: int = 0
     record: Record | None = None
+    address: str = ""
+    nodes: NodeList | None = None
+    founding: NodeList | None = None
 
 
 class Datagrams(_Frame, frozen=True):
@@ -205,6 +222,32 @@ class RaiseWatermark(_Frame, frozen=True):
     refusal: str = ""
 
 
+class NodesAnswer(msgspec.Struct, frozen=True):
+    """A node's list, and the nodes that are ``running`` in its view; none if it is not ready."""
+
+    cluster: str
+    nodes: NodeList
+    running: tuple[Number, ...] = ()
+    is_done: bool = False
+    refusal: str = ""
+
+
+class Nodes(_Frame, frozen=True):
+    """A request for the list of nodes, or for a change that concerns the node at ``address``.
+
+    ``number`` is the node to move there, or the number that a new one should get. A ``successor`` is going to replace
+    the node that is removed. The request is echoed with the ``answer``.
+    """
+
+    action: Literal["list", "add", "remove", "move"] = "list"
+    address: Annotated[str, msgspec.Meta(max_length=NAME_MAX)] = ""
+    number: Annotated[int, msgspec.Meta(ge=0, le=SITE_MAX)] = 0
+    machine: Annotated[str, msgspec.Meta(max_length=NAME_MAX)] = ""
+    voting: bool = True
+    successor: str = ""
+    answer: NodesAnswer | None = None
+
+
 class Status(_Frame, frozen=True):
     """Without ``fields``, a request for a node's status; with them, the answer."""
 
@@ -214,7 +257,7 @@ class Status(_Frame, frozen=True):
 LeaseFrame = LeaseRequest | LeaseGrant | LeaseReturn
 Frame = (
     Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | LeaseFrame | Fetch
-    | StatePiece | Credit | Evict | RaiseWatermark
+    | StatePiece | Credit | Evict | RaiseWatermark | Nodes
 )  # fmt: skip
 
 decoded: Final = decoder_of(Frame)
@@ -225,6 +268,8 @@ def framed(frame: object) -> bytes:
     if type(frame) is Datagrams and len(frame.datagrams) == 1:  # most frames; the encoder would copy the data twice
         (data,) = frame.datagrams
         return _DATAGRAM.pack(_DATAGRAM_OVERHEAD + len(data), _DATAGRAM_HEAD, len(data)) + data
+    if type(frame) is Hello and (ended := frame.remembered):
+        frame = replace(frame, remembered=replace(ended, view=trimmed(ended.view)))
     body = encoded(frame)
     return len(body).to_bytes(LENGTH_BYTES) + body
 

@@ -128,8 +128,7 @@ class Holders:
 
     async def _probe(self, site: Address) -> None:
         """Stay connected while the site's process exists but is paused; a running one closes a silent connection."""
-        address = self._settings.nodes[site.site]
         with contextlib.suppress(OSError), contextlib.closing(Connection(lambda *_: None)) as connection:
-            await self._peers.network.probe(address, connection)
+            await self._peers.network.probe(self._peers.address_of(site.site), connection)
             await connection.ended()
         self._driver.host.review()

@@ -28,7 +28,7 @@ def has_ended(site: Address, system: str, peers: Peers) -> bool:
     """Whether a site's port refuses connections, or its node has restarted since.  Spec: Lease!Release.
 
     A firewall can refuse connections on behalf of a running node, and an address can pass to another host while the
-    first one is partitioned. So this counts only if ``Settings.trusts_refusals``.
+    first one is partitioned. So this counts only if ``Roster.trusts_refusals``.
     """
     if site.site in peers.refused:
         return True
@@ -55,7 +55,6 @@ class Leases:
         self._system = system
         self._peers = peers
         self._settings = settings
-        self._trusts_refusals = settings.trusts_refusals
         self._waiting: dict[Address, LeaseRequest] = {}  # the latest request of each site, until it is granted
         self._attempts: dict[Address, str] = {}  # which start of its node each site is
         self._loop = asyncio.get_running_loop()
@@ -70,7 +69,7 @@ class Leases:
         self._grant_waiting()
         self._update_activity()
         unwanted = self._site.unwanted()
-        for site in unwanted if self._trusts_refusals else ():
+        for site in unwanted if self._peers.roster.trusts_refusals else ():
             if self._has_ended(site):
                 self.machine.release(site)
         now_ms = driver.now_ms()

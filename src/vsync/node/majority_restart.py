@@ -15,7 +15,8 @@ from typing import Final
 
 from vsync.node.events import LOBBY
 from vsync.node.frames import Hello, Record, Remembered
-from vsync.types import SITE_MAX, Address, Group, SiteView
+from vsync.node.roster import numbers_of
+from vsync.types import INCARNATION_MAX, Address, Group, NodeList, SiteView
 
 PATIENCE_SECONDS: Final = 4
 """How long a node looks for a running site after its leases have ended, in units of ``failure_seconds``.
@@ -45,7 +46,7 @@ def records_in(hellos: Iterable[Hello]) -> dict[int, Record]:
 
 def blocks(ended: Collection[Address], view: SiteView) -> bool:
     """Whether these sites meet every majority of the view.  Spec: MajorityRestart!Blocks."""
-    return 2 * sum(site in ended for site in view.sites) >= len(view.sites)
+    return 2 * sum(site in ended for site in view.voters) >= len(view.voters)
 
 
 def last_views(records: Records, system: str) -> list[SiteView]:
@@ -79,9 +80,29 @@ def have_ended(records: Records) -> bool:
     )
 
 
-def may_restart(records: Records, nodes: int) -> bool:
-    """Whether the nodes with these records may restart a cluster of so many.  Spec: MajorityRestart!MayRestart."""
-    return 2 * len(records) > nodes and have_ended(records)
+def electorates(records: Records, listed: NodeList) -> list[frozenset[int]]:
+    """Return the voters of this list, and of each list that may be the last one.  Spec: NodeListRestart!Lists."""
+    first = frozenset(range(1, max((record.founders for record in records.values()), default=0) + 1))
+    views = [view for system in newest(records) for view in last_views(records, system)]
+    stored = [numbers_of(view.nodes, "voter") if view.nodes else first for view in views]
+    return [voters for voters in (numbers_of(listed, "voter"), *stored) if voters]
+
+
+def are_majority(records: Records, listed: NodeList) -> bool:
+    """Whether these nodes are a majority of each of those.  Spec: NodeListRestart!AreListedMajority."""
+    return all(2 * len(voters.intersection(records)) > len(voters) for voters in electorates(records, listed))
+
+
+def may_restart(records: Records, listed: NodeList) -> bool:
+    """Whether the nodes with these records may restart the cluster.  Spec: MajorityRestart!MayRestart."""
+    return bool(records) and are_majority(records, listed) and have_ended(records)
+
+
+def founding_list(records: Records, listed: NodeList) -> NodeList:
+    """Return the list for a new system. It supersedes one that was only proposed, which a missing node may have."""
+    proposed = [view.nodes.version for record in records.values() for view in record.accepted if view.nodes]
+    latest = max(proposed, default=0)
+    return NodeList(version=latest + 1, nodes=listed.nodes) if latest > listed.version else listed
 
 
 def awaited(records: Records) -> set[int]:
@@ -90,7 +111,7 @@ def awaited(records: Records) -> set[int]:
         view for system in newest(records) for view in last_views(records, system)
         if not blocks(ended(records, system), view)
     ]  # fmt: skip
-    return {site.site for view in views for site in view.sites}.difference(records)
+    return {site.site for view in views for site in view.voters}.difference(records)
 
 
 def is_superseded(system: str, hellos: Iterable[Hello]) -> bool:
@@ -102,7 +123,7 @@ def dismissal(own: Hello, hellos: Iterable[Hello]) -> Remembered | None:
     """Return what ends a site of a superseded system, also in a release without generations: a view without it."""
     for hello in hellos:
         if own.incarnation and hello.incarnation and is_superseded(hello.system, [own]):
-            return Remembered(hello.system, (), SiteView(id=SITE_MAX, sites=(Address.of_site(own.number),)))
+            return Remembered(hello.system, (), SiteView(id=INCARNATION_MAX, sites=(Address.of_site(own.number),)))
     return None
 
 

@@ -24,7 +24,7 @@ from vsync.node.frames import BYTES_MAX, Frame, FrameTooLong, Ping, decoded, fra
 from vsync.node.keys import Keys
 from vsync.node.log import Log
 from vsync.node.resolver import Endpoint, Resolver
-from vsync.node.settings import is_loopback, split
+from vsync.node.settings import is_loopback, joined, split
 
 CONNECTIONS_MAX: Final = 256
 """A node accepts so many connections of operators and state transfers, besides one from each other node."""
@@ -211,6 +211,10 @@ class Network:
             if hasattr(socket, name):
                 end.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
         await asyncio.get_running_loop().create_connection(lambda: connection, sock=end)
+
+    async def addresses_of(self, address: str) -> list[str]:
+        """Return the IP addresses for which an address stands, each with its port, or raise ``OSError``."""
+        return [joined(*endpoint[:2]) for _, endpoint in await self._resolver.resolve(*split(address))]
 
     def microseconds(self) -> int:
         """Return the wall clock of this host."""

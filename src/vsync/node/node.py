@@ -10,7 +10,6 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Iterable
 from contextlib import AbstractAsyncContextManager
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, Self, Unpack, overload
 
 from msgspec.structs import replace
@@ -85,18 +84,19 @@ class Node:
 
     @property
     def number(self) -> int:
-        """The number of this node in its cluster, from 1."""
+        """The number of this node in its cluster, from 1. It is 0 while the node has not been added yet."""
         return self._about.number
 
     @property
     def address(self) -> str:
         """The ``host:port`` at which the other nodes reach this one."""
-        return self._about.nodes[self.number - 1]
+        return self._about.nodes[self.number - 1] if self.number else self._about.status["address"]
 
     @property
     def cluster(self) -> tuple[str, ...]:
-        """The addresses of all nodes, in the order of their numbers."""
-        return self._about.nodes
+        """The addresses of all nodes, in the order of their numbers. It changes when nodes are added or removed."""
+        about = self._about
+        return tuple(address for number, address in enumerate(about.nodes, 1) if number not in about.unlisted)
 
     async def __aenter__(self) -> Self:
         await self._access.open()
@@ -432,9 +432,9 @@ class Node:
             who: The address of a process or a site.
 
         Returns:
-            The ``host:port`` of its node.
+            The ``host:port`` of its node; empty if that was removed from the cluster before this one started.
         """
-        return self._about.nodes[who.site - 1]
+        return self._about.place_of(who)[0]
 
     def machine_of(self, who: Address) -> str:
         """Find the host on which a process or a site runs. All nodes give the same answer.
@@ -445,7 +445,7 @@ class Node:
         Returns:
             The name of the host: its entry in the setting ``machines``, or else the host in its node's address.
         """
-        return self._about.machines[who.site - 1]
+        return self._about.place_of(who)[1]
 
     def status(self) -> dict[str, Any]:
         """Report the state of the node. With a daemon, the report is up to a second old.
@@ -457,9 +457,13 @@ class Node:
 
     # -- Helpers --------------------------------------------------------------------------------
 
-    @cached_property
+    @property
     def _about(self) -> calls.About:
-        return self._access.about()
+        """The description of the node. A process is sent a new one when the list of nodes changes."""
+        if (process := self._process) is None:
+            return self._access.about()
+        process.about = process.about or self._access.about()
+        return process.about
 
     async def _running(self) -> Process:
         """Return the process; start a new one if it has failed."""

@@ -11,7 +11,7 @@ from vsync.errors import InputError
 from vsync.node.events import LOBBY
 from vsync.node.frames import Evict, RaiseWatermark
 from vsync.node.network import Network
-from vsync.node.status import answer_of, status_of
+from vsync.node.requests import answer_of, status_of
 from vsync.node.watermarks import STARTS, forced_start
 from vsync.types import Address, Kind
 
@@ -65,7 +65,7 @@ async def waiting_to_restart(address: str, service: str, network: Network) -> Lo
     members = [Address.parse(member) for member in lobby["members"]]
     return Lobby(
         service,
-        sorted(status["cluster"][member.site - 1] for member in members),
+        sorted(status["sites"][str(member.at)] for member in members),
         forced_start(service, status["system"], members),
         status["watermarks"].get(STARTS + service, 0) + 1,
     )

@@ -13,14 +13,15 @@ Spec: Network, with the guarantee "lossy".
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Collection, Coroutine, Iterable
 from typing import Any, Final, Protocol
 
 from vsync.errors import RemoteProtocolError
 from vsync.node.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping, Status
 from vsync.node.log import Log
 from vsync.node.network import Connection, Network, describe_error
-from vsync.node.settings import Settings
+from vsync.node.roster import Roster
+from vsync.node.settings import normalized
 from vsync.types import Address
 
 REDIAL_SECONDS: Final = 0.2
@@ -38,7 +39,11 @@ REJECTED_SECONDS: Final = SILENT_SECONDS_MAX + 2
 class Listener(Protocol):
     """Receives the events of the connections."""
 
+    def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]: ...
+
     def reconsider(self) -> None: ...
+
+    def learn_from(self, hello: Hello) -> None: ...
 
     def connection_refused(self, number: int) -> None: ...
 
@@ -60,8 +65,9 @@ class Peers:
     ``errors`` says why a node cannot be dialled, and ``refused`` has the nodes whose port refuses connections.
     """
 
-    def __init__(self, settings: Settings, network: Network, listener: Listener, hello: Hello, log: Log) -> None:
-        self.others = {number: address for number, address in settings.nodes.items() if number != settings.number}
+    def __init__(self, roster: Roster, network: Network, listener: Listener, hello: Hello, log: Log) -> None:
+        self.roster = roster
+        self.others: dict[int, str] = {}
         self.network = network
         self.listener = listener
         self.hello = hello
@@ -71,11 +77,28 @@ class Peers:
         self.refused: set[int] = set()
         self.errors: dict[int, str] = {}
         self.statuses: dict[int, dict[str, Any]] = {}  # the last answers to ``Status``
-        self._extra_seconds = max(0, 2 * settings.failure_seconds - SILENT_SECONDS_MAX)
+        self._extra_seconds = max(0, 2 * roster.settings.failure_seconds - SILENT_SECONDS_MAX)
         self._progressed_at: dict[int, float] = {}
         self._rejected_since: dict[int, float] = {}
+        self._diallers: dict[int, asyncio.Task[None]] = {}
         self._dialled: dict[int, Connection] = {}
         self._accepted: dict[Connection, Hello | None] = {}
+
+    def follow_roster(self, in_view: Collection[int], *, afresh: bool = False) -> None:
+        """Dial the nodes that are new in the roster, and forget those that are gone; or all of them, ``afresh``."""
+        others = self.roster.others(in_view)
+        for number, address in list(self.others.items()):
+            if afresh or others.get(number) != address:
+                self._forget(number)
+        self.others = others
+        for number in sorted(others.keys() - self._diallers.keys()):
+            self._diallers[number] = self.listener.start(self._keep_dialling(number))
+
+    def address_of(self, number: int) -> str:
+        """Return where to reach another node. Raise ``OSError`` if it has been removed."""
+        if number not in self.others:
+            raise OSError(f"node {number} has been removed from the cluster")
+        return self.others[number]
 
     def heard_lately(self) -> dict[int, Hello]:
         """Return ``heard`` without the nodes whose ping is overdue."""
@@ -147,9 +170,23 @@ class Peers:
         for connection in (*self._dialled.values(), *self._accepted):
             connection.close()
 
+    def _forget(self, number: int) -> None:
+        """Drop all about a node, because its number may pass to another."""
+        self._diallers.pop(number).cancel()
+        if dialled := self._dialled.get(number):
+            dialled.close()
+        for connection, hello in list(self._accepted.items()):
+            if hello and hello.number == number:
+                self._accepted[connection] = None
+                connection.close()
+        tables = self.heard, self.last, self.errors, self.statuses, self._dialled, self._rejected_since
+        for table in (*tables, self._progressed_at):
+            table.pop(number, None)
+        self.refused.discard(number)
+
     # -- Dialled connections --------------------------------------------------------------------
 
-    async def keep_dialling(self, number: int) -> None:
+    async def _keep_dialling(self, number: int) -> None:
         """Keep a connection to this node, until this is cancelled."""
         pause = REDIAL_SECONDS
         while True:
@@ -164,7 +201,10 @@ class Peers:
         def received(connection: Connection, frame: Frame) -> None:
             nonlocal has_worked
             if isinstance(frame, Hello):
+                self.listener.learn_from(frame)
                 self._check(frame)
+                if connection.closed.done():
+                    return
                 if frame.number != number:
                     raise RemoteProtocolError(f"the node there has the address {self.others[frame.number]}")
                 self.errors.pop(number, None)
@@ -199,8 +239,9 @@ class Peers:
                 self.listener.connection_refused(number)
         finally:
             connection.close()
-            self._dialled.pop(number, None)
-            self.statuses.pop(number, None)
+            if self._dialled.get(number) is connection:
+                del self._dialled[number]
+                self.statuses.pop(number, None)
         return has_worked
 
     def _rejection(self, number: int) -> str:
@@ -233,6 +274,9 @@ class Peers:
         if type(frame) is Datagrams and before:
             self.listener.datagrams_received(before, frame.datagrams)
         elif isinstance(frame, Hello):
+            self.listener.learn_from(frame)
+            if connection.closed.done():
+                return
             if before is None and not self._accept_hello(connection, frame):
                 return
             self._accepted[connection] = self.heard[frame.number] = self.last[frame.number] = frame
@@ -251,6 +295,9 @@ class Peers:
 
     def _accept_hello(self, connection: Connection, hello: Hello) -> bool:
         """Answer a node's first frame, and return whether it is accepted. An incompatible node closes by itself."""
+        if not self.hello.number:
+            connection.close()
+            return False
         try:
             self._check(hello)
         except RemoteProtocolError:
@@ -279,6 +326,11 @@ class Peers:
                 f"upgrade {'it' if its_newest < oldest else 'this node'}"
             )
         if hello.cluster != self.hello.cluster:
-            raise RemoteProtocolError("it has another list of nodes: set the same cluster and machines at all nodes")
-        if hello.number not in self.others:
+            raise RemoteProtocolError(
+                "it has another list of nodes: set the same cluster and machines at all nodes, "
+                "or to change the list of a running cluster, see `vsync member`"
+            )
+        if hello.number == self.hello.number and hello.address in ("", self.hello.address):
             raise RemoteProtocolError("it has the same address as this node: give each node its own")
+        if hello.number not in self.others or hello.address not in ("", normalized(self.others[hello.number])):
+            raise RemoteProtocolError("it is not in this node's list of nodes")

@@ -20,9 +20,10 @@ from vsync.node.database import DAMAGED, Database, StorageError
 from vsync.node.frames import Record
 from vsync.node.majority_restart import generation_of
 from vsync.node.metrics import Histogram
-from vsync.node.settings import Settings
+from vsync.node.roster import Roster
 from vsync.protocols.site_views import Votes
-from vsync.types import Address
+from vsync.types import Address, NodeList
+from vsync.wire.codec import trimmed
 
 FILE: Final = "memory.sqlite"
 FORMAT: Final = "memory of a vsync node"  # stored in the file
@@ -34,6 +35,7 @@ class StoredState(msgspec.Struct, frozen=True):
 
     The node ``counts`` in a restart by a majority if it can have forgotten no vote that matters. Its votes are
     ``sealed`` once it has pledged itself to another system. An older release drops both when it writes the file.
+    ``nodes``, ``added`` and ``founders`` are those of the ``Roster``; in a file of an older release they are missing.
     """
 
     cluster: str
@@ -44,6 +46,9 @@ class StoredState(msgspec.Struct, frozen=True):
     watermarks: dict[str, int] = msgspec.field(default_factory=dict)
     counts: bool = False
     sealed: bool = False
+    nodes: NodeList | None = None
+    added: int = 0
+    founders: int = 0
 
     @property
     def generation(self) -> int:
@@ -56,20 +61,22 @@ class StoredState(msgspec.Struct, frozen=True):
         latest = [votes for votes in self.votes.values() if votes.known[-1:] == (last,)]
         accepted = tuple(votes.accepted.view for votes in latest if votes.accepted)
         sites = tuple(Address.of_site(self.number, incarnation) for incarnation in self.votes)
-        return Record(self.system, sites, last, accepted) if self.counts else None
+        return Record(self.system, sites, last, accepted, self.founders) if self.counts else None
 
 
 class PersistentState:
     """``stored`` mirrors the disk, and stays empty without a data directory. Methods raise ``StorageError``."""
 
-    def __init__(self, settings: Settings, latencies: Histogram | None = None) -> None:
+    def __init__(self, roster: Roster, latencies: Histogram | None = None) -> None:
         self._latencies = latencies or Histogram()
-        self.stored = StoredState(settings.digest, settings.number)
-        self._directory = settings.directory
+        self.stored = StoredState(roster.cluster, roster.number)
+        self._roster = roster
+        self._directory = roster.settings.directory
+        self._keeps_in_memory = False
         self._database: Database | None = None
 
     def open(self) -> None:
-        """Read what an earlier start has stored."""
+        """Read what an earlier start has stored, and restore the roster from it."""
         if not self._directory:
             return
         path = Path(self._directory) / FILE
@@ -80,17 +87,26 @@ class PersistentState:
             stored = decoder_of(StoredState)(row[0]) if row else self.stored
         except (ValueError, TypeError) as error:
             raise StorageError(f"{path} is damaged ({error}): {DAMAGED}") from None
-        if (stored.cluster, stored.number) != (self.stored.cluster, self.stored.number):
-            raise StorageError(
-                f"{path} belongs to another address or cluster: give each node its own data directory. "
-                "If the list of nodes has changed, see docs/operations/change-nodes.md"
-            )
+        if row and (problem := self._restore_roster(stored)):
+            raise StorageError(f"{path} {problem}; see docs/operations/change-nodes.md")
         self.stored = stored
+        self.store_roster()
+
+    def keep_in_memory(self) -> None:
+        """Let ``stored`` change even without a data directory, for the last votes of a node that is stopping."""
+        self._keeps_in_memory = True
 
     def close(self) -> None:
         """Close the file."""
         if self._database:
             self._database.close()
+
+    def store_roster(self) -> None:
+        """Store the roster. A node that has become another one keeps only its watermarks."""
+        roster, stored = self._roster, self.stored
+        if (stored.cluster, stored.number) != (roster.cluster, roster.number):
+            stored = StoredState(roster.cluster, roster.number, watermarks=stored.watermarks)
+        self._store(replace(stored, nodes=roster.listed, added=roster.added, founders=roster.founders))
 
     def store_attempt(self, attempt: str) -> None:
         """Store the name of the attempt that is seeking; empty once it has found a system."""
@@ -130,10 +146,37 @@ class PersistentState:
         """Store the watermarks."""
         self._store(replace(self.stored, watermarks=watermarks))
 
+    def _restore_roster(self, stored: StoredState) -> str:
+        """Give the roster the stored list, or return why these settings cannot be those of the file's owner."""
+        roster, foreign = self._roster, "belongs to another address or cluster: give each node its own data directory"
+        is_fixed = not roster.settings.contacts
+        if not stored.number or (not stored.system and not is_fixed):
+            return ""  # it has never run, and its contacts have a better list
+        lists = [stored.nodes, *(votes.known[-1].nodes for votes in stored.votes.values() if votes.known)]
+        if (listed := max(filter(None, lists), default=None)) is None:
+            if is_fixed and (stored.cluster, stored.number) != (roster.cluster, roster.number):
+                return foreign
+            listed = roster.listed
+        roster.restore(stored.cluster, listed, stored.number, stored.added, stored.founders)
+        roster.is_bound = bool(stored.system)
+        if roster.me and roster.number != stored.number and stored.number in roster.addresses:
+            return foreign
+        if is_fixed and roster.is_removed:
+            return (
+                "belongs to a node that was removed from its cluster: add it again, and start it with the setting join"
+            )
+        if is_fixed and not roster.me:
+            return f"{foreign}. If node {roster.number} has moved from {roster.moved_from}, set join"
+        return ""
+
     def _store(self, stored: StoredState) -> None:
         if self._database and stored != self.stored:
             began = time.perf_counter()
+            votes = {
+                k: replace(v, known=trimmed(v.known), accepted=trimmed(v.accepted)) for k, v in stored.votes.items()
+            }
             with self._database.transaction() as sql:
-                sql.execute("REPLACE INTO kept VALUES (1, ?)", (encoded(stored),))
+                sql.execute("REPLACE INTO kept VALUES (1, ?)", (encoded(replace(stored, votes=votes)),))
             self._latencies.observe(time.perf_counter() - began)
+        if self._database or self._keeps_in_memory:
             self.stored = stored

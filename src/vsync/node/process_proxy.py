@@ -41,7 +41,8 @@ class ProcessProxy:
         self.version = version
         self.site = driver.site
         self.listener = listener
-        self.address = self.site.who.process(next(driver.numbers))
+        driver.processes_started += 1
+        self.address = self.site.who.process(driver.processes_started)
         self.notices = Notices(listener, is_open=driver.check_activity())
         self.memberships = Memberships(services, self.address, self.notices, can_stream=version > 1)
         self._emit = self.notices.emit

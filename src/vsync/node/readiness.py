@@ -12,8 +12,10 @@ from typing import Any
 from vsync.node import majority_restart
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Driver
+from vsync.node.frames import NODES_VERSION
 from vsync.node.peers import Peers
 from vsync.node.persistent_state import StoredState
+from vsync.node.roster import numbers_of
 from vsync.node.settings import Settings
 from vsync.types import SITE_MAX, Address
 
@@ -27,11 +29,12 @@ def waits_for(
             return ""
         if driver.has_majority:
             return "a lease from more than half of its view: if round trips are that slow, raise lease_seconds"
-        if spared := [settings.nodes[site.site] for site in driver.site.spared()]:
+        if spared := [peers.roster.address_of(site.site) for site in driver.site.spared()]:
             return f"more than half of its view: {_blocked_by_transfer(spared)}"
         view = driver.site.agreed_view()
-        sites = view.sites if view else ()
-        cause = _no_majority(sites, driver.site.suspects(), discovery.system, settings.address, settings, peers)
+        sites = view.voters if view else ()
+        missing = [site for site in driver.site.suspects() if site in sites]
+        cause = _no_majority(sites, missing, discovery.system, settings.address, settings, peers)
         return f"more than half of its view: {cause}"
     if discovery.system:
         return "its first view"
@@ -39,7 +42,7 @@ def waits_for(
         address = peers.others[number]
         cause = _not_admitted(peers.statuses.get(number), address, settings, peers)
         return f"admission by {address}{cause}"
-    if absent := [address for number, address in peers.others.items() if number not in peers.heard]:
+    if absent := [address for number, address in peers.others.items() if number in discovery.members - {*peers.heard}]:
         return _no_restart(absent, settings, peers, stored)
     return "the other nodes to bootstrap the cluster"
 
@@ -50,10 +53,12 @@ def _no_restart(absent: Collection[str], settings: Settings, peers: Peers, store
     if not stored.counts and not records:
         return f"{_listed(absent)} to bootstrap the cluster: all nodes must be running and connected"
     restore = "if they are lost for good, see `vsync restore`"
-    if 2 * len(records) > len(settings.nodes) and (awaited := majority_restart.awaited(records)):
-        names = _listed([settings.nodes[number] for number in awaited])
+    if majority_restart.are_majority(records, peers.roster.listed) and (awaited := majority_restart.awaited(records)):
+        names = _listed([peers.roster.address_of(number) for number in awaited])
         return f"{names}, which ran last and may have continued without these nodes: start them; {restore}"
-    if 2 * len(absent) >= len(settings.nodes):
+    if 2 * len((voters := numbers_of(peers.roster.listed, "voter")) - {peers.roster.number, *peers.heard}) >= len(
+        voters
+    ):
         return f"{_listed(absent)} to restart the cluster: more than half of the nodes must be running; {restore}"
     return (
         f"{_listed(absent)}; without them, the cluster restarts in a few seconds if more than half of the nodes have "
@@ -71,19 +76,19 @@ def _not_admitted(status: Mapping[str, Any] | None, address: str, settings: Sett
     """Return the clause that says why the node with this status admits nobody; empty if nothing prevents it."""
     if not status or not status["sites"]:
         return ""
-    if status["view"] >= SITE_MAX:
-        return f", whose cluster has used all {SITE_MAX} view numbers: stop all nodes, then start them again"
+    if status["view"] >= SITE_MAX and any(hello.versions[1] < NODES_VERSION for hello in peers.heard.values()):
+        return f", whose cluster has a release that supports only {SITE_MAX} views: upgrade all nodes"
     if spared := status.get("spared"):
         return f", which is waiting: {_blocked_by_transfer(spared)}"
     sites = [Address.parse(site) for site in status["sites"]]
-    seeking = {settings.number, *(number for number, hello in peers.heard.items() if not hello.system)}
+    seeking = {peers.roster.number, *(number for number, hello in peers.heard.items() if not hello.system)}
     missing = [site for site in sites if site.site in seeking or status["sites"][str(site)] in status["suspected"]]
-    if 2 * len(missing) >= len(sites):
-        return (
-            f", which has lost its majority: {_no_majority(sites, missing, status['system'], address, settings, peers)}"
-        )
+    voters = peers.roster.listed.voters_among(tuple(sites))
+    if 2 * len(lost := [site for site in missing if site in voters]) >= len(voters):
+        cause = _no_majority(voters, lost, status["system"], address, settings, peers)
+        return f", which has lost its majority: {cause}"
     if unreached := [site.site for site in sites if site not in missing and site.site in peers.unreached()]:
-        names = _listed([peers.others[number] for number in unreached])
+        names = _listed([peers.roster.address_of(number) for number in unreached])
         return f", which requires a connection with every member: check the network between this node and {names}"
     return ""
 
@@ -97,10 +102,10 @@ def _no_majority(
     peers: Peers,
 ) -> str:
     """Return why the ``missing`` sites leave a view without a majority, and how to restore it at the ``survivor``."""
-    hellos = {settings.number: peers.hello, **peers.heard}
+    hellos = {peers.roster.number: peers.hello, **peers.heard}
     witnesses, forgotten, unreachable = [], [], []
     for site in missing:
-        hello, address = hellos.get(site.site), settings.nodes[site.site]
+        hello, address = hellos.get(site.site), peers.roster.address_of(site.site)
         if hello is None or (hello.system, hello.incarnation) == (system, site.incarnation):
             unreachable.append(address)
         elif hello.remembered and hello.remembered.system == system and site in hello.remembered.sites:

@@ -13,6 +13,7 @@ Spec: the events of VSProperties.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -35,7 +36,9 @@ from vsync.types import Address, View
 class SiteRecorder(AppendFile):
     """The trace of one site."""
 
-    def __init__(self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None) -> None:
+    def __init__(
+        self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None, nodes: Iterable[int]
+    ) -> None:
         rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
         super().__init__(Path(settings.trace), "trace", log, rotation, private=bool(clock))
         self.clock = clock
@@ -44,7 +47,7 @@ class SiteRecorder(AppendFile):
         self.unwritten.append(self._header())
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
         if clock:
-            self._line({"move": "found", "sites": [str(Address.of_site(number)) for number in settings.nodes]})
+            self._line({"move": "found", "sites": [str(Address.of_site(number)) for number in nodes]})
 
     def record(self, process: Address, effect: ToProcess) -> None:
         """Record an event of a process."""

@@ -7,11 +7,12 @@ server that is slow or down must not partition the cluster either, so the last a
 from __future__ import annotations
 
 import asyncio
-import ipaddress
 import socket
 import threading
 from concurrent.futures import Future
 from typing import Any, Final
+
+from vsync.node.settings import is_numeric
 
 STALE_AFTER_SECONDS: Final = 0.2
 """How long a lookup is awaited if there is an earlier answer. It continues afterwards, for the next connection."""
@@ -30,7 +31,7 @@ class Resolver:
 
     async def resolve(self, host: str, port: int) -> list[Endpoint]:
         """Return the addresses of a host, the preferred one first. Raise ``socket.gaierror`` if there are none."""
-        if _is_numeric(host):
+        if is_numeric(host):
             return _look_up(host, port)
         if (lookup := self._lookups.get((host, port))) is None or lookup.done():
             lookup = self._lookups[host, port] = Future()
@@ -60,11 +61,3 @@ class Resolver:
 def _look_up(host: str, port: int) -> list[Endpoint]:
     found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     return list(dict.fromkeys((family, address) for family, _, _, _, address in found))
-
-
-def _is_numeric(host: str) -> bool:
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return False
-    return True

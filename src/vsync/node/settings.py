@@ -16,10 +16,10 @@ import msgspec
 from vsync.errors import InputError
 
 PREFIX: Final = "VSYNC_"
-_LISTS: Final = ("cluster", "machines", "keys")
-_ADDRESSES: Final = ("address", "cluster", "listen", "metrics")
+_LISTS: Final = ("cluster", "join", "machines", "keys")
+_ADDRESSES: Final = ("address", "cluster", "join", "listen", "metrics")
 _PATHS: Final = ("socket", "directory", "keys", "trace", "journal")
-_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals")
+_SWITCHES: Final = ("insecure", "new", "steps", "trust_refusals", "voting")
 _TRUTH: Final = {"yes": True, "on": True, "no": False, "off": False}
 _SCHEME: Final = re.compile(r"(?i)(?:tcp|http)://(.*?)/?")
 
@@ -32,8 +32,10 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
     Attributes:
         address: Where the other nodes reach this one, as ``host:port``. Required unless ``socket`` is set.
-        cluster: The addresses of all nodes, in any order, spelled the same way at every node.
-        machines: A name for the host of each node, in the order of ``cluster``. Defaults to the hosts in the addresses.
+        cluster: The addresses of all nodes, in any order, spelled the same way at every node; or one host name that
+            resolves to them. Once the list of nodes has been changed, it is only the first list.
+        machines: A name for the host of each node, in the order of ``cluster``; without such a list, for this node's
+            host alone. Defaults to the hosts in the addresses.
         socket: The Unix socket of a daemon. An application that uses a daemon needs no other setting.
         directory: The data directory, where the node stores its views, votes and watermarks.
         listen: The address to listen on, if it differs from ``address``. ``:7001`` means all interfaces.
@@ -56,6 +58,9 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         trust_refusals: Whether a refused connection proves that a node has stopped. By default it does only if all
             addresses are loopback.
         processes_max: How many processes a daemon serves at once. It refuses further ones.
+        join: Instead of ``cluster``: one or more nodes of a running cluster, to which this node adds itself. A host
+            name stands for all its addresses.
+        voting: Whether a node that adds itself becomes a voter. Turn it off for a client.
 
     Raises:
         InputError: A required setting is missing, or the settings contradict each other.
@@ -82,6 +87,8 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     lease_seconds: Annotated[float, msgspec.Meta(ge=0.1, le=60)] = 0.8
     trust_refusals: bool | None = None
     processes_max: Annotated[int, msgspec.Meta(ge=1)] = 4096
+    join: tuple[str, ...] = ()
+    voting: bool = True
 
     def __post_init__(self) -> None:
         if self.address or not self.socket:
@@ -94,12 +101,20 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
                 f"no node address: set {PREFIX}ADDRESS or pass address=. "
                 f"To use a daemon instead, set {PREFIX}SOCKET or pass socket="
             )
-        for name, what in (("address", "node address"), ("cluster", "list of nodes")):
-            if not getattr(self, name):
-                raise InputError(f"no {what}: set {PREFIX}{name.upper()} or pass {name}=")
-        if self.machines and len(self.machines) != len(self.cluster):
+        if not self.address:
+            raise InputError(f"no node address: set {PREFIX}ADDRESS or pass address=")
+        if not self.cluster and not self.join:
             raise InputError(
-                f"machines has {len(self.machines)} names for {len(self.cluster)} nodes: give one for each node"
+                f"no list of nodes: set {PREFIX}CLUSTER or pass cluster=. "
+                f"To add this node to a running cluster instead, set {PREFIX}JOIN or pass join="
+            )
+        if self.join and self.new:
+            raise InputError("a node that joins a cluster cannot bootstrap it: remove the setting new")
+        if not self.voting and not self.join:
+            raise InputError("the nodes of the setting cluster all vote: set join for a node that does not")
+        if self.machines and len(self.machines) != (len(self.cluster) or 1):
+            raise InputError(
+                f"machines has {len(self.machines)} names for {len(self.cluster) or 1} nodes: give one for each node"
             )
         if self.steps and not self.trace:
             raise InputError("steps are recorded in the trace, but there is no trace file: set trace")
@@ -107,12 +122,13 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             raise InputError("steps can be checked only from the start of a run: unset steps or rotate_bytes")
         if len({split(each) for each in self.cluster}) < len(self.cluster):
             raise InputError(f"the cluster lists a node twice ({', '.join(self.cluster)}): list each address once")
-        if split(self.address) not in map(split, self.cluster):
+        if split(self.address) not in map(split, self.cluster) and not self.contacts:
             raise InputError(
                 f"the address {self.address} is not in the cluster ({', '.join(self.cluster)}): "
-                "write it exactly as it is listed there, and set listen if the node has to listen elsewhere"
+                "write it exactly as it is listed there, and set listen if the node has to listen elsewhere. "
+                "To add this node to a running cluster, set join"
             )
-        far = [each for each in (*self.cluster, self.listen or self.address) if not is_loopback(each)]
+        far = [each for each in (*self.cluster, *self.join, self.listen or self.address) if not is_loopback(each)]
         if far and not self.keys and not self.insecure:
             raise InputError(
                 f"a cluster key is required, because {far[0]} is not a loopback address: create one with `vsync key "
@@ -122,18 +138,36 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             split(self.metrics, host_is_optional=True)
 
     @property
+    def names_nodes(self) -> bool:
+        """Whether ``cluster`` is one host name that stands for all nodes, among them the IP address of this one."""
+        hosts = [split(each)[0] for each in self.cluster]
+        is_name = len(hosts) == 1 and not is_numeric(hosts[0]) and hosts[0] != "localhost"
+        return is_name and not self.join and is_numeric(split(self.address)[0])
+
+    @property
+    def contacts(self) -> tuple[str, ...]:
+        """The addresses at which the node asks for the list of nodes; none if ``cluster`` is that list."""
+        return self.cluster if self.names_nodes else self.join
+
+    @property
+    def machine(self) -> str:
+        """The name of this node's host, if the settings give one."""
+        names = zip(map(split, self.cluster), self.machines, strict=False)
+        return dict(names).get(split(self.address), self.machines[0] if len(self.machines) == 1 else "")
+
+    @property
     def nodes(self) -> dict[int, str]:
-        """The addresses by node number. Numbers do not depend on the order of ``cluster``."""
+        """The addresses in ``cluster``, by node number. Numbers do not depend on the order of ``cluster``."""
         return dict(enumerate(sorted(self.cluster, key=split), start=1))
 
     @property
     def number(self) -> int:
-        """The number of this node, from 1."""
+        """The number of this node in ``cluster``, from 1."""
         return sorted(map(split, self.cluster)).index(split(self.address)) + 1
 
     @property
     def digest(self) -> str:
-        """A hash of the list of nodes, which two nodes compare when they connect."""
+        """A hash of ``cluster``, which identifies the cluster that these nodes create."""
         listed = [(*split(address), self.machine_of(address)) for address in self.nodes.values()]
         return hashlib.blake2b(repr(listed).encode(), digest_size=8).hexdigest()
 
@@ -141,11 +175,6 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     def lease_ms(self) -> int:
         """The length of this node's leases."""
         return round(self.lease_seconds * 1000)
-
-    @property
-    def trusts_refusals(self) -> bool:
-        """Whether a refused connection proves that a node has ended. Unless set, only on loopback."""
-        return all(map(is_loopback, self.cluster)) if self.trust_refusals is None else self.trust_refusals
 
     def machine_of(self, address: str) -> str:
         """Return the name of a node's host: its entry in ``machines``, or else the host in its address."""
@@ -181,6 +210,8 @@ class SettingsArguments(TypedDict, total=False):
     lease_seconds: float | None
     trust_refusals: bool | None
     processes_max: int | None
+    join: Sequence[str] | None
+    voting: bool | None
 
 
 def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.environ) -> Settings:
@@ -192,7 +223,8 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
         chosen = _read(Path(expanded(chosen.pop("config")))) | chosen
     for name in _LISTS:
         if isinstance(chosen.get(name), str):
-            chosen[name] = chosen[name].replace(",", " ").split() if name == "cluster" else split_list(chosen[name])
+            text = chosen[name]
+            chosen[name] = text.replace(",", " ").split() if name in _ADDRESSES else split_list(text)
     _rewrite(chosen, _ADDRESSES, _without_scheme)
     _rewrite(chosen, _PATHS, expanded)
     _rewrite(chosen, _SWITCHES, lambda text: _TRUTH.get(text.strip().lower(), text.strip()))
@@ -223,6 +255,25 @@ def split(address: str, *, host_is_optional: bool = False) -> tuple[str, int]:
     if not _is_host(host := host.strip("[]")):
         raise InputError(f"invalid host name {host!r} in {address!r}: write it like node1.example.org:7001")
     return host, int(port)
+
+
+def normalized(address: str) -> str:
+    """Return an address as it is written in a list of nodes, or raise ``InputError``."""
+    return joined(*split(address))
+
+
+def joined(host: str, port: int) -> str:
+    """Return the address with this host and port."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def is_numeric(host: str) -> bool:
+    """Return whether a host is given as an IP address."""
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
 
 
 def is_loopback(address: str) -> bool:

@@ -68,7 +68,7 @@ class SiteServices:
             return
         for site in sorted((spared := self.holders.spared()) - self._site.spared()):
             event = "not excluding a silent node during a state transfer; to exclude it, see `vsync evict`"
-            self.driver.host.log.warning(event, peer=self.settings.nodes[site.site])
+            self.driver.host.log.warning(event, peer=self._owner.peers.roster.address_of(site.site))
         self.leases.review(spared)
         self.flow.update()
         for call, notices in [each for each in self._raising if self._is_complete(each[0], view)]:
@@ -123,8 +123,8 @@ class SiteServices:
         """Open a connection to the node of a site, which may be this one, or raise ``OSError``."""
         if site == self._site.who:
             return Pipe.between(on_frame, self.fetched)
-        network = self._owner.peers.network
-        await network.dial(self.settings.nodes[site.site], connection := Connection(on_frame, network.clock))
+        network, address = self._owner.peers.network, self._owner.peers.address_of(site.site)
+        await network.dial(address, connection := Connection(on_frame, network.clock))
         return connection
 
     def fetched(self, connection: Connection, frame: Frame) -> None:

@@ -1,26 +1,20 @@
-"""The status of a node: how it is collected, and how ``vsync status`` requests it."""
+"""The status of a node, as ``vsync status`` and ``Node.status`` report it."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
-from vsync.errors import InputError
 from vsync.node.events import LOBBY
-from vsync.node.frames import Frame, Status
 from vsync.node.metrics import COUNTERS
-from vsync.node.network import Connection, Network, describe_error
-from vsync.node.settings import Settings
+from vsync.node.roster import Roster
 from vsync.node.supervisor import SiteSupervisor
 from vsync.types import Address
 
-ANSWER_SECONDS: Final = 5
-
-F = TypeVar("F", bound=Frame)
+_OF_NODES: Final = ("number", "address", "machine", "role")
 
 
 class StatusReporter:
@@ -42,18 +36,19 @@ class StatusReporter:
     def status(self) -> dict[str, Any]:
         """Return the status; ``docs/operations/monitoring.md`` explains its fields."""
         counts = self.supervisor.counts
-        supervisor, nodes = self.supervisor, self.supervisor.settings.nodes
+        supervisor, roster = self.supervisor, self.supervisor.roster
         site = supervisor.driver.site if supervisor.driver else None
         view = site.agreed_view() if site else None
         groups = site.all_groups() if site else ()
         clients = supervisor.clients()
         lacking = sorted({name for client in clients for name in client.awaited()})
         members = {group.name: group.view.members for group in groups}
-        waits_for = supervisor.waits_for() or _awaited_states(lacking, members, supervisor.settings)
+        waits_for = supervisor.waits_for() or _awaited_states(lacking, members, roster)
         return {
             "address": supervisor.settings.address,
-            "cluster": list(nodes.values()),
-            "machine": supervisor.settings.machine_of(nodes[supervisor.settings.number]),
+            "cluster": list(roster.addresses.values()),
+            "nodes": [{name: getattr(node, name) for name in _OF_NODES} for node in roster.listed.nodes],
+            "machine": roster.me.machine if roster.me else "",
             "keys": list(supervisor.network.keys.fingerprints),
             "processes": [str(client.address) for client in clients],
             "ready": not waits_for,
@@ -63,10 +58,10 @@ class StatusReporter:
             "system": supervisor.discovery.system,
             "site": str(site.who) if site else None,
             "view": view.id if view else 0,
-            "sites": {str(each): nodes[each.site] for each in view.sites} if view else {},
-            "suspected": [nodes[each.site] for each in site.suspects()] if site else [],
-            "spared": sorted(nodes[each.site] for each in site.spared()) if site else [],
-            "unconnected": {nodes[number]: reason for number, reason in sorted(supervisor.peers.errors.items())},
+            "sites": {str(each): roster.address_of(each.site) for each in view.sites} if view else {},
+            "suspected": [roster.address_of(each.site) for each in site.suspects()] if site else [],
+            "spared": sorted(roster.address_of(each.site) for each in site.spared()) if site else [],
+            "unconnected": {roster.address_of(n): reason for n, reason in sorted(supervisor.peers.errors.items())},
             "groups": {group.name: group.view.as_json() for group in groups},
             "queues": {
                 "unsent": site.queued_requests() + sum(len(client.calls) for client in clients) if site else 0,
@@ -80,47 +75,17 @@ class StatusReporter:
         }
 
 
-def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], settings: Settings) -> str:
+def _awaited_states(names: Sequence[str], members: Mapping[str, Iterable[Address]], roster: Roster) -> str:
     """Return what a node waits for while its processes lack the states of these groups, given the members of all."""
     restarting = [name for name in names if name not in members and LOBBY + name in members]
     joining = [repr(name) for name in names if name not in restarting]
     causes = [f"the state of {', '.join(joining)}"] if joining else []
     for name in restarting:
         present = {member.site for member in members[LOBBY + name]}
-        force = f"run `vsync force-recovery {settings.address} {shlex.quote(name)}`"
-        if absent := [address for number, address in settings.nodes.items() if number not in present]:
+        force = f"run `vsync force-recovery {roster.settings.address} {shlex.quote(name)}`"
+        if absent := [address for number, address in roster.addresses.items() if number not in present]:
             cause = f"no member runs at {', '.join(absent)}; start those that have a log, or if it is lost, {force}"
         else:
             cause = f"a member waits at every node; if this lasts, the latest log is lost or outdated, so {force}"
         causes.append(f"the latest log of {name!r}: {cause}")
     return "; and for ".join(causes)
-
-
-async def status_of(address: str, network: Network) -> dict[str, Any]:
-    """Request the status of a node. Raise ``InputError`` if it does not answer."""
-    return (await answer_of(address, network, Status())).fields or {}
-
-
-async def answer_of(address: str, network: Network, question: F) -> F:
-    """Send a node a request, and return its answer, a frame of the same class. Raise ``InputError`` without one."""
-    answer: list[F] = []
-
-    def received(connection: Connection, frame: Frame) -> None:
-        if isinstance(frame, type(question)):
-            answer.append(frame)
-            connection.close()
-
-    try:
-        async with asyncio.timeout(ANSWER_SECONDS):
-            with contextlib.closing(Connection(received)) as connection:
-                await network.dial(address, connection)
-                connection.send(question)
-                reason = (
-                    await connection.ended()
-                    or "it closed the connection: pass the key of its cluster with --key or VSYNC_KEYS"
-                )
-    except OSError as error:
-        reason = describe_error(error)
-    if not answer:
-        raise InputError(f"cannot reach a node at {address}: {reason}")
-    return answer[0]

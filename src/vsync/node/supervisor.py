@@ -16,16 +16,16 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from vsync.actions import ActionTaken
 from vsync.effects import OpenBulk
 from vsync.errors import InputError, RemoteProtocolError
-from vsync.messages import JoinRequest, ViewProposal
-from vsync.node import bulk, majority_restart, readiness
+from vsync.messages import JoinRequest
+from vsync.node import bulk, majority_restart, readiness, resignation
 from vsync.node.database import StorageError
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.driver import Client, Driver
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.frames import (
+    NODES_VERSION,
     Bulk,
     Evict,
     Fetch,
@@ -33,27 +33,31 @@ from vsync.node.frames import (
     Frame,
     Hello,
     LeaseFrame,
+    Nodes,
     RaiseWatermark,
     Record,
+    Remembered,
     Status,
     Summons,
     Testimony,
 )
-from vsync.node.leases import has_ended, lease_ms_of
 from vsync.node.log import Log
 from vsync.node.metrics import HISTOGRAMS, Histogram
 from vsync.node.network import Clock, Connection, Network
+from vsync.node.node_changes import NodeChanges
 from vsync.node.peers import REDIAL_SECONDS, Peers
 from vsync.node.persistent_state import PersistentState
-from vsync.node.quorum_recovery import QuorumRecovery, remembered, testify
+from vsync.node.quorum_recovery import QuorumRecovery, remembered
 from vsync.node.recorder import SiteRecorder
-from vsync.node.settings import Settings
+from vsync.node.roster import Roster
+from vsync.node.roster_keeper import RosterKeeper
+from vsync.node.settings import Settings, normalized
 from vsync.node.site_services import SiteServices
 from vsync.node.watermarks import Watermarks, logged_services
+from vsync.node.witnesses import Witnesses
 from vsync.protocols.lease import promise_ms
 from vsync.site import Site
-from vsync.types import Address
-from vsync.wire.codec import decode
+from vsync.types import NUMBER_MAX, Address
 
 JOIN_TIMEOUT_SECONDS: Final = 5
 """How long an attempt waits for the bootstrap to complete, or for its first view, before the node tries again."""
@@ -70,41 +74,51 @@ class SiteSupervisor:
         self.log = Log(settings.address)
         self.counts: Counter[str] = Counter()
         self.latencies = {name: Histogram() for name in HISTOGRAMS}
-        self.discovery = self._new_attempt(new=settings.new)
-        self.peers = Peers(settings, network, self, self.discovery.hello(), self.log)
+        self.roster = Roster(settings)
+        self.discovery = self.new_attempt(new=settings.new)
+        self.peers = Peers(self.roster, network, self, self.discovery.hello(), self.log)
         self.send_datagram = self.peers.send_datagram
-        self.storage = PersistentState(settings, self.latencies["disk_seconds"])
+        self.storage = PersistentState(self.roster, self.latencies["disk_seconds"])
         self.watermarks = Watermarks(self.storage, self.peers)
+        self.changes = NodeChanges(self.roster, self.peers)
+        self._keeper = RosterKeeper(self)
+        self._witnesses = Witnesses(self.storage, self.peers, self._recorder)
         self.driver: Driver | None = None
         self.services: SiteServices | None = None
         self.recovery: QuorumRecovery | None = None
         self.failure = ""  # why the node has shut itself down, if it has
         self._on_failure: Callable[[], None] = self.close
-        self._testimonies: SiteRecorder | None = None
+        self._on_removal: Callable[[], None] = self.close
         self.is_open = False
         self._changed = asyncio.Event()
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._waited_seconds = self._stranded_seconds = 0
         self._waits_for = self._stays_for = ""
-        self._is_done = False
-        self._idle_since = 0.0  # since when this node has had no site that could grant a lease
+        self._is_done = self._is_leaving = False
+        self._address = normalized(settings.address)
 
     def load_state(self) -> None:
         """Read the persistent state. A node that has been a site before ignores the setting ``new``."""
         self.storage.open()
         self.watermarks.adopt(self.storage.stored.watermarks)
-        self.discovery.attempt = self.storage.stored.attempt or self.discovery.attempt
-        self.discovery.new &= not self.storage.stored.system
+        stored, discovery, roster = self.storage.stored, self.discovery, self.roster
+        discovery.cluster, discovery.listed, discovery.number = roster.cluster, roster.listed, roster.number
+        discovery.attempt = stored.attempt or discovery.attempt
+        discovery.new &= not stored.system
         self.storage.store_attempt(self.discovery.attempt)
-        self.peers.announce(self._hello())
+        self.announce()
 
-    def open(self, on_failure: Callable[[], None]) -> None:
-        """Start dialling the other nodes. ``on_failure`` closes the node if its data directory fails."""
-        self.is_open, self._on_failure = True, on_failure
-        self._idle_since = asyncio.get_running_loop().time()
-        for number in self.peers.others:
-            self.start(self.peers.keep_dialling(number))
+    def open(self, on_failure: Callable[[], None], on_removal: Callable[[], None]) -> None:
+        """Start dialling the other nodes. The callbacks close the node if its storage fails, or it is removed."""
+        self.is_open, self._on_failure, self._on_removal = True, on_failure, on_removal
+        self._witnesses.idle_since = asyncio.get_running_loop().time()
+        self._keeper.open()
         self.reconsider()
+
+    @property
+    def is_stopping(self) -> bool:
+        """Whether the node is stopping cleanly, or has been removed from its cluster."""
+        return self._is_leaving or self.roster.is_removed or self._keeper.is_removed
 
     def clients(self) -> list[Client]:
         """Return the processes of the current site."""
@@ -114,14 +128,28 @@ class SiteSupervisor:
         """Wait until the tasks that ``close`` has cancelled have finished."""
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
+    async def resign(self) -> None:
+        """End the site, and let it vote for a view without it. The node starts no other site."""
+        if not self.is_open or not (services := self.services):
+            self._is_leaving = True
+            return
+        site, system = services.driver.site, self.discovery.system
+        if not self._is_leaving:
+            self._is_leaving, self._witnesses.idle_since = True, asyncio.get_running_loop().time()
+            services.resign(self.failure or "the node is closed")
+            self.storage.keep_in_memory()
+            self.has_stored(site)
+            self.review()
+        if view := site.agreed_view():
+            await resignation.until_released(site.who, system, view, self.peers, self.settings.lease_seconds)
+
     def close(self) -> None:
         """End the site, and close all connections."""
         self.is_open = False
         self._changed.set()
         if self.driver:
             self.driver.end(self.failure or "the node is closed")
-        if self._testimonies:
-            self._testimonies.close()
+        self._witnesses.close()
         self.storage.close()
         self.peers.close()
         for task in self._tasks:
@@ -137,14 +165,19 @@ class SiteSupervisor:
     async def ready(self) -> SiteServices:
         """Wait for a site that knows the groups and has had a lease.
 
-        Raises ``Refused`` if the node is not open, and ``StorageError`` if it has stopped for that reason.
+        Raises ``Refused`` if the node is not open, and ``StorageError`` if it has stopped for that reason, or
+        ``InputError`` because it was removed.
         """
         while self.is_open:
             driver = self.driver
+            if driver and driver.processes_started == NUMBER_MAX:
+                driver.end("the site has used all numbers for processes")
             if self.services and driver and not driver.ended and driver.site.has_directory() and driver.was_active:
                 return self.services
             self._changed.clear()
             await self._changed.wait()
+        if self._keeper.is_removed:
+            raise InputError(self.failure)
         raise StorageError(self.failure) if self.failure else Refused(NOT_OPEN)
 
     async def stay_while_needed(self) -> None:
@@ -156,12 +189,18 @@ class SiteSupervisor:
 
     def waits_for(self) -> str:
         """Return why the node cannot work, with the remedy; empty if it can."""
-        return readiness.waits_for(self.settings, self.peers, self.discovery, self.driver, self.storage.stored)
+        if self._is_leaving or self._keeper.is_removed:
+            return "nothing: it is stopping"
+        state = self.settings, self.peers, self.discovery, self.driver, self.storage.stored
+        return self._keeper.waits_for() or readiness.waits_for(*state)
 
     def tick(self) -> None:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
         self._reload_keys()
         self.peers.tick()
+        if self._is_leaving:
+            return
+        self.changes.tick(self.driver)
         if self.services:
             self.services.tick()
         is_joining = self.discovery.system and not (self.driver and self.driver.site.agreed_view())
@@ -185,18 +224,20 @@ class SiteSupervisor:
 
     def reconsider(self) -> None:
         """Take the steps that new announcements of other nodes, or a new view, have made possible."""
-        if not self.is_open:
+        if not self.is_open or self._is_leaving:
             return
         if self.driver and self._is_superseded(self.driver):
             self.driver.end("the other nodes have restarted the cluster without this one")
+        if self.driver and self._is_orphaned(self.driver):
+            self.driver.end("it does not vote, and the voters have restarted")
         if self.driver and self.driver.ended:
             self.counts["exclusions"] += 1
             self.peers.mark_overdue()
             self._restart_site(self.driver.ended)
-        with self._storing():
+        with self.storing():
             for hello in self.peers.heard.values():
                 self.watermarks.adopt(hello.watermarks)
-        if self.driver is None and self.is_open:
+        if self.driver is None and self.is_open and self.roster.me and not self._keeper.is_removed:
             self._show_record()
             self.discovery.seek(self.peers.heard)
             self._begin_site()
@@ -211,13 +252,27 @@ class SiteSupervisor:
     def review(self) -> None:
         """Announce the current state of this node, and let the site act on the others' announcements."""
         if self.is_open:
-            self.peers.announce(self._hello())
+            self.announce()
             if self.services:
                 self.services.review()
 
+    def announce(self) -> None:
+        """Announce the current state of this node."""
+        self.peers.announce(self._hello())
+
+    def learn_from(self, hello: Hello) -> None:
+        """Take the list of nodes from another node's announcement."""
+        self._keeper.learn_from(hello)
+
+    def stop_as_removed(self, reason: str) -> None:
+        """Close the node cleanly, because it is no longer in the list of nodes."""
+        self.failure = reason
+        self.log.warning("stopping the node", reason=reason)
+        self._on_removal()
+
     def raise_watermark(self, name: str, value: int) -> None:
         """Store a watermark if it is greater than the current one, and announce it."""
-        with self._storing():
+        with self.storing():
             self.watermarks.adopt({name: value})
             self.review()
 
@@ -263,11 +318,14 @@ class SiteSupervisor:
             if self.recovery:
                 self.recovery.testified(frame)
         elif isinstance(frame, Summons):
-            self._testify(frame)
+            with self.storing():
+                self._witnesses.summoned(frame, self._ended_sites())
         elif isinstance(frame, Bulk) and self.driver and frame.system == self.discovery.system:
             bulk.receive_blocks(connection, frame, self.driver)
         elif isinstance(frame, Fetch) and self.services:
             self.services.fetched(connection, frame)
+        elif isinstance(frame, Nodes):
+            connection.send(replace(frame, answer=self.changes.answer(frame, self.driver)))
         elif isinstance(frame, Evict):
             connection.send(replace(frame, refusal=self._evict(frame)))
         elif isinstance(frame, RaiseWatermark):
@@ -279,13 +337,17 @@ class SiteSupervisor:
 
     def has_stored(self, site: Site) -> bool:
         """Store the votes of the site, and return whether that has succeeded."""
-        with self._storing():
+        with self.storing():
             self.storage.store_site(self.discovery.system, site.who.incarnation, site.votes())
+        if (view := site.agreed_view()) and self.is_open:
+            self._keeper.follow(view)
         return self.is_open
 
     def open_bulk(self, effect: OpenBulk) -> None:
         """Send a state, as long as both this site and the joiner's are in the view."""
-        driver, address = self.driver, self.settings.nodes[effect.to.site]
+        driver = self.driver
+        if (address := self.peers.others.get(effect.to.site)) is None:
+            return  # the joiner's node has been removed
 
         def is_needed() -> bool:
             return driver is not None and not driver.ended and not driver.site.is_outsider(effect.to)
@@ -295,7 +357,7 @@ class SiteSupervisor:
     # -- Helpers --------------------------------------------------------------------------------
 
     @contextlib.contextmanager
-    def _storing(self) -> Iterator[None]:
+    def storing(self) -> Iterator[None]:
         """Stop the node if the block cannot write: it must not send a vote that it has not stored."""
         try:
             yield
@@ -318,7 +380,7 @@ class SiteSupervisor:
             self.peers.close()
 
     def _store_attempt(self) -> None:
-        with self._storing():
+        with self.storing():
             if self.discovery.system and not self.discovery.site:
                 self.storage.store_pledge(self.discovery.system)
             self.storage.store_attempt("" if self.discovery.system else self.discovery.attempt)
@@ -336,7 +398,7 @@ class SiteSupervisor:
         if driver is None:
             lease_ms = max([settings.lease_ms, *(hello.lease_ms for hello in self.peers.last.values())])
             patience = majority_restart.PATIENCE_SECONDS * max(1, settings.failure_seconds)
-            idle_seconds = asyncio.get_running_loop().time() - self._idle_since if self.is_open else 0
+            idle_seconds = asyncio.get_running_loop().time() - self._witnesses.idle_since if self.is_open else 0
             is_willing = idle_seconds >= promise_ms(lease_ms) / 1000 + patience
         else:
             is_willing = not driver.has_majority and not majority_restart.unlogged(
@@ -355,16 +417,25 @@ class SiteSupervisor:
         has_lost = driver.site.agreed_view() and not driver.has_majority
         return bool(has_lost) and majority_restart.is_superseded(self.discovery.system, self.peers.heard.values())
 
+    def _is_orphaned(self, driver: Driver) -> bool:
+        view = driver.site.agreed_view()
+        return view is not None and not driver.has_majority and self.discovery.is_orphaned(self.peers.heard, view)
+
+    def _ended_sites(self) -> Remembered | None:
+        return remembered(self.storage, None if self._is_leaving else self.discovery.site)
+
     def _hello(self) -> Hello:
         self._show_record()
-        ended = remembered(self.storage, self.discovery.site)
         unreached = () if self.discovery.system else self.peers.unreached()
         hello = self.discovery.hello()
         hello = replace(
             hello,
+            versions=(NODES_VERSION, hello.versions[1]) if self.roster.listed.version else hello.versions,
+            address=self._address,
+            nodes=self.roster.listed if self.roster.listed.version else None,
             unreached=unreached,
             done=self._is_done,
-            remembered=ended or majority_restart.dismissal(hello, self.peers.heard.values()),
+            remembered=self._ended_sites() or majority_restart.dismissal(hello, self.peers.heard.values()),
             lease_ms=self.settings.lease_ms,
             watermarks=self.watermarks.values,
         )
@@ -380,64 +451,40 @@ class SiteSupervisor:
         client.fail("an operator has evicted it")
         return ""
 
-    def _may_testify(self, summons: Summons) -> bool:
-        """Whether the leases that an earlier site of this node may have granted allow this vote.  Spec: Lease."""
-        if not isinstance(message := decode(summons.data), ViewProposal):
-            return True
-        idle_ms = (asyncio.get_running_loop().time() - self._idle_since) * 1000
-        return all(
-            site.site == self.settings.number
-            or idle_ms >= promise_ms(lease_ms_of(site, self.peers, self.settings))
-            or (self.settings.trusts_refusals and has_ended(site, summons.system, self.peers))
-            for site in set(message.views[-1].sites).difference(message.proposal.view.sites)
-        )
-
-    def _testify(self, summons: Summons) -> None:
-        def record(step: ActionTaken) -> None:
-            self._testimonies = self._testimonies or (
-                self._recorder(summons.system, summons.witness) if self.settings.steps else None
-            )
-            if self._testimonies:
-                self._testimonies.record_step(step)
-                self._testimonies.write()
-
-        ended = remembered(self.storage, self.discovery.site)
-        if ended and ended.system == summons.system and summons.witness in ended.sites and self._may_testify(summons):
-            with self._storing():
-                self.peers.send(summons.site.site, testify(self.storage, summons, record))
-
     def _recorder(self, system: str, site: Address) -> SiteRecorder | None:
-        return SiteRecorder(self.settings, system, site, self.log, self.network.clock) if self.settings.trace else None
+        settings, nodes = self.settings, sorted(self.discovery.members)
+        return SiteRecorder(settings, system, site, self.log, self.network.clock, nodes) if settings.trace else None
 
-    def _new_attempt(self, *, new: bool) -> DiscoveryMachine:
-        settings = self.settings
-        return DiscoveryMachine(settings.digest, len(settings.cluster), settings.number, self.network.name(), new=new)
+    def new_attempt(self, *, new: bool) -> DiscoveryMachine:
+        """Return a new attempt to become a site."""
+        roster = self.roster
+        return DiscoveryMachine(roster.cluster, roster.listed, roster.number, self.network.name(), new=new)
 
     def _needed_by(self) -> str:
         """Return the nodes of the view that are not done, unless they are a majority on their own."""
         driver, heard = self.driver, self.peers.heard
         if not driver or driver.ended or not driver.has_majority or not (view := driver.site.agreed_view()):
             return ""
-        busy = [self.peers.others[s.site] for s in view.sites if s.site in heard and not heard[s.site].done]
-        return "" if 2 * len(busy) > len(view.sites) else ", ".join(busy)
+        busy = [self.peers.others[s.site] for s in view.voters if s.site in heard and not heard[s.site].done]
+        return "" if 2 * len(busy) > len(view.voters) else ", ".join(busy)
 
     def _restart_site(self, reason: str) -> None:
         self.log.warning("rejoining the cluster", reason=reason)
         if self.driver:
             self.driver.end(reason)
-            self._idle_since = asyncio.get_running_loop().time()
+            self._witnesses.idle_since = asyncio.get_running_loop().time()
         if self.services:
             self.services.holders.close()
-        self.driver, self.discovery, self._waited_seconds = None, self._new_attempt(new=False), 0
+        self.driver, self.discovery, self._waited_seconds = None, self.new_attempt(new=False), 0
         self.recovery = self.services = None
+        self._keeper.follow(None)
 
     def _begin_site(self) -> None:
         discovery = self.discovery
         if discovery.site is None:
             return
-        if self._testimonies:
-            self._testimonies.close()
-            self._testimonies = None
+        self._witnesses.close()
+        self.roster.is_bound = True
         self.driver = driver = Driver(
             discovery.site, discovery.bootstrap_view, self, self._recorder(discovery.system, discovery.site)
         )
@@ -446,7 +493,7 @@ class SiteSupervisor:
         self.has_stored(driver.site)
         self._store_attempt()
         if self.is_open:
-            self.peers.announce(self._hello())  # first, because a node drops the datagrams of an unannounced site
+            self.announce()  # first, because a node drops the datagrams of an unannounced site
         if discovery.bootstrap_view:
             self.log.info("bootstrapping", site=discovery.site, system=discovery.system)
             driver.do(driver.site.bootstrap(driver.now_ms()))

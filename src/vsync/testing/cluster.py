@@ -7,20 +7,24 @@ Paper: Birman and Joseph 1987, section 2.1.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Mapping, Sequence
+import math
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
-from itertools import permutations
+from itertools import count
 from pathlib import Path
 from typing import Any, Final, Literal, TypeVar
 
 from attrs import frozen
 
 from vsync.errors import InputError
+from vsync.node.admin import Admin
 from vsync.node.daemon import Daemon
 from vsync.node.embedded import Embedded
+from vsync.node.frames import Nodes
 from vsync.node.node import Node
 from vsync.node.running import Main, served
 from vsync.node.settings import Settings, settings_of
+from vsync.testing.hosts import Hosts, address_of
 from vsync.testing.virtual_loop import VirtualProcess
 from vsync.testing.virtual_network import Plug, Wires
 from vsync.traces.format import open_trace
@@ -43,13 +47,13 @@ class _Running:
     abort: Callable[[], None]
 
 
-class Cluster:
+class Cluster(Hosts):
     """The nodes of a simulation, numbered from 1, and the faults that can be injected into them.
 
     ``simulate`` makes the cluster and passes it to your ``faults`` function.
 
     Attributes:
-        numbers: The numbers of all nodes.
+        numbers: The numbers of all nodes. ``add`` and ``remove`` change them.
         chance: The seeded random generator. Draw only from this one, so that a run can be repeated.
         nodes: The ``Node`` of each running application, by number.
         sites: Each running site, embedded or in a daemon, by number.
@@ -67,8 +71,8 @@ class Cluster:
         *,
         daemons: bool = False,
     ) -> None:
+        super().__init__(wires, nodes)
         self.chance = wires.chance
-        self.numbers = range(1, nodes + 1)
         self.nodes: dict[int, Node] = {}
         self.sites: dict[int, Embedded] = {}
         self.results: dict[int, Any] = {}
@@ -76,7 +80,9 @@ class Cluster:
         self.has_daemons = daemons
         self.on_block: Callable[[int, float], object] = lambda number, seconds: None
         self._main = main
-        self._wires = wires
+        self._first = [*map(address_of, self.numbers)]
+        self._new_hosts = count(nodes + 1)
+        self._non_voters: set[int] = set()  # by host
         self._folder = folder
         self._settings = settings
         self._running: dict[tuple[int, Part], _Running] = {}
@@ -91,7 +97,7 @@ class Cluster:
         Args:
             *numbers: The nodes.
         """
-        for number in numbers:
+        for number in filter(self.numbers.__contains__, numbers):
             if self.has_daemons and number not in self.sites:
                 self._start_daemon(number)
             if number not in self.nodes:
@@ -174,74 +180,56 @@ class Cluster:
         """
         return any(self._running[key].process.is_suspended for key in self._parts([number], only))
 
-    # -- The network ----------------------------------------------------------------------------
+    # -- The list of nodes ----------------------------------------------------------------------
 
-    def cut(self, *numbers: int, direction: Literal["both", "in", "out"] = "both", reject: bool = False) -> None:
-        """Partition these nodes from the others, until ``heal``.
-
-        Args:
-            *numbers: The nodes.
-            direction: ``"in"`` or ``"out"`` makes a one-way partition, which drops only what goes to or from them.
-            reject: A firewall refuses and resets connections instead of dropping packets. The others may then take
-                these nodes for dead, unless all have the setting ``trust_refusals=False``.
-        """
-        out = [(one, other) for one in numbers for other in self.numbers if other not in numbers]
-        self._cut(out * (direction != "in") + [(other, one) for one, other in out] * (direction != "out"), reject)
-
-    def cut_link(self, source: int, destination: int, *, one_way: bool = False, reject: bool = False) -> None:
-        """Cut the link between two nodes, until ``heal``.
+    async def stop(self, *numbers: int) -> None:
+        """Stop these nodes cleanly, so that they give up their votes. Their applications end as in a crash.
 
         Args:
-            source: One node.
-            destination: The other.
-            one_way: Drop only what goes from ``source`` to ``destination``.
-            reject: As for ``cut``.
+            *numbers: The nodes. Those that are not running are skipped.
         """
-        self._cut([(source, destination), (destination, source)][: 1 if one_way else 2], reject)
+        part: Part = "daemon" if self.has_daemons else "application"
+        running = {number: self._running[number, part] for number in numbers if number in self.sites}
+        closing = [each.process.run(asyncio.create_task, self.sites[n].close()) for n, each in running.items()]
+        if closing:
+            await asyncio.wait(closing)
+        self.crash(*(number for number, each in running.items() if self._running.get((number, part)) is each))
 
-    def partition(self, *sides: Collection[int], reject: bool = False) -> None:
-        """Let two nodes reach each other only if they share a side, until ``heal``.
+    async def add(self, *, voting: bool = True) -> int:
+        """Add a node on a new host, as ``vsync member add`` does, and start it. This waits for a majority.
 
         Args:
-            *sides: Sets of nodes; those that are not listed form one more side. Sides may overlap: with
-                ``partition([1, 2], [2, 3])``, node 2 is a bridge.
-            reject: As for ``cut``.
+            voting: Whether it becomes a voter once it has its states.
+
+        Returns:
+            Its number.
         """
-        sides = (*sides, [number for number in self.numbers if not any(number in side for side in sides)])
-        pairs = permutations(self.numbers, 2)
-        self._cut([(p, q) for p, q in pairs if not any(p in side and q in side for side in sides)], reject)
+        return await self._add(0, voting=voting)
 
-    def heal(self) -> None:
-        """End all partitions."""
-        self._wires.cut.clear()
-        self._wires.rejected.clear()
-
-    def limit_bandwidth(self, *numbers: int, bytes_per_second: float | None) -> None:
-        """Limit what each of these nodes sends to the others, over all its connections.
-
-        Args:
-            *numbers: The nodes.
-            bytes_per_second: The limit; None removes it.
-
-        Raises:
-            InputError: The limit is not positive.
-        """
-        if bytes_per_second is not None and bytes_per_second <= 0:
-            raise InputError(f"a bandwidth of {bytes_per_second} is not positive: use cut() to let nothing pass")
-        for address in map(_address, numbers):
-            if bytes_per_second is None:
-                self._wires.bandwidth.pop(address, None)
-            else:
-                self._wires.bandwidth[address] = bytes_per_second
-
-    def skew_clock(self, number: int, seconds: float) -> None:
-        """Set the wall clock of a node's host ahead. Timers are not affected.
+    async def remove(self, number: int) -> None:
+        """Remove a node, as ``vsync member remove`` does, and stop it for good. This waits for a majority.
 
         Args:
             number: The node.
-            seconds: How far ahead; negative for behind.
+
+        Raises:
+            InputError: The change would cost the majority.
         """
-        self._wires.skew[_address(number)] = seconds
+        await self._admin().request(Nodes("remove", self._address(number)))
+        self.crash(number)
+        self.numbers = [each for each in self.numbers if each != number]
+
+    async def replace(self, number: int) -> None:
+        """Replace a node by one with its number, on a new host with an empty data directory, and start that.
+
+        Args:
+            number: The node.
+
+        Raises:
+            InputError: The change would cost the majority.
+        """
+        await self.remove(number)
+        await self._add(number, voting=self._hosts[number] not in self._non_voters)
 
     # -- Files ----------------------------------------------------------------------------------
 
@@ -253,7 +241,7 @@ class Cluster:
         """
         if not self.has_directories:
             raise InputError("the nodes have no data directories: pass directories=True to simulate")
-        return self._folder / str(number)
+        return self._folder / str(self._hosts.get(number, number))
 
     def backup(self, number: int) -> dict[str, bytes]:
         """Take a snapshot of a node's data directory, for ``restore``. The node may be running.
@@ -358,12 +346,27 @@ class Cluster:
         parts: tuple[Part, ...] = (only,) if only else ("daemon", "application")
         return [(n, part) for n in dict.fromkeys(numbers) for part in parts if (n, part) in self._running]
 
-    def _cut(self, pairs: Iterable[tuple[int, int]], reject: bool) -> None:
-        (self._wires.rejected if reject else self._wires.cut).update((_address(p), _address(q)) for p, q in pairs)
+    def _admin(self) -> Admin:
+        """An operator who reaches all hosts, and never gives up."""
+        addresses, network = [*map(self._address, self.numbers)], Plug(self._wires, "operator")
+        return Admin(addresses, timeout_seconds=math.inf, network=network)
+
+    async def _add(self, number: int, *, voting: bool) -> int:
+        address = address_of(host := next(self._new_hosts))
+        nodes = await self._admin().request(Nodes("add", address, number, voting=voting))
+        number = next(node.number for node in nodes if node.address == address)
+        self._hosts[number], self.numbers = host, sorted([*self.numbers, number])
+        self._non_voters.update(() if voting else [host])
+        self.start(number)
+        return number
 
     def _settings_of(self, number: int) -> Settings:
-        own: dict[str, Any] = {"address": _address(number), "cluster": [*map(_address, self.numbers)]}
-        own["trace"] = self._folder / f"{number}.jsonl"
+        own: dict[str, Any] = {"address": self._address(number), "trace": self._folder / f"{self._hosts[number]}.jsonl"}
+        if own["address"] in self._first:
+            own["cluster"] = self._first
+        else:
+            own |= {"join": [*map(self._address, self.numbers)], "new": False, "machines": ()}
+            own["voting"] = self._hosts[number] not in self._non_voters
         if self.has_directories:
             own["directory"] = self.directory(number)
         if self.has_daemons:
@@ -415,7 +418,8 @@ class Cluster:
             try:
                 await serve()
             except Exception as error:
-                if not running.process.is_killed:
+                site = self.sites.get(number)
+                if not running.process.is_killed and not (site and site.supervisor.is_stopping):
                     self._fail(error, f"at node {number}, ")
 
         self._running[number, part] = running
@@ -436,7 +440,3 @@ def joined_by_run(logs: Sequence[Path]) -> list[Path]:
     for trace, files in runs.items():
         join(files, trace)
     return list(runs)
-
-
-def _address(number: int) -> str:
-    return f"127.0.0.1:{7000 + number}"

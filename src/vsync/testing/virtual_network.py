@@ -44,6 +44,7 @@ class Wires:
     ``cut`` has the pairs of addresses from the first of which nothing reaches the second. For the pairs in
     ``rejected``, a firewall refuses new connections and resets those that are open. ``bandwidth`` has the bytes per
     second that a host can send, if they are limited; ``skew``, by how many seconds its wall clock is ahead.
+    ``names`` has the addresses to which a host name with a port resolves.
     """
 
     def __init__(self, chance: Random, delay_seconds: tuple[float, float]) -> None:
@@ -53,6 +54,7 @@ class Wires:
         self.rejected: set[tuple[str, str]] = set()
         self.bandwidth: dict[str, float] = {}
         self.skew: dict[str, float] = {}
+        self.names: dict[str, list[str]] = {}
         self.plugs: dict[str, Plug] = {}
         self.busy_until: dict[str, float] = {}  # when each host with a limited bandwidth can send again
 
@@ -102,6 +104,9 @@ class Plug(Network):
     async def probe(self, address: str, connection: Connection) -> None:
         """Like ``dial``, with TCP keepalive: the connection ends when the other host is unreachable for some 3 s."""
         (await self._connect(address, connection)).keep_alive()
+
+    async def addresses_of(self, address: str) -> list[str]:
+        return self.wires.names.get(address, [address])
 
     def microseconds(self) -> int:
         seconds = asyncio.get_running_loop().time() + self.wires.skew.get(self.host, 0)

@@ -92,16 +92,21 @@ class Recovery:
         log_bytes: int = 1 << 20,
     ) -> None:
         self.service = service
-        self.nodes = sorted(nodes or service.node.cluster)
+        self._nodes = sorted(nodes)
         if not (directory := directory or service.node.settings.directory):
             raise Refused("no directory for the log: pass directory= here, or give the node a data directory")
-        if service.node.address not in self.nodes or not set(self.nodes) <= set(service.node.cluster):
-            raise Refused(f"nodes={self.nodes} is invalid: list nodes of the cluster, including {service.node.address}")
+        if (own := service.node.address) not in self.nodes or not set(nodes) <= set(service.node.cluster):
+            raise Refused(f"nodes={self._nodes} is invalid: list nodes of the cluster, including {own}")
         self.path = log_path(directory, service.name)
         self.has_restarted = False
         self._writer = LogWriter(service, log_bytes)
         self._raised = 0  # the watermark of the view, as far as this member has raised it
         service._member.enter, service._member.is_logged = self._serving, True
+
+    @property
+    def nodes(self) -> list[str]:
+        """The addresses of all nodes that may have a member, without those that were removed from the cluster."""
+        return sorted(each for each in self.service.node.cluster if each in self._nodes or not self._nodes)
 
     @contextlib.asynccontextmanager
     async def _serving(self) -> AsyncIterator[None]:

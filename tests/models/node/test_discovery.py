@@ -12,6 +12,7 @@ from hypothesis import Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule, run_state_machine_as_test
 
+from support.node_clusters import node_list
 from vsync.node.discovery import DiscoveryMachine
 from vsync.types import SiteView
 
@@ -31,7 +32,7 @@ class RestartingNodes(RuleBasedStateMachine):
     def start(self, numbers, *, new: bool) -> None:
         for number in numbers:
             self.nodes[number] = node = DiscoveryMachine(
-                "c", len(NODES), number, f"attempt {next(self.names)}", new=new
+                "c", node_list(len(NODES)), number, f"attempt {next(self.names)}", new=new
             )
             self.hellos[number].append(node.hello())
 
@@ -86,7 +87,7 @@ def test_there_is_one_system_and_each_site_has_one_attempt() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("decision", "bug", "broken"), [
-    ("enough", lambda self, seeking: 2 * (len(seeking) + 1) > self.nodes, "OneSystemInv"),
+    ("enough", lambda self, seeking: 2 * (len(seeking) + 1) > len(self.members), "OneSystemInv"),
     ("all_pledged", lambda self, heard: True, "OneSystemInv"),
     ("may_grant", lambda self, hello, view: not hello.system, "OneLifeInv"),
 ])  # fmt: skip

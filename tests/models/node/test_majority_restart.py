@@ -12,11 +12,12 @@ import pytest
 from msgspec.structs import replace
 
 import vsync
-from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, node_list, until
 from vsync.node import majority_restart
 from vsync.node.discovery import DiscoveryMachine
 from vsync.node.frames import Record
 from vsync.node.persistent_state import PersistentState
+from vsync.node.roster import Roster
 from vsync.types import Address, SiteView
 
 
@@ -197,13 +198,13 @@ ALL = view(1, 1, 2, 3)
 )
 def test_which_records_allow_a_restart(one: Record, two: Record, expected: bool) -> None:
     """Two nodes of three are a majority; of five, they never are."""
-    assert majority_restart.may_restart({1: one, 2: two}, 3) == expected
-    assert not majority_restart.may_restart({1: one, 2: two}, 5)
+    assert majority_restart.may_restart({1: one, 2: two}, node_list(3)) == expected
+    assert not majority_restart.may_restart({1: one, 2: two}, node_list(5))
 
 
 def test_a_vote_between_the_proposal_and_the_pledge_stops_the_restart() -> None:
     """Spec: the planted bug TrustsInvitation."""
-    one, two = (DiscoveryMachine("c", 3, number, f"attempt {number}", new=False) for number in (1, 2))
+    one, two = (DiscoveryMachine("c", node_list(3), number, f"attempt {number}", new=False) for number in (1, 2))
     one.record, two.record = record(1, ALL), record(2, ALL)
     one.seek({2: two.hello()})
     two.record = record(2, ALL, view(2, 3))
@@ -219,7 +220,7 @@ async def test_votes_that_an_older_release_has_stored_do_not_count(live: Live) -
     """That release keeps no watermarks. So the cluster waits for all nodes."""
     await running(live)
     await black_out(live)
-    storage = PersistentState(live.settings_of(2, {}))
+    storage = PersistentState(Roster(live.settings_of(2, {})))
     storage.open()
     storage._store(replace(storage.stored, counts=False))
     storage.close()

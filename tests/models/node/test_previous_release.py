@@ -2,16 +2,13 @@
 
 import asyncio
 import gzip
-import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from models.node.a663a14 import shop
 from support.node_clusters import Live, Log, Member, cluster_test, until
-from support.paths import ROOT
+from support.previous_release import command_of_previous_release
 from vsync.node.local import PYTHON, LocalCluster
 from vsync.node.peers import Peers
 from vsync.testing import replay, simulate
@@ -35,14 +32,7 @@ def test_its_journal_replays():
 @pytest.mark.sockets
 def test_a_cluster_is_upgraded_and_downgraded_node_by_node(tmp_path):
     """The state is in memory only, so each release has to give it to the other."""
-    command = ["git", "archive", "a663a14", "src"]
-    archive = shutil.which("git") and subprocess.run(command, cwd=ROOT, capture_output=True)
-    if not archive or archive.returncode:
-        pytest.skip("needs git, and a clone with the history")
-    subprocess.run(["tar", "-x", "-C", tmp_path], input=archive.stdout, check=True)
-    start_old = f"import runpy, sys; sys.path.insert(0, {str(tmp_path / 'src')!r}); "
-    start_old += f"runpy.run_path({shop.__file__!r}, run_name='__main__')"
-    old, new = [sys.executable, "-u", "-c", start_old], [*PYTHON, shop.__file__]
+    old, new = command_of_previous_release(tmp_path, shop.__file__), [*PYTHON, shop.__file__]
 
     async def run():
         async def sees_all(number):

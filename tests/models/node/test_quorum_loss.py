@@ -14,6 +14,7 @@ from vsync.errors import InputError
 from vsync.node.force_quorum import find_quorum_loss
 from vsync.node.network import Network
 from vsync.node.persistent_state import PersistentState
+from vsync.node.roster import Roster
 from vsync.node.settings import settings_of
 from vsync.testing import simulate
 from vsync.testing.virtual_network import Plug
@@ -201,7 +202,7 @@ def test_an_unusable_data_directory_is_refused(tmp_path) -> None:
     cluster = ["127.0.0.1:1", "127.0.0.1:2"]
 
     def storage(address: str) -> PersistentState:
-        return PersistentState(settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {}))
+        return PersistentState(Roster(settings_of({"address": address, "cluster": cluster, "directory": tmp_path}, {})))
 
     def is_refused(message: str) -> None:
         other = storage(cluster[1])

@@ -8,7 +8,7 @@ import pytest
 
 from support.node_clusters import EMBEDDED, VIRTUAL, Live, Log, Member, cluster_test, until
 from vsync.errors import InputError
-from vsync.node import discovery, readiness
+from vsync.node import discovery, frames, readiness
 from vsync.node.force_quorum import find_quorum_loss
 from vsync.testing import block, simulate
 
@@ -32,11 +32,11 @@ def waits_for(live: Live, number: int) -> str:
 
 @cluster_test(worlds=VIRTUAL)
 async def test_nodes_that_restarted_without_data_directories_name_the_command_that_helps(live: Live) -> None:
-    """Two of three stop in order, one after the other, and start again. All three give the same remedy."""
+    """Two of three are killed, one after the other, and start again. All three give the same remedy."""
     await live.members()
     one, two, three = live.addresses
     for number in (1, 2):
-        await live.nodes.pop(number).__aexit__(None, None, None)
+        live.crash(number)
         await asyncio.sleep(5)
     assert waits_for(live, 3).startswith(f"more than half of its view: {two} cannot be reached; reconnect")
     await live.start(1, 2)
@@ -82,16 +82,17 @@ async def test_a_node_names_the_member_that_it_cannot_reach(live: Live) -> None:
 
 
 @cluster_test(worlds=VIRTUAL)
-async def test_a_node_says_that_the_cluster_has_used_all_view_numbers(live: Live) -> None:
+async def test_a_node_says_that_an_older_release_has_used_all_view_numbers(live: Live) -> None:
     """The limit is lowered to the view that excludes the node."""
     for module in (discovery, readiness):
         live.patch.setattr(module, "SITE_MAX", 2)
+    live.patch.setattr(frames, "VERSIONS", (4, 5))
     await live.members(1)
     live.crash(3)
     await asyncio.sleep(3)
     await live.start(3)
     await asyncio.sleep(3)
-    assert waits_for(live, 3).endswith("has used all 2 view numbers: stop all nodes, then start them again")
+    assert waits_for(live, 3).endswith("supports only 2 views: upgrade all nodes")
 
 
 def test_a_node_that_waits_for_a_blocking_save_does_not_suggest_forcing_quorum() -> None:

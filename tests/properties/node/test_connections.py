@@ -22,7 +22,7 @@ from vsync.node import frames, peers
 from vsync.node.keys import Keys, write_key
 from vsync.node.local import free_addresses
 from vsync.node.network import Connection, Network
-from vsync.node.status import status_of
+from vsync.node.requests import status_of
 
 REAL = ("real",)
 

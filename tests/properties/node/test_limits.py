@@ -17,8 +17,8 @@ from vsync.node.frames import BYTES_MAX
 from vsync.node.keys import write_key
 from vsync.node.local import free_addresses
 from vsync.node.network import Network
+from vsync.node.requests import status_of
 from vsync.node.settings import split
-from vsync.node.status import status_of
 from vsync.testing.virtual_loop import VirtualLoop
 
 DAEMON = ("real daemons",)

@@ -224,7 +224,9 @@ class SocketLine:
         if isinstance(notice, UnknownNotice):
             return
         if type(notice) is calls.About:
-            self.about, self._about_at = notice, self._loop.time()
+            before, self.about, self._about_at = self.about, notice, self._loop.time()
+            if self._listener and before and before.listing != notice.listing:
+                self._listener.notify(notice)
         elif type(notice) is calls.Excluded:
             self.fail(notice.reason)
         elif type(notice) is calls.Lease:

@@ -70,6 +70,7 @@ class Process:
         self.settings = settings
         self.ended = ""
         self.has_majority = True
+        self.about: calls.About | None = None
         self.tap: Tap | None = None
         self.order = Order()  # shared by the groups whose readers take turns
         self.memberships: dict[str, Membership] = {}
@@ -319,6 +320,8 @@ class Process:
             case calls.Happened(monitor, what, who, view, group) if monitor in self.monitors:
                 fields = {"group": group, "process": who} if group else {"site": who}
                 self.monitors[monitor].put(_MONITOR_EVENTS[what](view=view, **fields), next(self._positions))
+            case calls.About():
+                self.about = notice
             case calls.Ready(process, system):
                 self.address, self.system = process, system
             case calls.Majority(heard) if heard != self.has_majority:

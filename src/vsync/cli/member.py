@@ -1,0 +1,92 @@
+"""`vsync member list | add | remove | replace`: shows or changes the list of nodes of a running cluster.
+
+JSON: `nodes`, each with `number`, `address`, `machine`, `role` and `running`.
+
+Spec: SiteViewsNodes.
+"""
+
+import argparse
+import asyncio
+from typing import Final
+
+import attrs
+from rich.text import Text
+
+from vsync.cli import status
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.node.admin import Admin, ChangeUnconfirmed, NodeInfo
+
+DESCRIPTION = (
+    "List, add, remove or replace the nodes of a running cluster. ADDRESS can be any node. 'add' takes the address of "
+    "the new node, 'remove' the address or number of a node, and 'replace' the old node and the new address. A change "
+    "that would cost the majority is refused. A new node gets its vote once it has its states."
+)
+EXIT_CODES = {
+    0: "the nodes are listed, or all running nodes have stored the change",
+    1: "the change was not confirmed in time, and may still take effect",
+    2: "the change is refused, or no node answers",
+}
+EXAMPLES = (
+    "vsync member list 127.0.0.1:7001",
+    "vsync member add 127.0.0.1:7001 127.0.0.1:7004",
+    "vsync member replace 127.0.0.1:7001 127.0.0.1:7003 127.0.0.1:7005",
+    "vsync member remove 127.0.0.1:7001 4",
+)
+_OPERANDS: Final = {"list": (), "add": ("NEW",), "remove": ("NODE",), "replace": ("OLD", "NEW")}
+_STATES: Final = {True: "running", False: "down", None: "unknown"}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("action", choices=tuple(_OPERANDS), help="what to do")
+    status.add_arguments(parser)
+    parser.add_argument(
+        "nodes", nargs="*", metavar="NODE", help="the node to add or remove, or the old and the new one"
+    )
+    parser.add_argument("--machine", default="", metavar="NAME", help="a name for the host of the new node")
+    parser.add_argument("--non-voting", action="store_true", help="with add: the node never votes")
+    parser.add_argument(
+        "--timeout", type=float, default=30, metavar="SECONDS", help="how long to wait for a change (default: 30)"
+    )
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the command."""
+    _check(arguments)
+    with status.network_of(arguments) as network:
+        try:
+            admin = Admin(arguments.address, timeout_seconds=arguments.timeout, network=network)
+            nodes = asyncio.run(_perform(admin, arguments))
+        except ChangeUnconfirmed as error:
+            terminal.show(Text(str(error), style="red"))
+            return Outcome(exit=Exit.VIOLATED, fields={"nodes": None})
+    width = max((len(node.address) for node in nodes), default=0)
+    for node in nodes:
+        terminal.show(Text(f"{node.number:>3}  {node.address:{width}}  {node.role:9}  {_STATES[node.running]}"))
+    return Outcome(exit=Exit.HOLDS, fields={"nodes": [attrs.asdict(node) for node in nodes]})
+
+
+def _check(arguments: argparse.Namespace) -> None:
+    action, operands = arguments.action, _OPERANDS[arguments.action]
+    if len(arguments.nodes) != len(operands):
+        raise InputError(f"wrong number of arguments: write {' '.join(['vsync member', action, 'ADDRESS', *operands])}")
+    if arguments.non_voting and action != "add":
+        raise InputError("--non-voting applies only to add")
+    if arguments.machine and "NEW" not in operands:
+        raise InputError("--machine applies only to add and replace")
+    if not arguments.timeout > 0:
+        raise InputError(f"a timeout of {arguments.timeout} s is not positive")
+
+
+async def _perform(admin: Admin, arguments: argparse.Namespace) -> list[NodeInfo]:
+    match arguments.action, *arguments.nodes:
+        case "add", address:
+            return await admin.add(address, machine=arguments.machine, voting=not arguments.non_voting)
+        case "remove", node:
+            return await admin.remove(node)
+        case "replace", old, address:
+            return await admin.replace(old, address, machine=arguments.machine)
+        case _:
+            return await admin.nodes()

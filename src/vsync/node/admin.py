@@ -1,0 +1,216 @@
+"""``Admin``: lists and changes the nodes of a running cluster, from any host that has the key.
+
+Spec: SiteViewsNodes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import os
+from collections.abc import Sequence
+from typing import Final
+
+from attrs import frozen
+
+from vsync.errors import InputError, VsyncError
+from vsync.node.frames import NAME_MAX, Nodes, NodesAnswer
+from vsync.node.network import Network
+from vsync.node.requests import answer_of, status_of
+from vsync.node.roster import node_at
+from vsync.node.settings import PREFIX, expanded, normalized, split_list
+from vsync.types import ListedNode, Role
+
+POLL_SECONDS: Final = 0.05
+
+
+class ChangeUnconfirmed(VsyncError, TimeoutError):
+    """A change of the list of nodes was not confirmed in time. It may still take effect."""
+
+
+@frozen
+class NodeInfo:
+    """A node in the list of a cluster.
+
+    Attributes:
+        number: Its number, as in ``Node.number``.
+        address: Where the other nodes reach it.
+        machine: The name of its host.
+        role: ``"voter"``; ``"learner"``, a new node that votes once it has its states; or ``"non-voter"``.
+        running: Whether it is in the current view. None if the node that was asked is not ready, and cannot tell.
+    """
+
+    number: int
+    address: str
+    machine: str
+    role: Role
+    running: bool | None
+
+
+class Admin:
+    """Lists and changes the nodes of a running cluster: ``await Admin("10.0.0.1:7001").add("10.0.0.4:7001")``.
+
+    A change returns when all running nodes have stored it. If the node that was asked fails meanwhile, the others are
+    asked.
+
+    Args:
+        address: The address of any node, or several to try.
+        keys: Key files of the cluster. By default they come from ``VSYNC_KEYS``.
+        timeout_seconds: How long a change may take.
+        network: Internal. Replaces the network.
+
+    Raises:
+        InputError: The address is invalid, or a key cannot be read.
+    """
+
+    def __init__(
+        self,
+        address: str | Sequence[str],
+        *,
+        keys: Sequence[str | os.PathLike[str]] | None = None,
+        timeout_seconds: float = 30,
+        network: Network | None = None,
+    ) -> None:
+        files = split_list(os.environ.get(PREFIX + "KEYS", "")) if keys is None else keys
+        files = [files] if isinstance(files, str | os.PathLike) else files
+        self._contacts = [*map(normalized, split_list(address) if isinstance(address, str) else address)]
+        if not self._contacts:
+            raise InputError("no address: pass that of any node, such as 127.0.0.1:7001")
+        self._network = network or Network([expanded(os.fspath(file)) for file in files])
+        self._timeout_seconds = timeout_seconds
+
+    async def nodes(self) -> list[NodeInfo]:
+        """List the nodes. A node that has lost its majority answers too, with the last list that it knows.
+
+        Returns:
+            The nodes, in the order of their numbers.
+
+        Raises:
+            InputError: No node answers.
+        """
+        return _described(await self._first_answer())
+
+    async def add(self, address: str, *, machine: str = "", voting: bool = True) -> list[NodeInfo]:
+        """Add a node, which may start later. A node with the setting ``join`` does this itself.
+
+        Args:
+            address: The address of the new node.
+            machine: The name of its host. Defaults to the host in its address.
+            voting: Whether it becomes a voter once it has its states.
+
+        Returns:
+            The nodes after the change.
+
+        Raises:
+            InputError: The node is in the list already, the change is refused, or no node answers.
+            ChangeUnconfirmed: The time is up.
+        """
+        _check_name(machine)
+        if node := node_at((await self._first_answer()).nodes, address := normalized(address)):
+            raise InputError(f"{address} is in the cluster already, as node {node.number}")
+        return await self.request(Nodes("add", address, 0, machine, voting))
+
+    async def remove(self, node: str | int) -> list[NodeInfo]:
+        """Remove a node. If it is running, it stops.
+
+        Args:
+            node: Its address or its number.
+
+        Returns:
+            The nodes after the change.
+
+        Raises:
+            InputError: There is no such node, the change would cost the majority, or no node answers.
+            ChangeUnconfirmed: The time is up.
+        """
+        return await self.request(Nodes("remove", _named(await self._first_answer(), node).address))
+
+    async def replace(self, node: str | int, address: str, *, machine: str = "") -> list[NodeInfo]:
+        """Remove a node, and then add another one with its number, unless that has added itself already.
+
+        Args:
+            node: The address or the number of the old node.
+            address: The address of the new node.
+            machine: The name of the new host. Defaults to the host in its address.
+
+        Returns:
+            The nodes after the change.
+
+        Raises:
+            InputError: There is no such node, the change would cost the majority, or no node answers.
+            ChangeUnconfirmed: The time is up. The old node may have been removed; then add the new one.
+        """
+        _check_name(machine)
+        answer = await self._first_answer()
+        old, address = _named(answer, node), normalized(address)
+        if node_at(answer.nodes, address) == old:
+            raise InputError(f"node {old.number} has the address {address} already: just start the new host there")
+        await self.request(Nodes("remove", old.address, successor=address))
+        return await self.request(Nodes("add", address, old.number, machine, old.role != "non-voter"))
+
+    async def request(self, request: Nodes) -> list[NodeInfo]:
+        """Repeat a request until it is done. Whenever a node cannot help, ask the next."""
+        try:
+            async with asyncio.timeout(self._timeout_seconds if self._timeout_seconds < math.inf else None):
+                while True:
+                    try:
+                        answer = await self._ask(self._contacts[0], request)
+                    except InputError:
+                        answer = None
+                    if answer and answer.refusal:
+                        raise InputError(answer.refusal)
+                    if answer and answer.is_done:
+                        return _described(answer)
+                    if not (answer and answer.running):
+                        self._contacts.append(self._contacts.pop(0))
+                    await asyncio.sleep(POLL_SECONDS)
+        except TimeoutError:
+            raise ChangeUnconfirmed(
+                f"no majority has confirmed within {self._timeout_seconds:g} s to {request.action} {request.address}, "
+                "but that may still happen: check `vsync status` and `vsync member list`"
+            ) from None
+
+    async def _first_answer(self) -> NodesAnswer:
+        """Ask the contacts in turn, and raise the error of the first if none answers."""
+        errors = []
+        for address in list(self._contacts):
+            try:
+                return await self._ask(address, Nodes())
+            except InputError as error:
+                errors.append((address, error))
+        address, first = errors[0]
+        if "closed the connection" in str(first) and "nodes" not in await status_of(address, self._network):
+            raise InputError(f"{address} runs an older release, which does not support this command: upgrade it")
+        raise first
+
+    async def _ask(self, address: str, request: Nodes) -> NodesAnswer:
+        answer = (await answer_of(address, self._network, request)).answer
+        assert answer is not None
+        self._contacts = list(dict.fromkeys([address, *self._contacts, *(n.address for n in answer.nodes.nodes)]))
+        if answer.running:  # the list is current, so forget the nodes that are gone
+            self._contacts[1:] = [each for each in self._contacts[1:] if node_at(answer.nodes, each)]
+        return answer
+
+
+def _check_name(machine: str) -> None:
+    if len(machine) > NAME_MAX:
+        raise InputError(f"the name of a host may have {NAME_MAX} characters at most: choose a shorter one")
+
+
+def _named(answer: NodesAnswer, name: str | int) -> ListedNode:
+    nodes = answer.nodes.nodes
+    if str(name).isdecimal():
+        found = next((node for node in nodes if node.number == int(name)), None)
+    else:
+        found = node_at(answer.nodes, str(name))
+    if found is None:
+        listed = ", ".join(f"{node.number} at {node.address}" for node in nodes)
+        raise InputError(f"the cluster has no node {name}. Its nodes are {listed}")
+    return found
+
+
+def _described(answer: NodesAnswer) -> list[NodeInfo]:
+    return [
+        NodeInfo(n.number, n.address, n.machine, n.role, n.number in answer.running if answer.running else None)
+        for n in answer.nodes.nodes
+    ]

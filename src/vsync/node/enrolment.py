@@ -1,0 +1,112 @@
+"""Enrolment: how a node that is not in the list of nodes gets there, with one reachable address and the key.
+
+It asks its contacts for the list, and then to add it, or to change its address if it has moved with its data directory.
+From then on it is admitted like any node that has restarted (``vsync.node.discovery``).
+
+A host name stands for all its addresses. If the setting ``cluster`` is such a name and none of those nodes is in a
+cluster, they are the first list.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from typing import Final
+
+from msgspec.structs import replace
+
+from vsync.errors import InputError
+from vsync.node.frames import Nodes, NodesAnswer
+from vsync.node.network import Network, describe_error
+from vsync.node.requests import answer_of
+from vsync.node.roster import Roster, first_list, node_at
+from vsync.node.settings import normalized, split
+from vsync.types import NodeList
+
+RETRY_SECONDS: Final = 0.25
+
+
+class Enrolment:
+    """The enrolment of one node. ``problem`` says why its last try has failed.
+
+    ``learn`` gets each list that a contact has, with the name of its cluster, and ``found`` each possible first list.
+    """
+
+    def __init__(
+        self,
+        roster: Roster,
+        network: Network,
+        learn: Callable[[str, NodeList], None],
+        found: Callable[[str, NodeList], None],
+    ) -> None:
+        self.problem = ""
+        self._roster = roster
+        self._settings = roster.settings
+        self._network = network
+        self._learn = learn
+        self._found = found
+
+    async def run(self, is_needed: Callable[[], bool]) -> None:
+        """Ask the contacts whenever that ``is_needed``, until this is cancelled."""
+        while True:
+            if is_needed():
+                await self._try()
+            await asyncio.sleep(RETRY_SECONDS)
+
+    async def _try(self) -> None:
+        """Ask all contacts at once, and continue with the first that is ready, since others may never answer."""
+        addresses = await self._contacts()
+        others = [address for address in addresses if split(address) != split(self._settings.address)]
+        asking = [asyncio.create_task(self._ask(address, Nodes())) for address in others]
+        try:
+            for next_answer in asyncio.as_completed(asking):
+                address, answer = await next_answer
+                if answer and answer.running:
+                    return await self._enrol(address, answer)
+        finally:
+            for task in asking:
+                task.cancel()
+        if self._settings.names_nodes and others and others != addresses:
+            settings = replace(self._settings, cluster=(self._settings.address, *others), machines=())
+            self._found(settings.digest, first_list(settings))
+        elif not others and addresses:
+            self.problem = f"{', '.join(self._settings.contacts)} has no address but that of this node"
+
+    async def _contacts(self) -> list[str]:
+        addresses: list[str] = []
+        for contact in self._settings.contacts:
+            try:
+                addresses += await self._network.addresses_of(contact)
+            except OSError as error:
+                self.problem = f"cannot reach a node at {contact}: {describe_error(error)}"
+        return list(dict.fromkeys(addresses))
+
+    async def _enrol(self, address: str, answer: NodesAnswer) -> None:
+        roster, settings = self._roster, self._settings
+        was_listed = roster.cluster == answer.cluster and roster.number
+        if node_at(answer.nodes, own := normalized(settings.address)) or (was_listed and roster.is_removed):
+            self.problem = ""
+        elif was_listed:
+            await self._ask(address, Nodes("move", own, roster.number, settings.machine))
+        else:
+            await self._ask(address, Nodes("add", own, 0, settings.machine, settings.voting))
+
+    async def _ask(self, address: str, request: Nodes) -> tuple[str, NodesAnswer | None]:
+        try:
+            answer = (await answer_of(address, self._network, request)).answer
+        except InputError as error:
+            self.problem = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", _OTHER_KEY)
+            return address, None
+        if answer is None or (self._roster.is_bound and answer.cluster != self._roster.cluster):
+            self.problem = f"{address} is in another cluster than this node's data directory: correct the address"
+            return address, None
+        if answer.running or answer.nodes.version or (answer.nodes.nodes and not self._settings.names_nodes):
+            self._learn(answer.cluster, answer.nodes)
+        if answer.refusal:
+            self.problem = f"{address} refuses, because {answer.refusal}"
+        elif not answer.running:
+            self.problem = f"{address} is not ready"
+        return address, answer
+
+
+_OTHER_KEY: Final = "it has another key, or runs an older release"

@@ -1,0 +1,154 @@
+"""Changes of the list of nodes, at the node that is asked for one: the next list, or why there must be none.
+
+A request names a goal, and is repeated until the answer says that it is reached. So the node keeps nothing about it,
+and a request that another change has overtaken is checked again against the new list.
+
+Spec: SiteViewsNodes (Relist).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from itertools import count
+from typing import Final
+
+from msgspec.structs import replace
+
+from vsync.errors import InputError
+from vsync.node.driver import Driver
+from vsync.node.frames import NODES_VERSION, Nodes, NodesAnswer
+from vsync.node.peers import Peers
+from vsync.node.roster import Roster, node_at, numbers_of
+from vsync.node.settings import is_loopback, split
+from vsync.types import ListedNode, NodeList
+
+NODES_MAX: Final = 128
+PROMOTION_SECONDS: Final = 2
+"""For how many ticks a learner must lack no state. In the first, its application may not have joined its groups."""
+
+
+def with_nodes(listed: NodeList, nodes: Iterable[ListedNode]) -> NodeList:
+    """Return the next version of a list."""
+    return NodeList(version=listed.version + 1, nodes=tuple(sorted(nodes)))
+
+
+def with_changed(listed: NodeList, changed: ListedNode) -> NodeList:
+    """Return the next version of a list, in which a node has another address or role."""
+    return with_nodes(listed, [changed if node.number == changed.number else node for node in listed.nodes])
+
+
+def after_adding(listed: NodeList, request: Nodes, in_view: Collection[int]) -> NodeList | None:
+    """Return the list with another node, or None while a removed node with the requested number is still in the view.
+
+    The node does not vote yet, so this never costs the majority.
+    """
+    if len(listed.nodes) >= NODES_MAX:
+        raise InputError(f"the cluster has {len(listed.nodes)} nodes, which is the limit: remove one first")
+    taken = {node.number for node in listed.nodes}
+    if request.number in in_view and request.number not in taken:
+        return None
+    free = (n for n in count(1) if n not in taken and n not in in_view)
+    node = ListedNode(
+        number=request.number if request.number and request.number not in taken else next(free),
+        address=request.address,
+        machine=request.machine or split(request.address)[0],
+        role="learner" if request.voting else "non-voter",
+        added=listed.version + 1,
+    )
+    return with_nodes(listed, [*listed.nodes, node])
+
+
+def after_removing(listed: NodeList, node: ListedNode, running: Collection[int]) -> NodeList:
+    """Return the list without a node. Raise ``InputError`` if the running voters would be no majority of it."""
+    voters = numbers_of(listed, "voter") - {node.number}
+    if node.role == "voter" and not voters:
+        raise InputError(f"{node.address} is the last voter: add another node first, and wait until it is a voter")
+    if node.role == "voter" and node.number in running and 2 * len(left := voters & {*running}) <= len(voters):
+        down = ", ".join(each.address for each in listed.nodes if each.number in voters - left)
+        raise InputError(
+            f"removing {node.address} would cost the majority, because only {len(left)} of the {len(voters)} other "
+            f"voters would be running: first start or remove {down}"
+        )
+    return with_nodes(listed, [each for each in listed.nodes if each != node])
+
+
+def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int]) -> NodeList:
+    """Return the list in which a node has a new address. Raise ``InputError`` while it runs at the old one."""
+    node = next((node for node in listed.nodes if node.number == request.number), None)
+    if node is None or node.number in in_view:
+        raise InputError(
+            f"node {request.number} is {f'still running at {node.address}' if node else 'not in the list'}: "
+            "give each node its own data directory"
+        )
+    machine = request.machine or split(request.address)[0]
+    return with_changed(listed, replace(node, address=request.address, machine=machine))
+
+
+class NodeChanges:
+    """Serves the requests about the list of nodes, and promotes this node if it is a learner."""
+
+    def __init__(self, roster: Roster, peers: Peers) -> None:
+        self._roster = roster
+        self._peers = peers
+        self._ready_seconds = 0
+
+    def answer(self, request: Nodes, driver: Driver | None) -> NodesAnswer:
+        """Take the next step towards the goal of a request, and report how things stand."""
+        roster, refusal = self._roster, ""
+        if driver is None or not driver.check_activity() or not (view := driver.site.agreed_view()):
+            return NodesAnswer(roster.cluster, roster.listed)
+        if (view.nodes.version if view.nodes else 0) != roster.listed.version:  # the site lags behind
+            return NodesAnswer(roster.cluster, roster.listed)
+        in_view = [site.site for site in view.sites]
+        running = tuple(site.site for site in view.sites if site not in driver.site.suspects())
+        try:
+            is_reached = request.action == "list" or self._advance(request, driver, in_view, running)
+        except InputError as error:
+            is_reached, refusal = False, str(error)
+        is_done = is_reached and driver.site.installed_view().id == view.id  # so all sites have stored it
+        return NodesAnswer(roster.cluster, roster.listed, running, is_done, refusal)
+
+    def tick(self, driver: Driver | None) -> None:
+        """Ask for a vote if this node is a learner that has its states. Called once a second."""
+        me = self._roster.me
+        is_ready = driver and driver.is_active and not any(client.awaited() for client in driver.clients.values())
+        self._ready_seconds = self._ready_seconds + 1 if is_ready else 0
+        if driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS:
+            _ask_for(with_changed(self._roster.listed, replace(me, role="voter")), driver)
+
+    def _advance(self, request: Nodes, driver: Driver, in_view: Collection[int], running: Collection[int]) -> bool:
+        """Return whether the list is as requested; otherwise ask for one that is. Raise ``InputError`` to refuse."""
+        roster = self._roster
+        listed, node = roster.listed, node_at(roster.listed, request.address)
+        wanted: NodeList | None
+        if request.action == "remove":
+            if node is None:
+                return not any(roster.address_of(number) == request.address for number in in_view)
+            self._check_key(request.successor or request.address)
+            wanted = after_removing(listed, node, running)
+        elif node:
+            return True
+        else:
+            self._check_key(request.address)
+            wanted = (after_adding if request.action == "add" else after_moving)(listed, request, in_view)
+        self._check_releases(in_view)
+        if wanted:
+            _ask_for(wanted, driver)
+        return False
+
+    def _check_key(self, address: str) -> None:
+        settings = self._roster.settings
+        if not (is_loopback(address) or settings.keys or settings.insecure):
+            raise InputError(f"a cluster key is required, because {address} is not a loopback address: set keys first")
+
+    def _check_releases(self, in_view: Collection[int]) -> None:
+        """Refuse while a node of the view may be unable to read a list. A node that is down can be upgraded later."""
+        last = self._peers.last
+        others = [number for number in in_view if number in self._peers.others and not self._roster.listed.version]
+        if old := [n for n in others if n not in last or last[n].versions[1] < NODES_VERSION]:
+            names = ", ".join(map(self._roster.address_of, old))
+            raise InputError(f"the list of nodes cannot change until all nodes support that: upgrade {names}")
+
+
+def _ask_for(listed: NodeList, driver: Driver) -> None:
+    driver.step(lambda: driver.do(driver.site.change_nodes(listed)))

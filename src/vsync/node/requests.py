@@ -1,0 +1,45 @@
+"""Requests to a running node: one frame on a connection of its own, which is answered by a frame of the same class."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from typing import Any, Final, TypeVar
+
+from vsync.errors import InputError
+from vsync.node.frames import Frame, Status
+from vsync.node.network import Connection, Network, describe_error
+
+ANSWER_SECONDS: Final = 5
+
+F = TypeVar("F", bound=Frame)
+
+
+async def status_of(address: str, network: Network) -> dict[str, Any]:
+    """Request the status of a node. Raise ``InputError`` if it does not answer."""
+    return (await answer_of(address, network, Status())).fields or {}
+
+
+async def answer_of(address: str, network: Network, question: F) -> F:
+    """Send a node a request, and return its answer, a frame of the same class. Raise ``InputError`` without one."""
+    answer: list[F] = []
+
+    def received(connection: Connection, frame: Frame) -> None:
+        if isinstance(frame, type(question)):
+            answer.append(frame)
+            connection.close()
+
+    try:
+        async with asyncio.timeout(ANSWER_SECONDS):
+            with contextlib.closing(Connection(received)) as connection:
+                await network.dial(address, connection)
+                connection.send(question)
+                reason = (
+                    await connection.ended()
+                    or "it closed the connection: pass the key of its cluster with --key or VSYNC_KEYS"
+                )
+    except OSError as error:
+        reason = describe_error(error)
+    if not answer:
+        raise InputError(f"cannot reach a node at {address}: {reason}")
+    return answer[0]

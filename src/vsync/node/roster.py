@@ -1,0 +1,122 @@
+"""The roster: what a node knows of the list of nodes, and which of them it is.
+
+The list is agreed as a part of the site view. Nodes outside the view learn it from the others, and any greater version
+replaces the one that they have. The settings only give the first list, or the nodes to ask for it.
+
+A cluster is identified by the digest of its first list, and a node by its number and the version that added it. Neither
+changes with an address.
+
+Spec: SiteViewsNodes (NoLostChangeInv).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any, Final
+
+from vsync.node.calls import VERSION, About, Former
+from vsync.node.settings import Settings, is_loopback, split
+from vsync.types import ListedNode, NodeList
+
+UNKNOWN: Final = NodeList(version=0, nodes=())
+
+
+def first_list(settings: Settings) -> NodeList:
+    """Return the list that the setting ``cluster`` gives."""
+    nodes = [ListedNode(number=n, address=at, machine=settings.machine_of(at)) for n, at in settings.nodes.items()]
+    return NodeList(version=0, nodes=tuple(nodes))
+
+
+def node_at(listed: NodeList, address: str) -> ListedNode | None:
+    """Return the node with this address, however it is spelled."""
+    wanted = split(address)
+    return next((node for node in listed.nodes if split(node.address) == wanted), None)
+
+
+def numbers_of(listed: NodeList, *roles: str) -> frozenset[int]:
+    """Return the numbers of the nodes that have one of these roles."""
+    return frozenset(node.number for node in listed.nodes if node.role in roles)
+
+
+class Roster:
+    """One node's knowledge of its cluster.
+
+    ``number`` is 0 until the node has been in a list. ``known`` has the last entry of each number, including removed
+    nodes, and ``former`` the entries that others have replaced while the current site ran. ``founders`` is the length
+    of the first list, if the node has had that. A node that ``is_bound`` has been a site, and never takes another
+    cluster for its own.
+    """
+
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self.cluster = ""
+        self.listed = UNKNOWN
+        self.number = self.added = self.founders = 0
+        self.me: ListedNode | None = None  # its entry, if it is listed at its address
+        self.known: dict[int, ListedNode] = {}
+        self.former: dict[int, Former] = {}
+        self.is_bound = False
+        self.trusts_refusals = bool(settings.trust_refusals)
+        if not settings.contacts:
+            self.adopt(settings.digest, first_list(settings))
+
+    @property
+    def addresses(self) -> dict[int, str]:
+        """The addresses of the listed nodes, by number."""
+        return {node.number: node.address for node in self.listed.nodes}
+
+    @property
+    def moved_from(self) -> str:
+        """The address at which the list has this node, if it runs at another one."""
+        same = (node for node in self.listed.nodes if (node.number, node.added) == (self.number, self.added))
+        return next((node.address for node in same if not self.me), "")
+
+    @property
+    def is_removed(self) -> bool:
+        """Whether the node was in an earlier list, and is not in this one."""
+        return bool(self.number and self.listed.nodes and not self.me and not self.moved_from)
+
+    def address_of(self, number: int) -> str:
+        """Return the address of a node for a message. Of one that was removed long ago, only the number is known."""
+        return self.known[number].address if number in self.known else f"node {number}"
+
+    def others(self, in_view: Collection[int] = ()) -> dict[int, str]:
+        """Return the nodes with which this one keeps connections. A removed node is one until it has left the view."""
+        numbers = {*self.addresses, *(number for number in in_view if number in self.known)} if self.number else ()
+        return {number: self.known[number].address for number in sorted(numbers) if number != self.number}
+
+    def about(self, status: dict[str, Any]) -> About:
+        """Return the description of the node for an application."""
+        numbers, listed = range(1, max(self.known, default=0) + 1), self.addresses
+        nodes = [self.known.get(number) for number in numbers]
+        addresses, machines = tuple(n.address if n else "" for n in nodes), tuple(n.machine if n else "" for n in nodes)
+        unlisted = tuple(number for number in numbers if number not in listed)
+        return About(self.number, addresses, machines, status, VERSION, unlisted, tuple(self.former.values()))
+
+    def may_adopt(self, cluster: str, listed: NodeList) -> bool:
+        """Whether another node's list is news. That of another cluster is, if it has this node, which has never run."""
+        if cluster == self.cluster:
+            return listed.version > self.listed.version or not self.listed.nodes
+        return not self.is_bound and node_at(listed, self.settings.address) is not None
+
+    def restore(self, cluster: str, listed: NodeList, number: int, added: int, founders: int) -> None:
+        """Take what an earlier start has stored."""
+        self.cluster, self.known = cluster, {}
+        self.number, self.added, self.founders = number, added, founders
+        self.adopt(cluster, listed)
+
+    def adopt(self, cluster: str, listed: NodeList, view: int = 0) -> None:
+        """Take this list. If the node's site has it from a ``view``, sites of earlier views keep their addresses."""
+        if cluster != self.cluster:
+            self.cluster, self.known = cluster, {}
+            self.number = self.added = self.founders = 0
+        for node in listed.nodes:
+            if view and (before := self.known.get(node.number)) and before.address != node.address:
+                self.former[node.number] = Former(node.number, view, before.address, before.machine)
+            self.known[node.number] = node
+        self.listed, self.me = listed, node_at(listed, self.settings.address)
+        self.founders = self.founders if listed.version else len(listed.nodes)
+        if self.me:
+            self.number, self.added = self.me.number, self.me.added
+        if self.settings.trust_refusals is None:
+            self.trusts_refusals = all(is_loopback(node.address) for node in self.known.values())

@@ -1,0 +1,111 @@
+"""Keeps a node's roster up to date, and acts on it: stores it, dials other nodes, tells the processes, or stops.
+
+A site with a view takes the list of that view. It believes another node only if that is ahead of it, which is how it
+learns that its node was removed while it was partitioned. A node without a view takes any greater version.
+
+Spec: NodeListRestart (Install, Learn).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from vsync.node.enrolment import Enrolment
+from vsync.node.frames import Hello
+from vsync.node.majority_restart import is_superseded
+from vsync.node.readiness import running_node
+from vsync.types import NodeList, SiteView
+
+if TYPE_CHECKING:
+    from vsync.node.supervisor import SiteSupervisor
+
+
+class RosterKeeper:
+    """The part of a supervisor that follows the list of nodes. ``is_removed`` once another node has confirmed that."""
+
+    def __init__(self, supervisor: SiteSupervisor) -> None:
+        self.is_removed = False
+        self._supervisor = supervisor
+        self._roster = supervisor.roster
+        self._enrolment = Enrolment(self._roster, supervisor.network, self._learn, self._found)
+        self._followed: SiteView | None = None
+
+    def open(self) -> None:
+        """Start dialling the listed nodes, and the contacts whenever none of those is going to admit this one."""
+        supervisor, roster = self._supervisor, self._roster
+        supervisor.peers.follow_roster(())
+        if roster.settings.contacts:
+            supervisor.start(
+                self._enrolment.run(lambda: not supervisor.discovery.system and running_node(supervisor.peers) is None)
+            )
+        elif not roster.listed.version and roster.cluster != roster.settings.digest:
+            supervisor.log.warning("ignoring the changed setting cluster; to change the list, see `vsync member`")
+
+    def waits_for(self) -> str:
+        """Return what the node waits for while it is not in the list; empty if it is."""
+        problem = self._enrolment.problem or "it has asked for one"
+        return "" if self._roster.me else f"an entry in the list of nodes: {problem}"
+
+    def follow(self, view: SiteView | None) -> None:
+        """Take the list of the site's view; None says that the site has ended."""
+        if view is not self._followed:
+            self._followed = view
+            if view is None:
+                self._roster.former = {}
+            elif view.nodes and view.nodes != self._roster.listed:
+                self._adopt(self._roster.cluster, view.nodes)
+            self._supervisor.peers.follow_roster([site.site for site in view.sites] if view else ())
+
+    def learn_from(self, hello: Hello) -> None:
+        """Take the list in another node's announcement, if that is to be believed."""
+        system, view = self._supervisor.discovery.system, self._followed
+        is_ahead = view is None or (hello.view > view.id if hello.system == system else is_superseded(system, [hello]))
+        if hello.nodes and is_ahead and self._supervisor.is_open:
+            self._learn(hello.cluster, hello.nodes)
+
+    def _learn(self, cluster: str, listed: NodeList) -> None:
+        roster = self._roster
+        if roster.may_adopt(cluster, listed) and (cluster == roster.cluster or not self._supervisor.discovery.system):
+            self._adopt(cluster, listed)
+        elif roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed):
+            self._stop()
+
+    def _found(self, cluster: str, listed: NodeList) -> None:
+        """Take the addresses of a host name as the first list, unless the node knows a cluster."""
+        roster = self._roster
+        knows_one = roster.is_bound or roster.listed.version or self._supervisor.discovery.system
+        if not knows_one and cluster != roster.cluster:
+            self._adopt(cluster, listed, new=roster.settings.new)
+
+    def _adopt(self, cluster: str, listed: NodeList, *, new: bool = False) -> None:
+        supervisor, roster, view = self._supervisor, self._roster, self._followed
+        before = roster.cluster, roster.number
+        roster.adopt(cluster, listed, view.id if view else 0)
+        is_another = before != (roster.cluster, roster.number)
+        supervisor.log.info("list of nodes", version=listed.version, nodes=list(roster.addresses.values()))
+        if supervisor.driver and (is_another or not roster.me):
+            return self._stop()  # the file keeps the number of the site, whose last votes are still to come
+        with supervisor.storing():
+            supervisor.storage.store_roster()
+        if roster.is_removed:
+            return self._stop()
+        if is_another:
+            supervisor.discovery = supervisor.new_attempt(new=new)
+        elif not supervisor.discovery.system:
+            supervisor.discovery.listed = listed
+        supervisor.peers.follow_roster([site.site for site in view.sites] if view else (), afresh=is_another)
+        supervisor.announce()
+        if clients := supervisor.clients():
+            about = roster.about(supervisor.status())
+            for client in clients:
+                client.listener.notify(about)
+        asyncio.get_running_loop().call_soon(supervisor.reconsider)
+
+    def _stop(self) -> None:
+        if not self.is_removed:
+            self.is_removed = True
+            self._supervisor.stop_as_removed(
+                f"{self._roster.settings.address} has been removed from the cluster. "
+                "To bring it back, run `vsync member add`, and start it with the setting join"
+            )

@@ -1,0 +1,339 @@
+"""The list of nodes changes while the cluster runs, and a node that stops cleanly gives up its vote."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
+from vsync.errors import InputError
+from vsync.node import discovery, frames, supervisor
+from vsync.node.local import free_addresses
+from vsync.types import SITE_MAX, SiteView
+
+
+def admin(live: Live, number: int = 1, **options) -> vsync.Admin:
+    return vsync.Admin(live.addresses[number - 1], keys=(), network=live.plug("the operator"), **options)
+
+
+def new_host(live: Live) -> int:
+    """Give the cluster's fixture one more address, which the first list does not have."""
+    live.settings.setdefault("cluster", list(live.addresses))
+    live.addresses.append(f"127.0.0.1:{7001 + len(live.addresses)}" if live.wires else free_addresses(1)[0])
+    return len(live.addresses)
+
+
+async def join(live: Live, host: int | None = None, through: int = 1, **own) -> vsync.Node:
+    (node,) = await live.start(host or new_host(live), join=live.addresses[through - 1], cluster=[], **own)
+    return node
+
+
+def roles(node: vsync.Node) -> list[str]:
+    return [each["role"] for each in node.status()["nodes"]]
+
+
+async def stop(live: Live, number: int) -> None:
+    await live.nodes.pop(number).__aexit__(None)
+    if live.sockets:
+        await live.daemons.pop(number).__aexit__()
+
+
+async def works(*members: Member) -> None:
+    """The group has these members, and delivers a multicast to all."""
+    await until(lambda: all(each.size == len(members) for each in members))
+    await members[0].group.abcast(word := f"word {len(members[0].log)}")
+    await until(lambda: all(each.log == members[0].log and word in each.log for each in members))
+
+
+@cluster_test(remember=True)
+async def test_a_node_joins_with_one_address_and_then_votes(live: Live):
+    """It gets the state, and all processes learn its address. Two of five may then fail."""
+    a, b, c = await live.members()
+    await works(a, b, c)
+    four, five = await join(live), await join(live, through=2)
+    d, e = Member(four), Member(five)
+    await works(a, b, c, d, e)
+    assert {four.number, five.number} == {4, 5}
+    for node in live.nodes.values():
+        assert sorted(node.cluster) == sorted(live.addresses)
+        assert node.address_of(d.group.me) == four.address == live.addresses[3]
+    await until(lambda: roles(four) == ["voter"] * 5)
+    live.crash(1, 2)
+    await works(c, d, e)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_newcomer_does_not_vote_until_it_has_its_states(live: Live):
+    """The state is too large for its slow link."""
+    a, _, _ = await live.members()
+    a.log.append("x" * 3_000_000)
+    live.wires.bandwidth[live.addresses[0]] = 300_000
+    d = Member(four := await join(live))
+    await asyncio.sleep(6)
+    assert (roles(four)[3], d.size) == ("learner", 0)
+    await until(lambda: roles(four)[3] == "voter")
+    assert d.log == a.log
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_non_voters_neither_cost_nor_make_a_majority(live: Live):
+    """Three of six sites fail, and it continues; then four of six are no majority."""
+    a, b, c = await live.members()
+    clients = [Member(await join(live, voting=False)) for _ in range(3)]
+    await works(a, b, c, *clients)
+    await asyncio.sleep(4)
+    assert roles(live.nodes[1]) == ["voter"] * 3 + ["non-voter"] * 3
+    live.crash(4, 5, 6)
+    await works(a, b, c)
+    await works(a, b, c, *[Member(await join(live, host, voting=False)) for host in (4, 5, 6)])
+    live.cut(1, 2)
+    await until(lambda: a.size == 2)
+    assert not any(live.nodes[number].has_majority for number in (3, 4, 5, 6))
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_non_voter_does_not_keep_the_voters_from_restarting(live: Live):
+    await live.members()
+    client = await join(live, voting=False)
+    before = await client.ready()
+    live.crash(1, 2, 3)
+    await works(*map(Member, await live.start(1, 2)))
+    await until(lambda: client.status()["ready"])
+    assert await client.ready() != before
+
+
+@cluster_test(remember=True)
+async def test_a_removed_node_stops_and_stays_out(live: Live):
+    """Down to one node, which cannot be removed."""
+    a, b, _ = await live.members()
+    third = live.supervisor(3)
+    assert [each.number for each in await admin(live, 3).remove(3)] == [1, 2]
+    await until(lambda: not third.is_open)
+    assert "has been removed" in third.failure
+    await works(a, b)
+    await admin(live).remove(live.addresses[0])
+    await works(b)
+    assert live.nodes[2].cluster == (live.addresses[1],)
+    with pytest.raises(InputError, match="last voter"):
+        await admin(live, 2).remove(2)
+    live.crash(3)
+    with pytest.raises(InputError, match="was removed"):
+        await live.start(3)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_node_that_was_removed_while_it_was_away_learns_that(live: Live):
+    """One was partitioned and one was down. They can be added again."""
+    for _ in range(2):
+        live.addresses.append(f"127.0.0.1:{7001 + len(live.addresses)}")
+    a, b, c, _, _ = await live.members()
+    live.cut(4)
+    live.crash(5)
+    await works(a, b, c)
+    await admin(live).remove(4)
+    await admin(live).remove(5)
+    live.cuts.clear()
+    await live.start(5)
+    for number in (4, 5):
+        await until(lambda: not live.supervisor(number).is_open)  # noqa: B023
+        with pytest.raises(InputError, match="has been removed"):
+            await live.nodes[number].ready()
+    live.crash(4, 5)
+    await join(live, 5)
+    await until(lambda: not live.supervisor(5).is_open)
+    live.crash(5)
+    await admin(live).add(live.addresses[4])
+    await works(a, b, c, Member(five := await join(live, 5)))
+    assert five.number == 4
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_removal_that_would_cost_the_majority_is_refused(live: Live):
+    """Removing the node that is down is the remedy."""
+    a, b, _ = await live.members()
+    live.crash(3)
+    await works(a, b)
+    with pytest.raises(InputError, match=f"would cost the majority.*{live.addresses[2]}"):
+        await admin(live).remove(2)
+    with pytest.raises(InputError, match="would cost the majority"):
+        await admin(live).replace(2, "127.0.0.1:7009")
+    assert [each.running for each in await admin(live).nodes()] == [True, True, False]
+    await admin(live).remove(3)
+    await admin(live).remove(2)
+    await works(a)
+
+
+@cluster_test(2, worlds=VIRTUAL)
+async def test_two_removals_at_once_leave_one_node(live: Live):
+    """Each of the two nodes is asked to remove the other."""
+    members = await live.members()
+    results = await asyncio.gather(admin(live, 1).remove(2), admin(live, 2).remove(1), return_exceptions=True)
+    ((left,),) = [each for each in results if isinstance(each, list)]
+    assert ["last voter" in str(each) for each in results].count(True) == 1
+    await works(members[left.number - 1])
+
+
+@cluster_test(remember=True)
+async def test_every_node_is_replaced_and_the_new_ones_restart(live: Live):
+    """They keep the numbers, and members of the past keep their addresses."""
+    members = await live.members()
+    await works(*members)
+    for number in (1, 2, 3):
+        host, old = new_host(live), members[number - 1].group.me
+        await admin(live, number).replace(number, live.addresses[host - 1])
+        live.crash(number)
+        node = await join(live, host, through=number + 1)
+        members[number - 1] = Member(node)
+        await works(*members)
+        assert node.number == number
+        witness = live.nodes[number + 1 if number < 3 else 4]
+        assert witness.address_of(old) == live.addresses[number - 1]
+        assert witness.address_of(members[number - 1].group.me) == node.address
+        await until(lambda: roles(node) == ["voter"] * 3)  # noqa: B023
+    assert members[0].log[0] == "word 0"
+    if live.wires:
+        live.crash(4, 5, 6)
+        await works(*[Member(await join(live, host)) for host in (5, 6)])  # their contact is long gone
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_node_moves_with_its_data_directory(live: Live):
+    """Without the setting join, a directory at another address is taken for a mistake."""
+    a, b, _ = await live.members()
+    await stop(live, 3)
+    host = new_host(live)
+    with pytest.raises(InputError, match="set join"):
+        await live.start(host, directory=live.folder / "3", cluster=[*live.addresses[:2], live.addresses[3]])
+    await works(a, b, Member(node := await join(live, host, directory=live.folder / "3")))
+    assert (node.number, roles(node)) == (3, ["voter"] * 3)
+    assert live.nodes[1].cluster == (*live.addresses[:2], live.addresses[3])
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_majority_of_an_outdated_list_does_not_restart(live: Live):
+    """Nodes 1 and 2 are two of the first three, but the cluster runs on without them behind a partition."""
+    _, _, c = await live.members()
+    d, e = Member(await join(live)), Member(await join(live))
+    await until(lambda: roles(live.nodes[1]) == ["voter"] * 5)
+    live.crash(1, 2)
+    live.cut(1, 2)
+    await live.start(1, 2)
+    await asyncio.sleep(15)
+    assert not live.nodes[1].status()["system"]
+    await works(c, d, e)
+
+
+@cluster_test(worlds=(*VIRTUAL, "virtual daemons"))
+async def test_nodes_without_directories_learn_the_list_again(live: Live):
+    """It does not matter whether their setting has the first list or the present one."""
+    a, b, _ = await live.members()
+    host = new_host(live)
+    await admin(live).add(live.addresses[host - 1])
+    d = Member(*await live.start(host, cluster=live.addresses))
+    live.crash(3)
+    await works(a, b, d, Member(*await live.start(3)))
+    assert live.nodes[3].cluster == tuple(live.addresses)
+
+
+@cluster_test(0, worlds=VIRTUAL, remember=True, cluster=["nodes.test:7000"])
+async def test_a_host_name_with_several_addresses_is_the_list(live: Live):
+    """It is the first list, and later tells a new node whom to ask. The first address may be dead."""
+    live.addresses += [f"127.0.0.{host}:7000" for host in (1, 2, 3)]
+    live.settings["insecure"] = True
+    live.wires.names["nodes.test:7000"] = live.addresses
+    _, b, c = await live.members()
+    live.crash(1)
+    live.addresses.append("127.0.0.4:7000")
+    await works(b, c, d := Member(*await live.start(4)))
+    await works(b, c, d, Member(*await live.start(1)))
+    assert live.nodes[1].cluster == tuple(live.addresses)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_bad_requests_are_refused(live: Live):
+    await live.members()
+    for change, message in (
+        (admin(live).add(live.addresses[1]), "already, as node 2"),
+        (admin(live).add("10.0.0.1:7001"), "key is required"),
+        (admin(live).replace(3, "10.0.0.1:7001"), "key is required"),
+        (admin(live).replace(3, live.addresses[2]), "just start"),
+        (admin(live).add("no port"), "invalid address"),
+        (admin(live).remove(7), "no node 7"),
+    ):
+        with pytest.raises(InputError, match=message):
+            await change
+    assert len(await admin(live).nodes()) == 3
+    live.crash(2, 3)
+    await until(lambda: not live.nodes[1].has_majority)
+    with pytest.raises(vsync.ChangeUnconfirmed, match="may still happen"):
+        await admin(live, timeout_seconds=2).remove(3)
+    assert [each.running for each in await admin(live).nodes()] == [None] * 3
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_the_list_does_not_change_beside_an_older_release(live: Live):
+    a, b, _ = await live.members()
+    live.crash(3)
+    with live.patch.context() as patch:
+        patch.setattr(frames, "VERSIONS", (4, 5))
+        await works(a, b, Member(*await live.start(3)))
+        with pytest.raises(InputError, match=f"upgrade .*{live.addresses[2]}"):
+            await admin(live).add("127.0.0.1:7009")
+
+
+@pytest.mark.parametrize("at_once", [False, True])
+@pytest.mark.parametrize("remember", [False, True])
+def test_clean_stops_leave_the_last_node_working(at_once: bool, remember: bool, tmp_path, caplog, monkeypatch):
+    """Also if refusals are not trusted. The others can come back."""
+
+    @cluster_test(remember=remember, trust_refusals=False)
+    async def test(live: Live):
+        a, _, _ = await live.members()
+        if at_once:
+            await asyncio.gather(stop(live, 2), stop(live, 3))
+        else:
+            await stop(live, 2)
+            await stop(live, 3)
+        await works(a)
+        await works(a, *map(Member, await live.start(2, 3)))
+
+    test("virtual", tmp_path, caplog, monkeypatch)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_nodes_that_gave_up_their_votes_do_not_restart_without_the_last(live: Live):
+    """It may have acknowledged updates alone."""
+    await live.members()
+    await stop(live, 1)
+    await stop(live, 2)
+    live.crash(3)
+    one, _ = await live.start(1, 2)
+    await asyncio.sleep(10)
+    assert f"{live.addresses[2]}, which ran last" in one.status()["waits_for"]
+    await live.start(3)
+    await works(*map(Member, live.nodes.values()))
+
+
+@cluster_test(worlds=(*VIRTUAL, "virtual daemons"), remember=True)
+async def test_views_and_incarnations_go_beyond_16_bits(live: Live):
+    """The cluster begins just below that."""
+    first = discovery.DiscoveryMachine.bootstrap_view.fget
+    late = property(lambda self: (view := first(self)) and SiteView(id=SITE_MAX - 2, sites=view.sites))
+    live.patch.setattr(discovery.DiscoveryMachine, "bootstrap_view", late)
+    members = await live.members()
+    for number in (1, 2, 3, 1):
+        live.crash(number)
+        members[number - 1] = Member(*await live.start(number))
+        await works(*members)
+    assert all(each.group.me.incarnation > SITE_MAX for each in members[::2])
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_site_that_has_used_all_process_numbers_is_succeeded(live: Live):
+    live.patch.setattr(supervisor, "NUMBER_MAX", 3)
+    one, _, _ = await live.start()
+    started = [await one.ready()]
+    for _ in range(4):
+        async with one.spawn() as other:
+            started.append(await other.ready())
+    assert [each.number for each in started] == [1, 2, 3, 1, 2]
