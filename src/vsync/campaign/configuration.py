@@ -8,6 +8,7 @@ from typing import Final
 from attrs import frozen
 
 from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
+from vsync.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
 from vsync.campaign.scenarios import NEED_FIVE_NODES, SCENARIOS
 from vsync.campaign.workloads import WORKLOADS
 from vsync.errors import InputError
@@ -61,6 +62,7 @@ class NodeConfiguration:
 
     def __attrs_post_init__(self) -> None:
         known = {GROUPS, *WORKLOADS, "", *SCENARIOS, *OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS}
+        known.update(NODE_CHANGES)
         for name in (self.workload, self.scenario, *(name for names in self.faults for name in names)):
             if name not in known:
                 raise InputError(f"there is no workload, fault or scenario {name!r}")
@@ -83,6 +85,9 @@ def node_configuration_for(seed: int) -> NodeConfiguration:
         return first, *chance.choices(overlapping, k=chance.choice((0, 1, 1, 2)) * (first in overlapping))
 
     faults = tuple(one_round() for _ in range(chance.choice((0, 1) if scenario else (1, 1, 2))))
+    if directories and sites < LARGE and (changes := Random(f"changes {seed}")).random() < 0.12:
+        (change,) = changes.choices(NODE_CHANGES, (3, 4, 3, 1))
+        faults = ((change, *changes.choices(OVERLAPPING, k=changes.choice((0, 1, 2)) * (change in WITH_FAULTS))),)
     if workload == "first-come" and chance.random() < 0.5:  # only one such fault in ten finds two requests in a race
         faults += (("at_a_bad_moment",),) * 3
     return NodeConfiguration(

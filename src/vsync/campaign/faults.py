@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator,
 from itertools import permutations
 from typing import Final
 
+from vsync.campaign.node_changes import NODE_CHANGES, NodeChanges
 from vsync.campaign.progress import Progress, now
 from vsync.campaign.workloads import Fault
 from vsync.sim.crash_points import DONOR, FLUSH, JOINER, operations_in_progress
@@ -83,6 +84,10 @@ COUNTED: Final = (
     "outdated logs",
     "lost directories",
     "outdated directories",
+    "clean stops",
+    "added nodes",
+    "removed nodes",
+    "replaced nodes",
     "restarts by the operator",
 )
 """The names under which a report counts faults."""
@@ -119,15 +124,19 @@ class Faults:
 
     async def inject(self, names: Sequence[str]) -> None:
         """Inject these faults at random times, wait until all have ended, and let the cluster recover."""
+        await self.overlap(names)
+        await self.recover()
+
+    async def overlap(self, names: Sequence[str]) -> None:
+        """Inject these faults at random times, and wait until all have ended."""
 
         async def later(name: str, seconds: float) -> None:
             await asyncio.sleep(seconds)
-            await getattr(self, name)()
+            await getattr(NodeChanges(self) if name in NODE_CHANGES else self, name)()
 
         self._targets = self._some((len(self.numbers) - 1) // 2 if self._same_victims else len(self.numbers))
         delays = [self.chance.choice((0.05, 1.5)) * self.chance.random() for _ in names]
         await asyncio.gather(*map(later, names, delays))
-        await self.recover()
 
     async def recover(self) -> None:
         """Start all nodes, and wait until they are in one view. If they need not get there, restart all of them."""
@@ -372,11 +381,17 @@ class Faults:
 
     def start(self, *numbers: int) -> None:
         """Start whatever does not run of these nodes."""
-        if down := [n for n in numbers if n not in self.cluster.nodes or n not in self.cluster.sites]:
+        listed = [number for number in numbers if number in self.cluster.numbers]
+        if down := [n for n in listed if n not in self.cluster.nodes or n not in self.cluster.sites]:
             self.note(f"start: nodes {down}")
             self.cluster.start(*down)
         for number in sorted((self._down.keys() & numbers) - self.held):
             self._down.pop(number)()
+
+    def note_new_host(self) -> None:
+        """No cut covers a new host, so it is a bridge in each partition, and any node may be excluded."""
+        self.numbers = list(self.cluster.numbers)
+        self.premises.link_ends.update(self.numbers if self._cuts else ())
 
     @contextlib.contextmanager
     def cut(self, links: Iterable[Link], *, reject: bool = False) -> Iterator[None]:

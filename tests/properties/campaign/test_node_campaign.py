@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.campaign.mutants import MUTANTS
+from vsync.campaign.node_changes import NODE_CHANGES
 from vsync.campaign.premises import Premises
 from vsync.campaign.progress import PROGRESS
 from vsync.campaign.run import run_nodes
@@ -86,7 +87,7 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
     assert {each.workload for each in drawn} == {"groups", *WORKLOADS}
     assert {each.scenario for each in drawn} == {"", *SCENARIOS}
     faults = {name for each in drawn for names in each.faults for name in names}
-    assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS}
+    assert faults == {*OVERLAPPING, *DAEMON_FAULTS, *EXCLUSIVE, *FILE_FAULTS, *NODE_CHANGES}
 
 
 @pytest.mark.slow

@@ -12,7 +12,7 @@ import attrs
 
 from vsync import tools
 from vsync.campaign.workloads.workload import Session, Workload, node_of
-from vsync.testing.histories import Operation, Verdict, check_durable
+from vsync.testing.histories import Model, Operation, Verdict, check_durable, check_linearizable
 
 
 class Logged(Workload):
@@ -80,7 +80,7 @@ class _Elements:
 
 
 class Durability(Logged):
-    """Whatever was acknowledged, or returned by a linearizable read, is in every later read."""
+    """Whatever was acknowledged, or returned by a linearizable read, is in every later read, in one order."""
 
     PROGRESS = ("read",)
 
@@ -100,7 +100,13 @@ class Durability(Logged):
                     session.moment("acknowledged")
 
     def check_safety(self) -> list[Verdict]:
-        return unless_unread(check_durable(self.checkable()))
+        operations = self.checkable()
+        calls = [each for each in operations if each.action in ("add", "read")]
+        return [*unless_unread(check_durable(operations)), check_linearizable(calls, Model((), _step))]
+
+
+def _step(elements: tuple[str, ...], action: str, element: Any) -> tuple[Any, Any]:
+    return ((*elements, element), None) if action == "add" else (elements, list(elements))
 
 
 def unless_unread(durability: Verdict) -> list[Verdict]:
