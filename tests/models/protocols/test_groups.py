@@ -7,9 +7,20 @@ Spec: Groups.
 
 from __future__ import annotations
 
-from vsync.effects import MulticastToSites
-from vsync.messages import AddMember, CreateGroup, FailProcess, GroupChange, JoinAsked, JoinRefused, LeaveGroup
-from vsync.protocols.groups import GroupsMachine
+import pytest
+
+from vsync.effects import ForProcess, MulticastToSites, Refuse
+from vsync.messages import (
+    AddMember,
+    CreateGroup,
+    EnrolProcess,
+    FailProcess,
+    GroupChange,
+    JoinAsked,
+    JoinRefused,
+    LeaveGroup,
+)
+from vsync.protocols.groups import IS_MEMBER, GroupsMachine
 from vsync.requests import Joining
 from vsync.sim import moves
 from vsync.sim.world import World
@@ -138,3 +149,20 @@ def test_a_site_that_crashes_while_it_kills_takes_the_members_with_it() -> None:
     world.make(moves.KillGroup(process=A, group=G))
     assert A in world.gone
     assert world.memberships() == []
+
+
+@pytest.mark.parametrize("is_late", [False, True], ids=["with its creation", "before its creation"])
+def test_a_join_is_answered_once_if_a_member_adds_the_process_meanwhile(is_late: bool) -> None:
+    """The process has set out to create the group, and another one was faster."""
+    groups = machine(TWO)
+    groups.request(Joining(process=B, name="g", credentials="", create=True, with_state=True))
+    groups.take_up(may_begin=at_once)
+    (own,) = groups.take_up(may_begin=at_once)[0].content.changes
+    groups.apply_changes((creation(G, A),))
+    enrol = EnrolProcess(group=G, process=B, by=A)
+    effects = [
+        each for step in ([(enrol,), (own,)] if is_late else [(enrol, own)]) for each in groups.apply_changes(step)
+    ]
+    effects += groups.take_up(may_begin=at_once) or []
+    told = [each.effect for each in effects if isinstance(each, ForProcess) and isinstance(each.effect, Refuse)]
+    assert told == [Refuse(name="g", reason=IS_MEMBER)]

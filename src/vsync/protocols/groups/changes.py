@@ -118,9 +118,12 @@ def report_view(
 
 
 def _has_joined(state: GroupsState, group: Group, p: Address) -> list[GroupsEffect]:
-    """Complete a join. If the process has crashed meanwhile, its site removes it again."""
-    joining = state.joining.pop((p, group.name), None)
-    state.asking.pop((group.address, p), None)
+    """Complete a join. If the process has crashed meanwhile, its site removes it again.
+
+    A join that has neither asked this group nor created it is still to be carried out, and gets its answer then.
+    """
+    is_answered = state.asking.pop((group.address, p), None) is not None or group.view.id == 1
+    joining = state.joining.pop((p, group.name), None) if is_answered else None
     if p.at == state.who and p not in state.running:
         state.announce(FailProcess(process=p))
     if joining is None:
