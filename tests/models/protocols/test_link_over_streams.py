@@ -9,7 +9,7 @@ from collections import deque
 
 import pytest
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from vsync.effects import DeliverPayload, SendDatagram, SetTimer
 from vsync.protocols.link import LinkMachine
@@ -100,7 +100,10 @@ class Streams(RuleBasedStateMachine):
         assert not any(link.queue for link in self.links)
 
 
-TestStreams = pytest.mark.slow(Streams.TestCase)
+@pytest.mark.slow
+def test_links_over_streams() -> None:
+    """Messages arrive once and in order, and no fragment is sent twice on a connection that lasts."""
+    run_state_machine_as_test(Streams)
 
 
 def test_an_acknowledgement_that_is_lost_with_its_connection_is_repeated() -> None:

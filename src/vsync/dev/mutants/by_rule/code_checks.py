@@ -5,8 +5,9 @@
 - The tests of the protocols and the site. A test that runs a Hypothesis state machine is cut into short numbered runs.
   Tests that compare the code with its indexed twin, or that plant bugs themselves, take no part.
 
-A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Any other
-exception, and a scenario that cannot be followed, is an error.
+A violated guarantee, an unmet expectation, a failed assertion and a run that does not settle are kills. Another
+exception in vsync's own code is an error. A scenario that cannot be followed, and an exception in the code of a test,
+show only that the run has changed, so the mutant has survived them.
 """
 
 from __future__ import annotations
@@ -14,6 +15,8 @@ from __future__ import annotations
 import contextlib
 import inspect
 import io
+import re
+import traceback
 from collections.abc import Callable, Generator, Iterator, Sequence
 from functools import cache, partial
 from pathlib import Path
@@ -24,6 +27,7 @@ from attrs import frozen
 from hypothesis import Phase, settings
 
 from vsync.dev.mutants import state_machines
+from vsync.dev.mutants.by_rule.mutant import digest_of
 from vsync.dev.mutants.by_rule.results import Finding, Outcome
 from vsync.errors import EngineError
 from vsync.locate import tests_directory
@@ -48,10 +52,14 @@ Failure = tuple[Outcome, str]
 
 @frozen(kw_only=True)
 class Check:
-    """A check. Those of one ``family``, such as a file of tests, are alike, so the families take turns."""
+    """A check. Those of one ``family``, such as a file of tests, are alike, so the families take turns.
+
+    ``digest`` changes with the text of the check.
+    """
 
     name: str
     family: str
+    digest: str = ""
     failure: Callable[[], Failure | None]
 
     def run(self) -> Finding:
@@ -100,6 +108,14 @@ def _text_of(file: str) -> str:
     return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file())
 
 
+@cache
+def _digest(path: Path) -> str:
+    """A hash of a file, and of the modules of ``tests/support`` that it imports."""
+    text = path.read_text(encoding="utf-8")
+    imported = re.findall(r"^from support\.(\w+) import", text, re.MULTILINE)
+    return digest_of(text + "".join(_digest(checkout_tests() / "support" / f"{name}.py") for name in imported))
+
+
 def _scenario(path: Path) -> Failure | None:
     result = run_scenario(read_scenario(path))
     if violations := result.check_result.violations:
@@ -119,12 +135,12 @@ def _seeded_run(seed: int) -> Failure | None:
     return None if run.settled or run.blocked else (Outcome.KILLED, "Settling")
 
 
-def _described(error: str) -> Failure:
+def _described(error: str) -> Failure | None:
     """The failure for an exception, as ``describe_error`` gives it."""
     if error.startswith("AssertionError") or "two primary components" in error:
         return Outcome.KILLED, "assertion"
     kind = error.partition(" ")[0]
-    return Outcome.ERROR, kind if kind.endswith("Error") else "refused"
+    return (Outcome.ERROR, kind) if kind.endswith("Error") else None
 
 
 def _raised(error: BaseException) -> Failure | None:
@@ -132,7 +148,9 @@ def _raised(error: BaseException) -> Failure | None:
         return None
     if isinstance(error, AssertionError | pytest.fail.Exception):
         return Outcome.KILLED, getattr(error, "guarantee", "assertion")
-    return Outcome.ERROR, type(error).__name__
+    modules = [frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_tb(error.__traceback__)]
+    own = [name for name in modules if name.startswith(("vsync.", "support.", "models."))]
+    return (Outcome.ERROR, type(error).__name__) if own and own[-1].startswith("vsync.") else None
 
 
 class _Plugin:
@@ -168,7 +186,9 @@ class _Plugin:
 
     def _checks(self, items: Sequence[pytest.Item]) -> Iterator[Check]:
         for name, path in _scenarios().items():
-            yield Check(name=f"scenario {name}", family="scenarios", failure=partial(_scenario, path))
+            yield Check(
+                name=f"scenario {name}", family="scenarios", digest=_digest(path), failure=partial(_scenario, path)
+            )
         for seed in range(1, SEEDS * self.effort + 1):
             yield Check(name=f"seed {seed}", family="seeds", failure=partial(_seeded_run, seed))
         for item in items:
@@ -176,13 +196,12 @@ class _Plugin:
             other_kind = any(map(item.get_closest_marker, ("java", "sockets", "browser")))
             if other_kind or any(part in name for part in LEFT_OUT) or not isinstance(item, pytest.Function):
                 continue
+            check = partial(Check, family=item.path.name, digest=_digest(item.path))
             if "run_state_machine_as_test(" not in inspect.getsource(item.function):
-                yield Check(name=name, family=item.path.name, failure=partial(self._test, item, "mutants"))
+                yield check(name=name, failure=partial(self._test, item, "mutants"))
                 continue
             for batch in range(BATCHES * self.effort):
-                yield Check(
-                    name=f"{name} batch {batch}", family=item.path.name, failure=partial(self._batch, item, batch)
-                )
+                yield check(name=f"{name} batch {batch}", failure=partial(self._batch, item, batch))
 
     def _test(self, item: pytest.Item, profile: str) -> Failure | None:
         settings.load_profile(profile)

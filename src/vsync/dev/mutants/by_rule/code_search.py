@@ -5,7 +5,8 @@ A mutant then gets only the checks that it affects: first those that killed othe
 cheapest of each family in turn, until its CPU time is used up. A family gets more of that time with each kill.
 
 Each mutant runs in a fork of this process, which has all modules and tests loaded, and replaces the code of one
-function there. A kill counts only if the same check passes without the mutant.
+function there. A kill counts only if the same check passes without the mutant. A check that runs out of time counts as
+a timeout only if one call of the protocols or the site has taken half of that time; else it has shown nothing.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
-from types import CodeType, FunctionType
+from types import CodeType, FrameType, FunctionType
 from typing import Any, Final
 
 import msgspec
 
 from vsync.dev.mutants.by_rule.code_checks import Check
-from vsync.dev.mutants.by_rule.code_rules import Probes, probed
+from vsync.dev.mutants.by_rule.code_rules import PROTOCOLS, Probes, probed
 from vsync.dev.mutants.by_rule.mutant import RuleMutant, digest_of
 from vsync.dev.mutants.by_rule.results import Finding, Outcome
 from vsync.errors import EngineError
@@ -37,6 +38,9 @@ SECONDS: Final = 0.5
 CHECK_SECONDS_MAX: Final = 1.0
 """A check that takes more CPU time than this on probed code takes no part."""
 MEMORY_MAX: Final = 2**31
+MACHINES: Final = (str(PROTOCOLS), str(PROTOCOLS.with_name("site")))
+ENDLESS: Final = 3
+"""The exit status of a fork in which a call of the protocols does not return."""
 
 
 class Reach(msgspec.Struct, frozen=True):
@@ -44,6 +48,7 @@ class Reach(msgspec.Struct, frozen=True):
 
     seconds: float
     affected: frozenset[int]
+    digest: str = ""
 
 
 class CodeSearch:
@@ -73,9 +78,10 @@ class CodeSearch:
         compiled = {path: compile(text, path, "exec") for path, text in texts.items()}
         try:
             for check in self.checks:
-                if check.name not in self.reach:
-                    found = _forked(partial(self._probe, check, compiled))
-                    self.reach[check.name] = msgspec.convert(found[0], Reach) if found else Reach(0, frozenset())
+                if check.name not in self.reach or self.reach[check.name].digest != check.digest:
+                    found, _ = _forked(partial(self._probe, check, compiled))
+                    seconds, affected = found[0] if found else (0, ())
+                    self.reach[check.name] = Reach(seconds, frozenset(affected), check.digest)
                 on_check(check.name)
         finally:
             cache.mkdir(parents=True, exist_ok=True)
@@ -93,10 +99,11 @@ class CodeSearch:
     def run(self, mutant: RuleMutant, checks: Sequence[Check], seconds: float) -> Finding:
         """Try these checks in order, but begin none after this CPU time. Raises EngineError if one fails by itself."""
         finding, running = Finding(outcome=Outcome.SURVIVED), ""
-        for report in _forked(partial(self._try, mutant, checks, seconds)):
+        reports, status = _forked(partial(self._try, mutant, checks, seconds))
+        for report in reports:
             running = report if isinstance(report, str) else ""
             finding = finding if running else finding.or_stronger(msgspec.convert(report, Finding))
-        if running:
+        if status == ENDLESS:
             finding = finding.or_stronger(Finding(outcome=Outcome.TIMEOUT, check=running))
         if finding.outcome is Outcome.KILLED and not self._passes_unmutated(finding.check):
             raise EngineError(f"{finding.check} fails without any mutant: fix that first")
@@ -121,13 +128,13 @@ class CodeSearch:
 
     def _passes_unmutated(self, name: str) -> bool:
         if name not in self._passes:
-            found = _forked(lambda: [self._named(name).run().outcome])
+            found, _ = _forked(lambda: [self._named(name).run().outcome])
             self._passes[name] = found == [Outcome.SURVIVED]
         return self._passes[name]
 
     # -- In a fork ----------------------------------------------------------------------------------------
 
-    def _probe(self, check: Check, compiled: dict[Path, CodeType]) -> Iterator[Reach]:
+    def _probe(self, check: Check, compiled: dict[Path, CodeType]) -> Iterator[tuple[float, set[int]]]:
         probes = Probes()
         for path, module in compiled.items():
             self._replace(path, module)
@@ -136,7 +143,7 @@ class CodeSearch:
         began = time.process_time()
         signal.setitimer(signal.ITIMER_PROF, CHECK_SECONDS_MAX)
         if check.run().outcome is Outcome.SURVIVED:
-            yield Reach(time.process_time() - began, frozenset(probes.affected))
+            yield time.process_time() - began, probes.affected
 
     def _try(self, mutant: RuleMutant, checks: Sequence[Check], seconds: float) -> Iterator[str | Finding]:
         """Yield the name of each check when it begins, and its finding when it ends."""
@@ -145,10 +152,10 @@ class CodeSearch:
         for check in checks:
             yield check.name
             usual = self.reach[check.name].seconds if check.name in self.reach else CHECK_SECONDS_MAX
-            signal.setitimer(signal.ITIMER_PROF, seconds / 2 + 5 * usual)  # its signal ends the process
+            _limit_time(SECONDS / 2 + 5 * usual)
             yield (finding := check.run())
             errors += finding.outcome is Outcome.ERROR
-            if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 10 * seconds:
+            if finding.outcome is Outcome.KILLED or time.process_time() > end or errors > 20:
                 return
 
     def _replace(self, path: Path, module: CodeType) -> None:
@@ -166,8 +173,22 @@ def _code_in(code: CodeType) -> Iterator[CodeType]:
             yield from _code_in(constant)
 
 
-def _forked(work: Callable[[], Iterable[object]]) -> list[Any]:
-    """What a function yields in a fork of this process, as JSON values, until it ends or its CPU timer ends it."""
+def _limit_time(seconds: float) -> None:
+    """End this process after this CPU time: with the status ENDLESS if it has been in one call for half of it."""
+    samples: list[FrameType | None] = []
+
+    def sample(_: int, frame: FrameType | None) -> None:
+        calls = [each for each, _ in traceback.walk_stack(frame) if each.f_code.co_filename.startswith(MACHINES)]
+        samples.append(calls[-1] if calls else None)
+        if len(samples) == 2:
+            os._exit(ENDLESS if calls and samples[0] is samples[1] else 0)
+
+    signal.signal(signal.SIGPROF, sample)
+    signal.setitimer(signal.ITIMER_PROF, seconds / 2, seconds / 2)
+
+
+def _forked(work: Callable[[], Iterable[object]]) -> tuple[list[Any], int]:
+    """What a function yields in a fork of this process until it ends, as JSON values; and the exit status."""
     reading, writing = os.pipe()
     if (child := os.fork()) == 0:
         status = 1
@@ -178,7 +199,7 @@ def _forked(work: Callable[[], Iterable[object]]) -> list[Any]:
                 for each in work():
                     pipe.write(msgspec.json.encode(each) + b"\n")
             status = 0
-        except MemoryError:  # like a timeout
+        except MemoryError:  # the check has shown nothing
             status = 0
         except Exception:
             traceback.print_exc()
@@ -193,6 +214,6 @@ def _forked(work: Callable[[], Iterable[object]]) -> list[Any]:
         raise
     finally:
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-    if status not in (0, -signal.SIGPROF):
+    if status not in (0, ENDLESS, -signal.SIGPROF):
         raise EngineError(f"a process that ran checks ended with status {status}: run the command again to continue")
-    return [msgspec.json.decode(line) for line in lines if line.endswith(b"\n")]
+    return [msgspec.json.decode(line) for line in lines if line.endswith(b"\n")], status
