@@ -143,3 +143,25 @@ def test_joiners_do_not_deadlock() -> None:
 def test_state_transfer() -> None:
     """A joiner gets the state of its first view, all members keep equal states, and no transfer data is left."""
     run_state_machine_as_test(StateTransferSearch, settings=settings(max_examples=settings().max_examples * 2))
+
+
+def test_a_process_that_leaves_while_it_waits_gets_its_next_state() -> None:
+    """That state has arrived already, and has waited for the one of the group that the process now leaves."""
+    search, (first, second, joiner), (one, two) = three_sites(groups=2)
+    search.take_in(one, (joiner,))
+    search.take_in(two, (joiner,))
+    for site in (joiner.at, second.at):
+        search.hear_more(site, 99)
+    search.hand_over_one(*search.unhanded())
+    search.take_all(joiner.at, second.at)
+    search.take_all(second.at, joiner.at)
+    search.exclude(one, (joiner,))
+    assert at_rest(search, (first, one), (joiner, two)) == [[], []]
+
+
+def test_a_joiner_that_has_crashed_does_not_ask_again() -> None:
+    """Its bulk channel breaks because it has crashed."""
+    joiner = joined_twice(THERE)
+    assert joiner.bulk_broken(NEW, GROUP)
+    joiner.process_crashed(NEW)
+    assert joiner.bulk_broken(NEW, GROUP) == []

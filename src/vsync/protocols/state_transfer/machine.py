@@ -128,7 +128,9 @@ class StateTransferMachine:
         if known.here or known.early or group in self._left or self.who in [p.at for p in with_state]:
             sharing = View(id=view.id, members=tuple([p for p in view.members if p in with_state]))
             newcomers = with_state.difference(previous.members) if view.id > 1 else _NOBODY
-            effects = self._run(self._handle_view(group, sharing, newcomers, running), group)
+            leaving = [member.who for member in known.here if member.who not in with_state]
+            effects = self._handle_view(group, sharing, newcomers, running)
+            effects = self._run(effects, group, *filter(None, map(self._next_state_of, leaving)))
         if not view.members:
             del self._groups[group]
             self._left.pop(group, None)
@@ -274,7 +276,7 @@ class StateTransferMachine:
     def bulk_broken(self, process: Address, group: Address, *, kept: bool = True) -> list[TransferEffect]:
         """React to a broken bulk channel: the joiner asks for the rest, or for all blocks if none are kept."""
         member = self.members.get((group, process))
-        if member is None or not member.waits or member.donor is None or member.all_received:
+        if member is None or member.stopped or member.donor is None or member.all_received:
             return []
         return self._run(member.break_off(kept), group)
 
