@@ -35,7 +35,7 @@ class Member:
         self.is_closing = False
         self.floor = 0  # the greatest clock or number that it has seen
         self.asked, self.begun, self.delivered = [], [], []
-        self.past = set()
+        self.past, self.proposers, self.epoch = set(), defaultdict(set), 0
         self.timers, self.tickets = set(), {}
 
 
@@ -50,6 +50,7 @@ class MulticastRun:
         self.views = [View(id=1, members=founders)]
         self.members = {p: self.new_member(p) for p in founders}
         self.kinds = chance.choice((KINDS, KINDS[:3], KINDS[:2], KINDS[1:3], KINDS[:1]))
+        self.kinds = [kind for kind in self.kinds if kind in getattr(machine_class, "kinds", KINDS)] or KINDS[:1]
         self.budget = {"multicast": chance.randint(4, 10), "change": chance.choice((0, 1, 2, 3)), "flush": 1}
         self.channels = defaultdict(deque)
         self.speeds = defaultdict(lambda: 50 ** chance.random())
@@ -85,7 +86,12 @@ class MulticastRun:
         member, packet = self.members[p], self.channels[q, p].popleft()
         if isinstance(packet, messages.NumberGiven) and q in self.views[member.told - 1].members:
             member.floor = max(member.floor, packet.number)
-        self.carry_out(p, member.machine.packet_received(q, packet))
+        taken = member.machine.packet_received(q, packet)
+        if packet.view <= member.told and q not in self.views[member.told - 1].members:
+            assert not taken, "nobody hears from an excluded member"
+        elif isinstance(packet, messages.NumberProposed):
+            member.proposers[packet.id].add(q)
+        self.carry_out(p, taken)
 
     def tell(self, p, view):
         before = self.views[view.id - 2].members if view.id > 1 else ()
@@ -140,14 +146,37 @@ class MulticastRun:
                     self.delivers(p, m)
                 case effects.InstallView(view=view):
                     assert member.installed in (0, view.id - 1), "views are installed one after the other"
-                    member.installed, member.is_closing = view.id, False
-                case effects.BeginEpoch():
-                    member.is_closing = False
+                    assert member.installed or view == next(each for each in self.views if p in each.members)
+                    member.installed, member.is_closing, member.epoch = view.id, False, 0
+                case effects.BeginEpoch(epoch=epoch):
+                    begun = [(m.stamp.kind, m.view, m.stamp.epoch) for m in self.multicasts.values()]
+                    assert ("gbcast", member.installed, member.epoch) in begun, "only a GBCAST ends an epoch"
+                    member.is_closing, member.epoch = False, epoch
                 case effects.SetTimer(timer=timer):
                     assert timer not in member.timers, "a timer is set once"
                     member.timers.add(timer)
                 case effects.CompleteFlush(ticket=ticket):
                     assert len(member.begun) >= member.tickets.pop(ticket), "flush waits for earlier multicasts"
+        self.check_prompt(p)
+
+    def check_prompt(self, p):
+        """A member gives a number, and begins a multicast, as soon as its earlier multicasts allow it."""
+        member = self.members[p]
+        if member.machine.frozen:
+            return
+        present = set(self.views[member.installed - 1].members)
+        assert all(member.machine.has_delivered(id) for id in member.delivered if id.sender in present)
+        own = [
+            m for m in map(self.multicasts.get, member.begun) if (m.view, m.stamp.epoch) == (member.told, member.epoch)
+        ]
+        unordered = [m for m in own if m.stamp.kind in ORDERED and m.id not in self.numbers]
+        unordered = [m for index, m in enumerate(unordered) if any(x.to - {p} for x in unordered[: index + 1])]
+        assert not unordered or unordered[0].to - {p} - member.proposers[unordered[0].id], "it waits for a proposal"
+        for _, kind, to in member.asked[len(member.begun) :][:1]:
+            to = present.intersection(to or present)
+            is_behind = kind == "cbcast" and p in to and any(p in m.to and m.id not in member.delivered for m in own)
+            assert kind != "gbcast", "a GBCAST waits for no multicast"
+            assert is_behind or any(not to <= m.to for m in unordered), "another waits only for its sender's ABCASTs"
 
     def begins(self, p, m):
         member = self.members[p]
@@ -194,7 +223,16 @@ class MulticastRun:
             assert not isinstance(packet, messages.Settled) or to == members[:1], "only the gatherer is told"
         else:
             assert not isinstance(packet, messages.Stability | messages.Handover | messages.AllSettled)
-        if isinstance(packet, messages.Data):
+        if isinstance(packet, messages.Flush | messages.Ready):
+            assert p in self.views[packet.view - 2].members, "a joiner has nothing to flush"
+        elif isinstance(packet, messages.AllSettled):
+            settled = messages.Settled(view=packet.view, epoch=packet.epoch)
+            assert all((q, p, settled) in self.sent for q in to), "the gatherer speaks when all have settled"
+        elif isinstance(packet, messages.Data):
+            own = packet.message
+            assert own.stamp.kind != "cbcast" or p not in own.to or own.id in member.delivered, (
+                "it is delivered at once"
+            )
             assert not packet.carried or any(not packet.message.to <= m.to for m in packet.carried), "none in vain"
         elif isinstance(packet, NEWS):
             self.check_number(p, packet, self.multicasts[packet.id])
@@ -241,7 +279,49 @@ class MulticastRun:
 
     def check_forgotten(self, machine, survivors):
         kept = ("received", "context", "lent", "proposals", "noted", "released", "awaited", "flushes", "readies")
-        assert [name for name in (*kept, "closes", "settles") if getattr(machine, name)] == [], "nothing is kept"
+        assert [name for name in (*kept, "closes", "settles") if getattr(machine, name, ())] == [], "nothing is kept"
         for views in (machine.views, machine._members, machine._continuing):
             assert [*views] == [len(self.views)], "earlier views are forgotten"
         assert set(machine.time).union(machine.heard, *machine.heard.values()) <= set(survivors), "so are the departed"
+
+
+class GroupCbcastRun(MulticastRun):
+    """The same for the CBCAST to a single group, whose messages have vector times."""
+
+    def multicast(self, p):
+        self.budget["multicast"] -= 1
+        self.members[p].asked.append(payload := f"m{self.budget['multicast']}")
+        self.carry_out(p, self.members[p].machine.multicast(payload))
+
+    def begins(self, p, m):
+        member = self.members[p]
+        assert m.payload == member.asked[len(member.begun)]
+        self.multicasts[m.id], self.pasts[m.id] = m, set(member.delivered)
+        member.begun.append(m.id)
+
+    def delivers(self, p, m):
+        member = self.members[p]
+        assert (m.view, m.id in member.delivered) == (member.installed, False), "it is delivered once, in its view"
+        assert all(x in member.delivered or self.multicasts[x].view < m.view for x in self.pasts[m.id]), "causes first"
+        member.delivered.append(m.id)
+
+    def check_packet(self, p, to, packet):
+        assert self.sent.isdisjoint((p, q, packet) for q in to), "a packet is sent once"
+        self.sent.update((p, q, packet) for q in to)
+        if isinstance(packet, messages.Data | messages.Acknowledgement):
+            assert self.members[p].told == packet.view, "a member adds nothing to what its flush has told"
+
+    def check_prompt(self, p):
+        """A member holds each message of its view that another one has not delivered."""
+        member = self.members[p]
+        for id in [id for id in member.delivered if self.multicasts[id].view == member.installed]:
+            others = [self.members[q] for q in self.views[member.installed - 1].members]
+            assert id in member.machine.below.received or all(id in other.delivered for other in others)
+
+    def check_end(self):
+        survivors = {p: self.members[p] for p in self.views[-1].members}
+        owed = {id for member in survivors.values() for id in member.delivered}
+        for p, member in survivors.items():
+            assert (len(member.begun), member.tickets) == (len(member.asked), {}), "all calls are carried out"
+            assert {id for id in owed if p in self.views[self.multicasts[id].view - 1].members} == {*member.delivered}
+            assert member.installed == len(self.views), "the last view is installed"

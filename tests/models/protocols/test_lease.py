@@ -126,3 +126,44 @@ def test_a_lease_needs_a_majority_and_expires_before_the_promises():
     holder.receive_grant(two, 1, 1000)
     assert [holder.holds(now_ms) for now_ms in (1799, 1800)] == [True, False]
     assert [grantor.may_exclude(one, now_ms) for now_ms in (1840, 1842)] == [False, True]
+
+
+# -- The rules of one site --------------------------------------------------------------------------------
+
+ONE, TWO, THREE, STRANGER = *SITES, Address.of_site(4)
+PROMISE_MS = lease.promise_ms(LEASE_MS)
+
+
+def in_view(number, now_ms=0, machine=None):
+    machine = machine or LeaseMachine(LEASE_MS)
+    machine.install(SiteView(id=number, sites=tuple(SITES)), dict.fromkeys(SITES, LEASE_MS), now_ms)
+    return machine
+
+
+def test_only_a_wanted_member_of_the_same_view_is_granted_a_lease():
+    def may_grant(machine, site, view, unwanted=()):
+        return machine.may_grant(site, view, has_accepted=False, unwanted=unwanted)
+
+    assert may_grant(in_view(2), TWO, 2)
+    assert not may_grant(LeaseMachine(LEASE_MS), TWO, 2)
+    assert not any(may_grant(in_view(2), *each) for each in ((TWO, 1), (TWO, 3), (STRANGER, 2), (TWO, 2, [TWO])))
+
+
+def test_only_the_latest_grants_by_members_of_the_same_view_count():
+    machine = LeaseMachine(LEASE_MS)
+    machine.receive_grant(TWO, 2, 100)
+    in_view(2, machine=machine)
+    for grant in ((ONE, 2, 100), (ONE, 2, 50), (TWO, 1, 100), (STRANGER, 2, 100)):
+        machine.receive_grant(*grant)
+        assert not machine.holds(100)
+    machine.receive_grant(TWO, 2, 100)
+    assert machine.ends_ms == 100 + LEASE_MS
+
+
+def test_a_new_view_renews_the_promise_to_each_site_that_has_not_ended():
+    """A lease from an earlier view may still last, and the majority that granted it may be gone."""
+    machine = in_view(1)
+    machine.release(THREE)
+    in_view(2, 100, machine)
+    assert [machine.may_exclude(TWO, 100 + PROMISE_MS - early) for early in (1, 0)] == [False, True]
+    assert machine.may_exclude(THREE, 100)

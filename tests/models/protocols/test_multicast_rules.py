@@ -2,8 +2,10 @@
 
 import pytest
 
-from support.multicast_runs import MulticastRun
+from support.multicast_runs import GroupCbcastRun, MulticastRun
 from vsync.protocols import cbcast_lists
+from vsync.protocols.abcast import AbcastMachine
+from vsync.protocols.cbcast import CbcastMachine
 from vsync.protocols.gbcast import GbcastMachine
 from vsync.site.indexed_multicast import IndexedMulticast
 
@@ -25,3 +27,17 @@ def test_random_runs_with_an_index(few, monkeypatch):
     monkeypatch.setattr(cbcast_lists, "ACKNOWLEDGE_SITES", few)
     for run in range(2 * RUNS):
         MulticastRun(IndexedMulticast, f"{few} {run}", few).run()
+
+
+@pytest.mark.parametrize("machine", [cbcast_lists.CbcastListsMachine, AbcastMachine])
+def test_random_runs_of_the_lower_layers(machine):
+    """Each layer also works without those above it."""
+    for run in range(2 * RUNS):
+        MulticastRun(machine, run, cbcast_lists.ACKNOWLEDGE_SITES).run()
+
+
+@pytest.mark.parametrize("batch", range(4))
+def test_random_runs_in_a_single_group(batch):
+    """The CBCAST with vector times."""
+    for run in range(2 * RUNS):
+        GroupCbcastRun(CbcastMachine, f"{batch} {run}", None).run()

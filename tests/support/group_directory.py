@@ -1,0 +1,61 @@
+"""A simple model of the directory of groups, which shares no code with the protocol.
+
+Spec: Groups (Changed, WithoutFailedSites, UnwelcomedIn).
+"""
+
+from __future__ import annotations
+
+from vsync.messages import AddMember, Configure, CreateGroup, EnrolProcess, FailProcess, LeaveGroup
+from vsync.types import Group, Kind, View
+
+
+class Directory:
+    """The groups in the current epoch, and the members that waited for a welcome when it began."""
+
+    def __init__(self):
+        self.groups, self.before, self.unwelcomed, self.never_joined = {}, {}, set(), set()
+
+    def members(self, g):
+        return self.groups[g].view.members if g in self.groups else ()
+
+    def named(self, name):
+        return next((g for g, group in self.groups.items() if group.name == name), None)
+
+    def recipients(self, to):
+        """The processes that a list of groups and processes stands for."""
+        return {p for each in to for p in (self.members(each) if each.kind is Kind.GROUP else [each])}
+
+    def apply(self, changes, sites):
+        """Apply changes as one. Returns the groups that have a new view, also those that are gone."""
+
+        def lives(p):
+            return p.at in sites and FailProcess(process=p) not in changes
+
+        after, waited = {}, self.unwelcomed
+        for g, group in self.groups.items():
+            own, old = [c for c in changes if getattr(c, "group", None) == g], group.view.members
+            stay = [p for p in old if lives(p) and LeaveGroup(group=g, process=p) not in own]
+            added = [c for c in own if isinstance(c, AddMember | EnrolProcess) and c.process not in old]
+            members = (*stay, *dict.fromkeys(c.process for c in added if lives(c.process)))
+            members = members if any((g, p) not in waited for p in stay) else ()
+            sharing = group.sharing.union(c.process for c in added if getattr(c, "with_state", False))
+            settings = dict(group.configuration) | {c.key: c.value for c in own if isinstance(c, Configure)}
+            after[g] = Group(
+                address=g,
+                name=group.name,
+                credentials=group.credentials,
+                view=View(id=group.view.id + (members != old), members=members),
+                sharing=sharing.intersection(members),
+                configuration=tuple(sorted(settings.items())),
+            )
+        joined = {(g, p) for g in after for p in after[g].view.members if p not in self.members(g)}
+        for c in changes:
+            if isinstance(c, CreateGroup) and lives(c.process) and all(c.name != x.name for x in after.values()):
+                view, sharing = View(id=1, members=(c.process,)), frozenset({c.process})
+                after[c.group] = Group(
+                    address=c.group, name=c.name, credentials=c.credentials, view=view, sharing=sharing
+                )
+        self.before, self.groups = self.groups, {g: group for g, group in after.items() if group.view.members}
+        self.never_joined = {(g, p) for g, p in waited if p not in self.members(g)}
+        self.unwelcomed = joined | (waited - self.never_joined)
+        return [after[g] for g in sorted(after) if g not in self.before or after[g].view != self.before[g].view]
