@@ -183,8 +183,8 @@ class GroupRun:
             return
         said = [each.content for each in taken if isinstance(each, effects.MulticastToSites)]
         assert not was_idle
-        assert had_to or isinstance(said[0], messages.DirectoryShown | messages.WelcomeLeft)
-        assert site.is_informed or isinstance(said[0], messages.DirectoryShown), "a new site waits for the directory"
+        assert had_to or [*map(type, said)] in ([messages.DirectoryShown], [messages.WelcomeLeft])
+        assert site.is_informed or [*map(type, said)] == [messages.DirectoryShown], "a new site waits for that"
         self.able_before = self.able(s)
         self.may_welcome = {g for g, _ in site.unwelcomed if self.has_turn(s, g) or self.leaves(s, g)}
         for welcome in [each for each in said if isinstance(each, messages.Welcome)]:
@@ -223,7 +223,8 @@ class GroupRun:
             self.view = View(id=self.view.id + 1, members=(*self.sites,))
             self.change([], lambda machine: machine.site_view_installed(self.view))
         for site in self.sites.values():
-            assert site.machine.epoch_over() == [], "the changes of an epoch are applied once"
+            revision = site.machine.revision
+            assert (site.machine.epoch_over(), site.machine.revision) == ([], revision), "changes are applied once"
             site.is_closing = site.is_idle = False
 
     # -- Rules: the directory -------------------------------------------------------------------
@@ -238,12 +239,14 @@ class GroupRun:
         self.known_groups += [group.address for group in changed if group.view.id == 1]
         self.may_be_member |= directory.recipients(directory.groups)
         for s, site in self.sites.items():
-            begun, taken = {*site.machine.calling}, apply(site.machine)
+            begun, revision = {*site.machine.calling}, site.machine.revision
+            taken = apply(site.machine)
             if not site.is_informed:
                 assert (taken, site.machine.directory) == ([], {}), "a new site waits for the directory"
                 continue
             assert site.machine.directory == directory.groups
-            assert site.machine.before.items() <= directory.before.items()
+            assert site.machine.revision > revision
+            assert all(site.machine.before.get(x.address) == directory.before.get(x.address) for x in changed)
             site.unwelcomed, site.left = set(directory.unwelcomed), set()
             due = self.due_at_change(s, changes, changed)
             is_told = [each for each in taken if not isinstance(getattr(each, "effect", None), effects.Refuse)]
@@ -418,7 +421,8 @@ class GroupRun:
     def check_nothing_due(self, s):
         site = self.sites[s]
         if site.reached >= {*self.view.members}:
-            assert not [g for g, _ in self.able(s) if self.has_turn(s, g)], "a site welcomes when it is its turn"
+            due = [g for g, _ in self.able(s) if self.has_turn(s, g) or self.leaves(s, g)]
+            assert not due, "a site welcomes when it is its turn, or when a member wants to leave"
             assert all((g, s) in site.left for g, _ in site.unwelcomed if self.has_turn(s, g)), "or says that it cannot"
 
     def check_multicast(self, s, kind, to, content, taken):

@@ -23,7 +23,7 @@ class Join:
     """What the packets have shown of one join: at the joiner, and for each donor's site."""
 
     def __init__(self):
-        self.request, self.has, self.has_begun = None, 0, False
+        self.request, self.has, self.has_begun, self.is_given = None, 0, False, False
         self.declined, self.told_done, self.knows_done = set(), set(), set()
         self.served = {}  # the request that a site has got
         self.acknowledged, self.sent, self.total = defaultdict(int), defaultdict(int), defaultdict(int)
@@ -192,12 +192,14 @@ class TransferRun(StateTransferSearch):
                     younger = event.view.members[event.view.members.index(process) + 1 :]
                     assert event.sharing.intersection(younger) - {*event.before.members}, "a snapshot is for a joiner"
                     assert effect not in [taken.asked for taken in self.taken], "and is taken once"
+                    assert not self.joins[group, process, view].is_given, "a joiner passes on the state that it got"
                 case (
                     GiveState(process=process, group=group, view=view)
                     | StateLost(process=process, group=group, view=view)
                 ):
                     assert not self.joins[group, process, view].has_begun, "a joiner gets one state"
                     self.joins[group, process, view].has_begun = True
+                    self.joins[group, process, view].is_given = isinstance(effect, GiveState)
                     for due in [*self.sites[site].due[process]][:1]:
                         assert (due.effect.group, due.effect.view.id) == (group, view), "right before its first view"
             if isinstance(effect, TakeState | GiveState | StateLost | ForProcess):

@@ -9,10 +9,20 @@ import pytest
 
 from support.drivers import settle
 from vsync.effects import MulticastToSites, NeverJoined
-from vsync.messages import AddMember, CreateGroup, FailProcess, LeaveGroup, ProcessMessage, Welcome, WelcomeLeft
+from vsync.messages import (
+    AddMember,
+    CreateGroup,
+    FailProcess,
+    LeaveGroup,
+    Message,
+    ProcessMessage,
+    Welcome,
+    WelcomeLeft,
+)
 from vsync.protocols.groups import GroupsMachine
+from vsync.protocols.groups.newcomers import Newcomers
 from vsync.protocols.state_transfer import Limits
-from vsync.requests import Changing, Multicasting
+from vsync.requests import Changing, Joining, Multicasting
 from vsync.sim import moves
 from vsync.sim.world import Line, World
 from vsync.symbol_table import as_message
@@ -140,6 +150,51 @@ def test_nothing_overtakes_a_leave_that_waits_for_a_welcome() -> None:
     groups.request(LEAVES)
     groups.request(Multicasting(process=B, to=(G,), kind="cbcast", payload=as_message("x"), cached=()))
     assert groups.next_request() is None
+
+
+def test_a_leave_does_not_wait_for_the_newcomers_of_another_group() -> None:
+    groups = machine(TWO, B, C)
+    groups.apply_changes((CreateGroup(group=H, name="h", credentials="", process=B),))
+    groups.request(leaving := Changing(process=B, change=LeaveGroup(group=H, process=B)))
+    assert groups.next_request() == leaving
+
+
+def test_the_turn_returns_to_the_oldest_site_when_the_directory_changes() -> None:
+    """Its member may have stopped waiting."""
+    groups = machine(TWO, B, C)
+    groups.delivered(Message(id=MessageId(ONE, 1), view=1, payload=WelcomeLeft(groups=(G,))))
+    groups.apply_changes((CreateGroup(group=H, name="h", credentials="", process=C),))
+    assert groups.take_up(may_begin=at_once) is None
+
+
+def test_a_site_remembers_how_messages_came_only_while_their_receiver_waits() -> None:
+    """B waits in two groups and C in one. Each loses what came to it only in the group that it was never in."""
+    newcomers = Newcomers()
+    newcomers.update(frozenset({(G, B), (H, B), (G, C)}))
+    in_g, in_h = (
+        ProcessMessage(id=MessageId(A, n), kind="cbcast", to=to, payload=as_message("x"))
+        for n, to in ((1, (G,)), (2, (G, H)))
+    )
+    for process, message, groups in ((A, in_g, [G]), (B, in_g, [G]), (B, in_h, [G, H]), (C, in_h, [G])):
+        newcomers.delivered(process, message, groups)
+    newcomers.welcomed([(H, B)])
+    newcomers.update(frozenset({(G, C)}))
+    assert newcomers.dismiss((G, B))[0] == {in_g.id}
+    assert [*newcomers.reached] == [(C, in_h.id)]
+    newcomers.welcomed([(G, C)])
+    assert not newcomers.reached
+
+
+def test_a_process_that_stops_is_forgotten_and_other_newcomers_are_not() -> None:
+    groups, other = machine(TWO), TWO.process(2)
+    groups.start(other)
+    for process in (B, other):
+        groups.request(Joining(process=process, name="g", credentials="", create=False, with_state=False))
+        groups.take_up(may_begin=at_once)
+    groups.apply_changes((AddMember(group=G, process=B), AddMember(group=G, process=other)))
+    groups.deliver(ProcessMessage(id=MessageId(C, 1), kind="cbcast", to=(G,), payload=as_message("x")))
+    groups.process_crashed(B)
+    assert ([*groups.newcomers.joining], [*groups.newcomers.reached]) == ([(G, other)], [(other, MessageId(C, 1))])
 
 
 def test_a_member_may_take_in_its_successor_and_leave(run: Run) -> None:

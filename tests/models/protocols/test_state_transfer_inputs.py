@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from vsync.effects import ForProcess, GiveState, InstallView, OpenBulk, SendToSite, TakeState
 from vsync.errors import LocalProtocolError, RemoteProtocolError
-from vsync.messages import StateAsked, StateBlock, StateDeclined, TransferDone
+from vsync.messages import BlockReceived, StateAsked, StateBlock, StateDeclined, TransferDone
 from vsync.protocols.state_transfer import Limits, StateTransferMachine
 from vsync.types import Address, Kind, View
 
@@ -94,6 +94,15 @@ def test_a_block_of_another_transfer_is_ignored(other):
     assert site.machine._groups[GROUP].early == []
 
 
+def test_a_block_or_an_acknowledgement_that_was_not_asked_for_is_not_answered():
+    """This joiner has asked nobody, since the site of its elder has failed."""
+    site = Site(THERE, [OLD])
+    site.machine.site_view_installed([THERE])
+    assert site.install(OLD, NEW) == site.machine.bulk_received(BLOCK) == []
+    received = BlockReceived(group=GROUP, view=2, joiner=NEW, donor=OLD, next=1)
+    assert Site(HERE, [OLD], [OLD, NEW]).receive(THERE, received) == []
+
+
 def test_a_joiner_asks_again_only_while_it_lacks_blocks():
     """This one has all, and waits for a welcome elsewhere."""
     site = Site(THERE, [OLD])
@@ -173,3 +182,17 @@ def test_a_state_that_nobody_needs_is_not_kept():
     site.machine.state_taken(OLD, GROUP, 2, (b"state",))
     assert site.receive(THERE, ASK) == []
     assert site.machine.members[GROUP, OLD].snapshots == {}
+
+
+def test_a_site_without_the_donor_drops_packets_for_it_when_their_view_has_come():
+    site = Site(HERE, [OTHER])
+    site.receive(THERE, BlockReceived(group=GROUP, view=2, joiner=NEW, donor=OLD, next=1))
+    assert site.install(OTHER, NEW) == site.machine._groups[GROUP].early == []
+
+
+def test_a_former_member_that_withholds_its_state_does_not_speak_for_another():
+    second = HERE.process(2)
+    site = Site(HERE, [OLD, second], [OLD, second, NEW], [NEW])
+    site.machine.state_withheld(OLD, GROUP)
+    assert [*map(type, payloads(site.receive(THERE, ASK)))] == [StateDeclined]
+    assert site.receive(THERE, replace(ASK, donor=second)) == []
