@@ -160,11 +160,11 @@ def _changed_group(
     configuration = dict(group.configuration)
     for change in changes:
         match change:
-            case AddMember(group=of, process=p, with_state=with_state) if of == g and may_come(p, failing, sites):
+            case AddMember(process=p, with_state=with_state) if may_come(p, failing, sites):
                 joiners[p] = joiners.get(p, False) or with_state
-            case EnrolProcess(group=of, process=p) if of == g and may_come(p, failing, sites):
+            case EnrolProcess(process=p) if may_come(p, failing, sites):
                 joiners.setdefault(p, False)
-            case Configure(group=of, key=key, value=value) if of == g:
+            case Configure(key=key, value=value):
                 configuration[key] = value
             case _:
                 pass
