@@ -151,6 +151,13 @@ def test_a_packet_is_kept_for_a_group_to_come_but_not_for_one_that_has_ended(gro
     assert (group in site.machine._groups) == is_kept
 
 
+def test_a_late_block_from_a_bulk_channel_leaves_nothing_of_a_group_that_has_ended():
+    site = joiner()
+    site.install()
+    assert site.machine.bulk_received(BLOCK) == []
+    assert not site.machine._groups
+
+
 def test_the_joiners_of_a_view_first_ask_the_oldest_member():
     site = Site(HERE, [OTHER], [OTHER, OLD], [OTHER, OLD, NEW])
     assert site.machine.first_asked_by(OLD, GROUP, 3) == ()

@@ -353,10 +353,10 @@ class StateTransferMachine:
 
     def _handle_packet(self, site: Address, packet: TransferPacket) -> list[TransferEffect]:
         """Take the action for a packet. A packet about a later view waits for that view."""
-        known = self._groups.get(packet.group) or self._groups.setdefault(packet.group, _Group())
+        known = self._groups.get(packet.group) or _Group()
         if (packet.left if isinstance(packet, StateDeclined) else packet.view) > known.view:
             if not isinstance(packet, StateBlock):  # blocks come only after this site has asked for them in that view
-                known.early.append((site, packet))
+                self._groups.setdefault(packet.group, known).early.append((site, packet))
             return []
         match packet:
             case StateAsked(joiner=joiner, view=view, donor=donor, next=next, transfer=transfer):
