@@ -2,7 +2,9 @@
 
 import pytest
 
-from support.detector_runs import DetectorRun
+from support.detector_runs import SITES, DetectorRun
+from vsync.errors import LocalProtocolError
+from vsync.protocols.failure_detector import FailureDetectorMachine
 
 RUNS = 10
 
@@ -12,3 +14,11 @@ def test_random_runs(batch):
     """Sites fall silent alone and together, stop answering and report each other, while this one is paused at times."""
     for run in range(RUNS):
         DetectorRun(f"{batch} {run}").run()
+
+
+@pytest.mark.parametrize("call", [("heard", SITES[1]), ("doubt", SITES[1:]), ("told", SITES[1], ()), ("watch", SITES)])
+def test_each_input_refuses_a_time_that_is_past(call):
+    detector, (name, *arguments) = FailureDetectorMachine(SITES[0]), call
+    detector.watch(SITES, 10)
+    with pytest.raises(LocalProtocolError, match="backwards"):
+        getattr(detector, name)(*arguments, 9)
