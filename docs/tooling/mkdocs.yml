@@ -95,6 +95,9 @@ nav:
       - guides/groups.md
       - guides/state-transfer.md
       - guides/tools.md
+      - guides/elections.md
+      - guides/maps.md
+      - guides/queues.md
       - guides/rpc.md
       - guides/blocking.md
       - guides/coordinator-cohort.md

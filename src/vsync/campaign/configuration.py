@@ -25,6 +25,7 @@ MOST_HARMFUL: Final[dict[str, tuple[str, ...]]] = {
     "locks": ("total_failure", "lost_directory", "at_a_bad_moment"),
     "transactions": ("at_a_bad_moment", "pause", "total_failure"),
     "recovery": ("total_failure", "blackout", *FILE_FAULTS),
+    **dict.fromkeys(("election", "map", "counter", "queue"), ("total_failure", "partition", "at_a_bad_moment")),
     "state": ("majority_restart",),
 }
 """The faults that are most likely to harm each workload. They begin two rounds in five."""
@@ -68,10 +69,13 @@ class NodeConfiguration:
                 raise InputError(f"there is no workload, fault or scenario {name!r}")
 
 
-def node_configuration_for(seed: int) -> NodeConfiguration:
-    """The configuration of the run with this seed."""
+def node_configuration_for(seed: int, workload: str = "") -> NodeConfiguration:
+    """The configuration of the run with this seed; for this workload, if one is given."""
     chance = Random(f"nodes {seed}")
-    workload = GROUPS if chance.random() < 0.25 else chance.choice([*WORKLOADS])
+    if workload not in ("", GROUPS, *WORKLOADS):
+        raise InputError(f"unknown workload {workload!r}: choose one of {', '.join([GROUPS, *WORKLOADS])}")
+    drawn = GROUPS if chance.random() < 0.25 else chance.choice([*WORKLOADS])
+    workload = workload or drawn
     scenario = chance.choice(SCENARIOS) if chance.random() < 0.2 else ""
     daemons = scenario == "hung_process" or chance.random() < 0.35
     directories = workload != GROUPS or chance.random() < 0.5

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 from collections.abc import Callable
 from typing import Any
@@ -16,10 +17,13 @@ from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders
 from vsync.node.settings import Settings
 from vsync.testing import virtual_loop
-from vsync.tools import boards, caller, restart
+from vsync.tools import boards, caller, elections, queues, restart
 from vsync.tools.client import Client
+from vsync.tools.counters import Counter
 from vsync.tools.divergence import Doubts
 from vsync.tools.envelopes import Ask
+from vsync.tools.map_data import MapData
+from vsync.tools.queue_data import QueueData
 from vsync.tools.replicated import Replicated
 from vsync.tools.semaphores import Semaphores
 from vsync.tools.service import Service
@@ -142,6 +146,48 @@ def one_window_for_all_groups(plant: Planting) -> None:
 def watches_only_slow_readers(plant: Planting) -> None:
     """A daemon does not notice that an idle process hangs."""
     plant.setattr(ClientConnection, "_may_hang", lambda *_: False)
+
+
+@_mutant("A minority acts", "mutual exclusion")
+def leads_without_a_lease(plant: Planting) -> None:
+    """A leader is not interrupted when its node loses the lease."""
+    plant.setattr(elections, "while_present", lambda *_: contextlib.nullcontext())
+
+
+@_mutant("A minority acts", "mutual exclusion")
+def works_without_a_lease(plant: Planting) -> None:
+    """A worker of a queue is not interrupted when its node loses the lease."""
+    plant.setattr(queues, "while_present", lambda *_: contextlib.nullcontext())
+
+
+@_mutant("A tool loses data", "delivery of jobs")
+def a_job_ends_with_its_worker(plant: Planting) -> None:
+    """The job of a worker that has failed counts as done."""
+    settle = QueueData._settle
+    plant.setattr(QueueData, "_settle", lambda self, ticket, outcome: settle(self, ticket, outcome or "done"))
+
+
+@_mutant("A tool loses data", "lifetime of keys")
+def a_replaced_lifetime_counts(plant: Planting) -> None:
+    """A key of a map ends when any lifetime that it has had is over."""
+    plant.setattr(MapData, "is_current", lambda self, key, revision: key in self.rows)
+
+
+@_mutant("A tool loses data", "completeness of watches")
+def a_watch_only_waits(plant: Planting) -> None:
+    """A watch waits for the next change, without a look at those that came since its last read."""
+    plant.setattr(MapData, "has_changed", lambda *_: False)
+
+
+@_mutant("A tool loses data", "linearizability")
+def counts_in_two_steps(plant: Planting) -> None:
+    """A counter reads its value and then sets it, whatever happened in between."""
+
+    async def add(self: Counter, amount: int = 1) -> int:
+        await self.compare_and_set(value := await self.get(), value + amount)
+        return value + amount
+
+    plant.setattr(Counter, "add", add)
 
 
 @_mutant("Runs are not deterministic", "two different runs")

@@ -26,13 +26,17 @@ def run_seed(configuration: NodeConfiguration, seed: int) -> Recorded:
     with MUTANTS[configuration.mutant].applied() if configuration.mutant else contextlib.nullcontext():
         recorded = run_nodes(configuration, seed)
     flags = ("--all-steps",) * configuration.all_steps + ("--mutant", configuration.mutant) * bool(configuration.mutant)
+    if configuration.workload != node_configuration_for(seed).workload:
+        flags += ("--workload", configuration.workload)
     repeat = ("vsync", "simulate", "--nodes", "--seed", str(seed), *flags)
     return attrs.evolve(recorded, run=attrs.evolve(recorded.run, repeat=repeat))
 
 
-def campaign_run(seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path, mutant: str = "") -> Run:
+def campaign_run(
+    seed: int, *, sample: Path | None, twice: bool, all_steps: bool, keep: Path, mutant: str = "", workload: str = ""
+) -> Run:
     """Make the run of a seed, as ``run_campaign`` asks for it. A failing one leaves its trace and its timeline."""
-    configuration = attrs.evolve(node_configuration_for(seed), all_steps=all_steps, mutant=mutant)
+    configuration = attrs.evolve(node_configuration_for(seed, workload), all_steps=all_steps, mutant=mutant)
     recorded = run_seed(configuration, seed)
     run = recorded.run
     if twice and not run.failure:

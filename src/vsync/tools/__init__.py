@@ -3,13 +3,15 @@
 A ``Service`` is a member of a group that serves requests, and a ``Client`` calls it. Add the same tools to the service
 at every member before it joins:
 
-- ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes the first three
-  durable.
+- ``Map``, ``Counter`` and ``Queue`` are ready-made linearizable structures, for members and clients.
+- ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes all but the
+  last durable.
 - ``coordinated`` and ``external`` let one member act, with failover.
 - ``Semaphores`` are distributed locks with fencing tokens.
 - ``Clock``, ``Sensors``, ``Migration``, ``check_joins`` and ``check_senders`` add time, migration and access control.
 
-``News``, ``watching``, ``Launcher`` and ``launch`` need no service of yours. The submodules are internal.
+``Election``, ``News``, ``watching``, ``Launcher`` and ``launch`` need no service of yours.
+The submodules are internal.
 """
 
 from vsync.messages import Primitive
@@ -19,14 +21,18 @@ from vsync.tools.client import Client
 from vsync.tools.clocks import Clock, Reading, Sensors
 from vsync.tools.cohorts import coordinated, external
 from vsync.tools.configuration import Configuration
+from vsync.tools.counters import Counter
 from vsync.tools.departure import LockLost
+from vsync.tools.elections import Election, Leader
 from vsync.tools.entries import Handler
 from vsync.tools.envelopes import Answer
 from vsync.tools.launcher import Launcher, launch
+from vsync.tools.maps import Compacted, Map, Record, ScanResult
 from vsync.tools.migration import Migration
 from vsync.tools.monitors import watching
 from vsync.tools.news import News
 from vsync.tools.protection import check_joins, check_senders
+from vsync.tools.queues import Job, JobCounts, Queue
 from vsync.tools.recovery import Recovery, force_recovery
 from vsync.tools.replica import Snapshot
 from vsync.tools.replicated import Data, Item, ReadableData, Replicated
@@ -45,24 +51,34 @@ __all__ = [
     "CallFailed",
     "Client",
     "Clock",
+    "Compacted",
     "Configuration",
+    "Counter",
     "Data",
     "Deadlock",
+    "Election",
     "EntryFailed",
     "Handler",
     "Item",
+    "Job",
+    "JobCounts",
     "Launcher",
+    "Leader",
     "LockLost",
+    "Map",
     "Migration",
     "News",
     "Primitive",
+    "Queue",
     "ReadableData",
     "Reading",
+    "Record",
     "Recovery",
     "Replicated",
     "Replies",
     "Reply",
     "Request",
+    "ScanResult",
     "Semaphores",
     "Sensors",
     "Service",

@@ -267,6 +267,12 @@ WHERE_MUTANTS_SHOW = {
     "stays_after_a_failed_update": {"workload": "replicas", "faults": CALM.faults},
     "requests_are_not_uniform": {"workload": "first-come", "faults": (("at_a_bad_moment",),) * 2},
     "only_the_sender_checks_values": {"workload": "replicas", "faults": CALM.faults},
+    "leads_without_a_lease": {"workload": "election", "faults": (("isolation",),) * 3, "steadfast": False},
+    "works_without_a_lease": {"workload": "queue", "faults": (("isolation",),) * 3, "steadfast": False},
+    "a_job_ends_with_its_worker": {"workload": "queue", "faults": (("at_a_bad_moment",),)},
+    "a_replaced_lifetime_counts": {"workload": "map"},
+    "a_watch_only_waits": {"workload": "map"},
+    "counts_in_two_steps": {"workload": "counter"},
     "one_window_for_all_groups": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
     "watches_only_slow_readers": {"workload": "standby", "daemons": True, "scenario": "hung_process"},
 }

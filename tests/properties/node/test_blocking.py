@@ -51,6 +51,7 @@ def serving(socket: str):
             service = tools.Service(node, "s")
             tools.Replicated(service, "n", Counter, updates="abcast")
             service.entry(lambda request: request.body, name="echo")
+            tools.Map(service, "m", int), tools.Counter(service, "c"), tools.Queue(service, "q", str)
             async with service:
                 started.set()
                 await asyncio.to_thread(stop.wait)
@@ -206,3 +207,40 @@ def test_flask_under_gunicorn_keeps_a_counter_while_workers_and_daemons_are_kill
     assert max(acknowledged) <= total <= len(acknowledged) + len(unknown)
     assert len(logged("Booting worker")) == 6
     assert not logged("Traceback")
+
+
+def test_maps_and_counters_block(socket: str) -> None:
+    """A watch that has timed out loses nothing, and an ephemeral key ends with its node."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        client = blocking.Client(node, "s")
+        map, counter = blocking.Map(client, "m", int), blocking.Counter(client, "c")
+        assert (counter.add(2), counter.compare_and_set(2, 5), counter.get()) == (2, True, 5)
+        with pytest.raises(TimeoutError):
+            next(impatient := map.watch(after=0, timeout=0.05))
+        with blocking.Node(socket=socket) as owner:
+            blocking.Map(blocking.Client(owner, "s"), "m").put("k", 1, ephemeral=True)
+            assert (map.get("k"), map.scan(), map.compare_and_set("k", None, 2)) == (1, {"k": 1}, False)
+        assert next(map.watch(after=1)) == ("k", None, 2)
+        assert (next(impatient), map.record("k"), map.delete("k")) == (("k", 1, 1), None, False)
+
+
+def test_a_thread_works_on_jobs_and_is_told_when_it_no_longer_leads(socket: str) -> None:
+    """A wait that times out takes nothing, and a block that raises gives its job back."""
+    with contextlib.ExitStack() as daemon, blocking.Node(socket=socket) as node:
+        daemon.enter_context(serving(socket))
+        queue, election = blocking.Queue(blocking.Client(node, "s"), "q", str), blocking.Election(node, "e", str)
+        with pytest.raises(TimeoutError), queue.take(timeout=0.05):
+            pass
+        ids = [queue.put("bad", attempts=1), queue.put("good")]
+        with pytest.raises(KeyError), queue.take() as (job, _):
+            raise KeyError(job.body)
+        with queue.take() as (job, lost):
+            assert (job, lost.is_set()) == (("good", ids[1], 1), False)
+        assert (queue.counts(), queue.failed(), queue.discard(ids[0])) == ((0, 0, 1), [("bad", ids[0], 1)], True)
+        leading = election.lead("me")
+        token, lost = leading.__enter__()
+        assert election.leader()[:2] == next(election.observe())[:2] == ("me", token)
+        daemon.close()
+        assert lost.wait(30)
+        with pytest.raises(tools.LockLost):
+            leading.__exit__(None, None, None)

@@ -22,10 +22,14 @@ The same code runs in virtual time and in real processes. A driver uses a worklo
 
 from typing import Final
 
+from vsync.campaign.workloads.counter import Counters
+from vsync.campaign.workloads.election import Elections
 from vsync.campaign.workloads.first_come import FirstCome
 from vsync.campaign.workloads.isolation import Isolation
 from vsync.campaign.workloads.locks import Locks
+from vsync.campaign.workloads.map import Maps
 from vsync.campaign.workloads.order import Order
+from vsync.campaign.workloads.queue import Queues
 from vsync.campaign.workloads.recovery import Durability
 from vsync.campaign.workloads.register import Register
 from vsync.campaign.workloads.replicas import Replicas
@@ -45,6 +49,10 @@ WORKLOADS: Final[dict[str, type[Workload]]] = {
     "order": Order,
     "replicas": Replicas,
     "isolation": Isolation,
+    "election": Elections,
+    "map": Maps,
+    "counter": Counters,
+    "queue": Queues,
 }
 
 __all__ = ["WORKLOADS", "Fault", "Workload"]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections.abc import AsyncIterator
 from random import Random
 from typing import Any, Final
 
@@ -13,6 +14,8 @@ from vsync.testing.histories import Verdict, check_mutual_exclusion
 
 USE_SECONDS: Final = 0.1
 LATE_SECONDS: Final = 0.01
+LONG_STEPS: Final = 25
+"""Work that lasts until a partitioned node has lost its lease."""
 
 
 class Locks(Workload):
@@ -51,12 +54,17 @@ class Locks(Workload):
         async with semaphores.hold("door", permits=self.variant["permits"]) as token:
             acquire.ok(token)
             session.moment("holding")
-            for _ in range(session.chance.choice((1, 1, 1, 2, 4, 25))):
-                due = session.now() + USE_SECONDS
-                await asyncio.sleep(USE_SECONDS)
-                with session.invoke("use", key="door") as use:
-                    if session.now() > due + LATE_SECONDS:  # a process that was paused cannot know it yet
-                        use.fail()
+            async for _ in work_timely(session, session.chance.choice((1, 1, 1, 2, 4, LONG_STEPS))):
+                session.record("use", key="door")
+
+
+async def work_timely(session: Session, steps: int) -> AsyncIterator[None]:
+    """Work in steps, and yield after each that ends on time: a process that was paused cannot know of a loss yet."""
+    while (steps := steps - 1) >= 0 or not session.node.has_majority:  # then only an interruption ends the work
+        due = session.now() + USE_SECONDS
+        await asyncio.sleep(USE_SECONDS)
+        if session.now() <= due + LATE_SECONDS:
+            yield
 
 
 async def _take_ticket(session: Session, client: tools.Client) -> None:

@@ -1,30 +1,21 @@
-"""A blocking, thread-safe client, for programs without asyncio, such as Flask and Django applications.
-
-A ``Node`` here runs a ``vsync.Node`` in a thread of its own, and each call waits for that thread. It connects at its
-first use in each process, so it may be created at import time, before a server forks its workers.
-"""
+"""The blocking node: a thread with an event loop, to which other threads hand their calls."""
 
 from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import contextlib
 import os
 import threading
 import weakref
-from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Any, Final, Self, Unpack
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AbstractAsyncContextManager
+from functools import partial
+from typing import Any, Final, Generic, Self, Unpack
 
 from vsync import node as asynchronous
-from vsync import tools
-from vsync.messages import Primitive
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.settings import Settings, SettingsArguments, settings_of
-from vsync.tools.client import ANY
-
-if TYPE_CHECKING:
-    from typing_extensions import TypeForm
-
-__all__ = ["Client", "Item", "Node"]
 
 _NODES: Final[weakref.WeakSet[Node]] = weakref.WeakSet()
 
@@ -73,18 +64,7 @@ class Node:
             Refused: ``work`` itself has made a blocking call.
             Exception: Whatever ``work`` raises.
         """
-        with self._lock:
-            if threading.current_thread() is self._thread:
-                raise Refused("a blocking call would stop the node's own thread: await the node that you were given")
-            if self._thread is None:
-                self._thread = _NodeThread(self._settings)
-            future = self._thread.submit(work)
-        try:
-            if not concurrent.futures.wait([future], self._timeout).done:
-                raise TimeoutError(f"no answer within {self._timeout} s, so the outcome is unknown: see `vsync status`")
-            return future.result()
-        finally:
-            future.cancel()
+        return self._result(self._submit(work))
 
     def status(self) -> dict[str, Any]:
         """Return the fields that ``vsync status --json`` prints. Raises like ``run``."""
@@ -101,69 +81,98 @@ class Node:
         if thread:
             thread.stop(self._timeout)
 
+    def _submit(self, work: Callable[[asynchronous.Node], Awaitable[T]]) -> concurrent.futures.Future[T]:
+        with self._lock:
+            if threading.current_thread() is self._thread:
+                raise Refused("a blocking call would stop the node's own thread: await the node that you were given")
+            if self._thread is None:
+                self._thread = _NodeThread(self._settings)
+            return self._thread.submit(work)
+
+    def _result(self, future: concurrent.futures.Future[T]) -> T:
+        try:
+            if not concurrent.futures.wait([future], self._timeout).done:
+                raise TimeoutError(f"no answer within {self._timeout} s, so the outcome is unknown: see `vsync status`")
+            return future.result()
+        finally:
+            future.cancel()
+
+    @contextlib.contextmanager
+    def _holding(
+        self, block: Callable[[asynchronous.Node], AbstractAsyncContextManager[T]], timeout: float | None
+    ) -> Iterator[tuple[T, threading.Event]]:
+        """Keep an ``async with`` block open during this one. The event is set if that is interrupted."""
+        entered: concurrent.futures.Future[Any] = concurrent.futures.Future()
+        finished: concurrent.futures.Future[None] = concurrent.futures.Future()
+        lost = threading.Event()
+        finished.set_running_or_notify_cancel()  # so that an interruption cannot cancel it
+
+        async def hold(node: asynchronous.Node) -> None:
+            async with block(node) as value:
+                entered.set_result(value)
+                try:
+                    await asyncio.wrap_future(finished)
+                except asyncio.CancelledError:
+                    lost.set()
+                    raise
+
+        holding = self._submit(hold)
+        try:
+            concurrent.futures.wait([entered, holding], timeout, concurrent.futures.FIRST_COMPLETED)
+            if holding.done():
+                holding.result()
+            if not entered.done():
+                raise TimeoutError(f"nothing was granted within {timeout} s")
+            yield entered.result(), lost
+            finished.set_result(None)
+            self._result(holding)
+        finally:
+            holding.cancel()
+
+    def _following(self, begin: Callable[[asynchronous.Node], AsyncIterator[T]], timeout: float | None) -> Iterator[T]:
+        """Read an async iterator that survives the cancellation of a read."""
+        return _Following(self, begin, timeout)
+
     def _forget_parent(self) -> None:
         self._inherited.append(self._thread)
         self._thread, self._lock = None, threading.Lock()
 
 
-class Client:
-    """Calls the entries of a service, like ``vsync.tools.Client``. Each call may also raise like ``Node.run``.
+class _Following(Generic[T]):
+    """A blocking iterator. After ``TimeoutError`` it can be read again, and has lost nothing."""
 
-    Args:
-        node: A blocking node.
-        name: The name of the service.
-    """
+    def __init__(
+        self, node: Node, begin: Callable[[asynchronous.Node], AsyncIterator[T]], timeout: float | None
+    ) -> None:
+        self._node, self._begin, self._timeout = node, begin, timeout
+        self._begun: dict[asynchronous.Node, AsyncIterator[T]] = {}  # a read must not keep this object alive
+        self._reading: concurrent.futures.Future[T] | None = None
 
-    def __init__(self, node: Node, name: str) -> None:
-        self._node = node
-        self._name = name
+    def __iter__(self) -> Self:
+        return self
 
-    def ask(
-        self,
-        entry: str,
-        body: object = None,
-        *,
-        wants: tools.Wants = tools.ALL,
-        by: Primitive | None = None,
-        returns: TypeForm[T] = ANY,
-    ) -> tools.Replies[T]:
-        """Send a request to all members, and return their replies. See ``vsync.tools.Client.ask``."""
-        return self._run(lambda client: client.ask(entry, body, wants=wants, by=by, returns=returns))
+    def __next__(self) -> T:
+        self._reading = self._reading or self._node._submit(partial(_read, self._begun, self._begin))
+        if not concurrent.futures.wait([self._reading], self._timeout).done:
+            raise TimeoutError(f"nothing has changed within {self._timeout} s")
+        reading, self._reading = self._reading, None
+        return reading.result()
 
-    def call(self, entry: str, body: object = None, *, by: Primitive | None = None, returns: TypeForm[T] = ANY) -> T:
-        """Send a request to all members, and return the first reply. See ``vsync.tools.Client.call``."""
-        return self._run(lambda client: client.call(entry, body, by=by, returns=returns))
-
-    def send(self, entry: str, body: object = None, *, by: Primitive | None = None) -> None:
-        """Send a request to all members without waiting for replies. See ``vsync.tools.Client.send``."""
-        self._run(lambda client: client.send(entry, body, by=by))
-
-    def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
-        return self._node.run(lambda node: work(tools.Client(node, self._name)))
+    def __del__(self) -> None:
+        if self._reading:
+            self._reading.cancel()
 
 
-class Item:
-    """A handle on a replicated item, like ``vsync.tools.Item``. Each call may also raise like ``Node.run``.
-
-    Args:
-        client: A blocking client of the service.
-        name: The name of the item.
-    """
-
-    def __init__(self, client: Client, name: str) -> None:
-        self._client = client
-        self._name = name
-
-    def update(self, change: object, *, returns: TypeForm[T] = ANY) -> T:
-        """Apply a change at all members, at most once, and return the result. See ``vsync.tools.Item.update``."""
-        return self._run(lambda item: item.update(change, returns=returns))
-
-    def read(self, query: object = None, *, returns: TypeForm[T] = ANY, linearizable: bool = False) -> T:
-        """Query the data at one member, and return the result. See ``vsync.tools.Item.read``."""
-        return self._run(lambda item: item.read(query, returns=returns, linearizable=linearizable))
-
-    def _run(self, work: Callable[[tools.Item[Any]], Awaitable[T]]) -> T:
-        return self._client._run(lambda client: work(tools.Item(client, self._name)))
+async def _read(
+    begun: dict[asynchronous.Node, AsyncIterator[T]],
+    begin: Callable[[asynchronous.Node], AsyncIterator[T]],
+    node: asynchronous.Node,
+) -> T:
+    if not begun:
+        begun[node] = begin(node)
+    if node not in begun:
+        raise Excluded("the node was closed since the last read: begin again")
+    return await anext(begun[node])
 
 
 class _NodeThread(threading.Thread):

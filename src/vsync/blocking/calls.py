@@ -1,0 +1,79 @@
+"""Blocking calls of services, and of their replicated items."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any
+
+from vsync import node as asynchronous
+from vsync import tools
+from vsync.blocking.node import Node
+from vsync.messages import Primitive
+from vsync.node.events import T
+from vsync.tools.client import ANY
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+
+class Client:
+    """Calls the entries of a service, like ``vsync.tools.Client``. Each call may also raise like ``Node.run``.
+
+    Args:
+        node: A blocking node.
+        name: The name of the service.
+    """
+
+    def __init__(self, node: Node, name: str) -> None:
+        self._node = node
+        self._name = name
+
+    def ask(
+        self,
+        entry: str,
+        body: object = None,
+        *,
+        wants: tools.Wants = tools.ALL,
+        by: Primitive | None = None,
+        returns: TypeForm[T] = ANY,
+    ) -> tools.Replies[T]:
+        """Send a request to all members, and return their replies. See ``vsync.tools.Client.ask``."""
+        return self._run(lambda client: client.ask(entry, body, wants=wants, by=by, returns=returns))
+
+    def call(self, entry: str, body: object = None, *, by: Primitive | None = None, returns: TypeForm[T] = ANY) -> T:
+        """Send a request to all members, and return the first reply. See ``vsync.tools.Client.call``."""
+        return self._run(lambda client: client.call(entry, body, by=by, returns=returns))
+
+    def send(self, entry: str, body: object = None, *, by: Primitive | None = None) -> None:
+        """Send a request to all members without waiting for replies. See ``vsync.tools.Client.send``."""
+        self._run(lambda client: client.send(entry, body, by=by))
+
+    def _run(self, work: Callable[[tools.Client], Awaitable[T]]) -> T:
+        return self._node.run(lambda node: work(self._at(node)))
+
+    def _at(self, node: asynchronous.Node) -> tools.Client:
+        return tools.Client(node, self._name)
+
+
+class Item:
+    """A handle on a replicated item, like ``vsync.tools.Item``. Each call may also raise like ``Node.run``.
+
+    Args:
+        client: A blocking client of the service.
+        name: The name of the item.
+    """
+
+    def __init__(self, client: Client, name: str) -> None:
+        self._client = client
+        self._name = name
+
+    def update(self, change: object, *, returns: TypeForm[T] = ANY) -> T:
+        """Apply a change at all members, at most once, and return the result. See ``vsync.tools.Item.update``."""
+        return self._run(lambda item: item.update(change, returns=returns))
+
+    def read(self, query: object = None, *, returns: TypeForm[T] = ANY, linearizable: bool = False) -> T:
+        """Query the data at one member, and return the result. See ``vsync.tools.Item.read``."""
+        return self._run(lambda item: item.read(query, returns=returns, linearizable=linearizable))
+
+    def _run(self, work: Callable[[tools.Item[Any]], Awaitable[T]]) -> T:
+        return self._client._run(lambda client: work(tools.Item(client, self._name)))

@@ -1,0 +1,190 @@
+"""Elections, maps, counters and queues for blocking programs."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AbstractContextManager
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+from vsync import node as asynchronous
+from vsync import tools
+from vsync.blocking.calls import Client
+from vsync.blocking.node import Node
+from vsync.node.events import T
+from vsync.tools.client import ANY
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+R = TypeVar("R")
+
+
+class Election(Generic[T]):
+    """An election of one leader, like ``vsync.tools.Election``. Each call may also raise like ``Node.run``.
+
+    Args:
+        node: A blocking node.
+        name: The name of the election.
+        values: The type ``T`` of the values that leaders publish.
+    """
+
+    def __init__(self, node: Node, name: str, values: TypeForm[T] = ANY) -> None:
+        self._node = node
+        self._at: Callable[[asynchronous.Node], tools.Election[T]] = lambda node: tools.Election(node, name, values)
+
+    def lead(
+        self, value: T | None = None, *, timeout: float | None = None
+    ) -> AbstractContextManager[tuple[int, threading.Event]]:
+        """Wait to be elected, and lead during a block: ``with election.lead() as (token, lost)``.
+
+        A thread cannot be interrupted. So the event ``lost`` is set before another candidate can be elected, and the
+        block should end soon then. Its end raises ``LockLost``.
+
+        Args:
+            value: What ``leader`` tells others about this one.
+            timeout: How many seconds to wait before ``TimeoutError`` is raised; by default there is no limit.
+
+        Returns:
+            A context manager that yields the fencing token and that event.
+        """
+        return self._node._holding(lambda node: self._at(node).lead(value), timeout)
+
+    def leader(self) -> tools.Leader[T] | None:
+        """Ask who leads. See ``vsync.tools.Election.leader``."""
+        return self._node.run(lambda node: self._at(node).leader())
+
+    def observe(self, *, timeout: float | None = None) -> Iterator[tools.Leader[T] | None]:
+        """Follow the leaders. A read raises ``TimeoutError`` after ``timeout`` seconds, and can be repeated."""
+        return self._node._following(lambda node: self._at(node).observe(), timeout)
+
+
+class Map(Generic[T]):
+    """A handle on a linearizable map, like ``vsync.tools.Map``. Each call may also raise like ``Node.run``.
+
+    Args:
+        client: A blocking client of the service.
+        name: The name of the map.
+        values: The type ``T`` of the values.
+    """
+
+    def __init__(self, client: Client, name: str, values: TypeForm[T] = ANY) -> None:
+        self._client = client
+        self._of: Callable[[tools.Client], tools.Map[T]] = lambda client: tools.Map(client, name, values)
+
+    def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool = False) -> int:
+        """Set the value of a key, and return the revision. An ephemeral key also ends when the node is closed."""
+        return self._run(lambda map: map.put(key, value, ttl=ttl, ephemeral=ephemeral))
+
+    def delete(self, key: str) -> bool:
+        """Delete a key, and return whether it existed."""
+        return self._run(lambda map: map.delete(key))
+
+    def compare_and_set(
+        self,
+        key: str,
+        expected: T | tools.Record[T] | None,
+        new: T | None,
+        *,
+        ttl: float | None = None,
+        ephemeral: bool = False,
+    ) -> bool:
+        """Set or delete a key if it is as expected, and return whether it was. See ``vsync.tools.Map``."""
+        return self._run(lambda map: map.compare_and_set(key, expected, new, ttl=ttl, ephemeral=ephemeral))
+
+    def get(self, key: str, *, linearizable: bool = True) -> T | None:
+        """Return the value of a key, or None if it is absent."""
+        return self._run(lambda map: map.get(key, linearizable=linearizable))
+
+    def record(self, key: str, *, linearizable: bool = True) -> tools.Record[T] | None:
+        """Return a key with its value and revision, or None if it is absent."""
+        return self._run(lambda map: map.record(key, linearizable=linearizable))
+
+    def scan(self, prefix: str = "", *, linearizable: bool = True) -> tools.ScanResult[T]:
+        """Return all keys that begin with a prefix, as of one revision. See ``vsync.tools.Map.scan``."""
+        return self._run(lambda map: map.scan(prefix, linearizable=linearizable))
+
+    def watch(
+        self, prefix: str = "", *, after: int | None = None, timeout: float | None = None
+    ) -> Iterator[tools.Record[T | None]]:
+        """Follow the changes. A read raises ``TimeoutError`` after ``timeout`` seconds, and can be repeated."""
+        client = self._client
+        return client._node._following(lambda node: self._of(client._at(node)).watch(prefix, after=after), timeout)
+
+    def _run(self, work: Callable[[tools.Map[T]], Awaitable[R]]) -> R:
+        return self._client._run(lambda client: work(self._of(client)))
+
+
+class Counter:
+    """A handle on a linearizable counter, like ``vsync.tools.Counter``. Each call may also raise like ``Node.run``.
+
+    Args:
+        client: A blocking client of the service.
+        name: The name of the counter.
+    """
+
+    def __init__(self, client: Client, name: str) -> None:
+        self._client = client
+        self._name = name
+
+    def add(self, amount: int = 1) -> int:
+        """Add to the counter, at most once, and return the new value."""
+        return self._run(lambda counter: counter.add(amount))
+
+    def compare_and_set(self, expected: int, new: int) -> bool:
+        """Set the counter if it has the expected value, and return whether it had."""
+        return self._run(lambda counter: counter.compare_and_set(expected, new))
+
+    def get(self, *, linearizable: bool = True) -> int:
+        """Return the value of the counter."""
+        return self._run(lambda counter: counter.get(linearizable=linearizable))
+
+    def _run(self, work: Callable[[tools.Counter], Awaitable[R]]) -> R:
+        return self._client._run(lambda client: work(tools.Counter(client, self._name)))
+
+
+class Queue(Generic[T]):
+    """A handle on a work queue, like ``vsync.tools.Queue``. Each call may also raise like ``Node.run``.
+
+    Args:
+        client: A blocking client of the service.
+        name: The name of the queue.
+        jobs: The type ``T`` of the jobs.
+    """
+
+    def __init__(self, client: Client, name: str, jobs: TypeForm[T] = ANY) -> None:
+        self._client = client
+        self._of: Callable[[tools.Client], tools.Queue[T]] = lambda client: tools.Queue(client, name, jobs)
+
+    def put(self, job: T, *, priority: int = 0, attempts: int | None = None, key: str = "") -> int:
+        """Add a job, and return its id. See ``vsync.tools.Queue.put``."""
+        return self._run(lambda queue: queue.put(job, priority=priority, attempts=attempts, key=key))
+
+    def take(self, *, timeout: float | None = None) -> AbstractContextManager[tuple[tools.Job[T], threading.Event]]:
+        """Wait for a job, and work on it during a block: ``with queue.take() as (job, lost)``.
+
+        The job is done if the block ends without an error. A thread cannot be interrupted. So the event ``lost`` is set
+        before another worker can get the job, and the block should end soon then. Its end raises ``LockLost``.
+
+        Args:
+            timeout: How many seconds to wait before ``TimeoutError`` is raised; by default there is no limit.
+
+        Returns:
+            A context manager that yields the job and that event.
+        """
+        return self._client._node._holding(lambda node: self._of(self._client._at(node)).take(), timeout)
+
+    def counts(self) -> tools.JobCounts:
+        """Return how many jobs are ready, taken and failed."""
+        return self._run(lambda queue: queue.counts())
+
+    def failed(self) -> list[tools.Job[T]]:
+        """Return the jobs that have used up their attempts."""
+        return self._run(lambda queue: queue.failed())
+
+    def discard(self, id: int) -> bool:
+        """Forget a job that has used up its attempts, and return whether it was one."""
+        return self._run(lambda queue: queue.discard(id))
+
+    def _run(self, work: Callable[[tools.Queue[T]], Awaitable[R]]) -> R:
+        return self._client._run(lambda client: work(self._of(client)))

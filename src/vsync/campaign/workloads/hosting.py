@@ -1,0 +1,61 @@
+"""What the workloads on maps, counters and queues share: a logged service that restarts while its clients continue."""
+
+from __future__ import annotations
+
+import asyncio
+from abc import abstractmethod
+from random import Random
+from typing import Any, ClassVar, Final, Generic, TypeVar
+
+from vsync import tools
+from vsync.campaign.workloads.recovery import Logged
+from vsync.campaign.workloads.workload import Session
+from vsync.tools.background import in_background
+
+TICKS_PER_START: Final = 12
+
+H = TypeVar("H")
+
+
+class Hosting(Logged, Generic[H]):
+    """Each node has a member and a client. In some runs, all members leave at once every few seconds."""
+
+    SERVICE: ClassVar[str]
+
+    def draw_variant(self, chance: Random) -> dict[str, Any]:
+        return super().draw_variant(chance) | {"restarts": chance.random() < 0.4}
+
+    @abstractmethod
+    def tool(self, client: tools.Client) -> H:
+        """Make the tool for a member or a client."""
+
+    @abstractmethod
+    async def step(self, session: Session, tool: H) -> None:
+        """Make a call or two, as a member or as a client."""
+
+    @abstractmethod
+    async def use(self, session: Session, tool: H) -> None:
+        """Act as a client, forever."""
+
+    async def run(self, session: Session) -> None:
+        async def keep_stepping(tool: H) -> None:
+            while True:
+                await self.step(session, tool)
+
+        async with in_background(lambda: self.use(session, self.tool(tools.Client(session.node, self.SERVICE)))):
+            while True:
+                service = tools.Service(session.node, self.SERVICE)
+                own = self.tool(service)
+                self.add_log(session, service)
+                async with service, in_background(lambda own=own: keep_stepping(own)):  # type: ignore[misc]
+                    while await session.tick() % TICKS_PER_START or not self.variant["restarts"]:
+                        pass
+                await asyncio.sleep(session.chance.uniform(0.1, 0.5))
+
+    async def turn(self, session: Session) -> None:
+        """Wait for one of the next ticks at which the service exists: unknown outcomes make a check expensive."""
+        while not (await session.tick() and session.chance.random() < 0.4 and await session.node.lookup(self.SERVICE)):
+            pass
+
+    def may_stall(self) -> bool:
+        return bool(self.faults("lost files", "outdated files")) if self.variant["restarts"] else super().may_stall()

@@ -1,0 +1,218 @@
+"""What maps, queues, boards and schedulers share: one replicated item that members host, and any process uses.
+
+Beyond ``Replicated``, a process can wait for a change. The data announces each change under a topic, and only those are
+woken who wait for a prefix of that topic. A client's wait is a long poll at one member.
+
+Parts of the data may have an owner, a process that is named by ``presence``. The oldest member watches all owners, and
+sends an update for each that is gone. It needs only the data for that, so the next one can take over at any time.
+
+Spec: Ownership (Notice).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Final, Generic, Protocol, TypeVar
+
+from vsync.node import Excluded, Refused
+from vsync.node.bodies import UNREADABLE, encoded
+from vsync.tools.client import Client
+from vsync.tools.cohorts import coordinated
+from vsync.tools.envelopes import raw
+from vsync.tools.presence import until_gone
+from vsync.tools.replica import ITEM
+from vsync.tools.replicated import Item, Replicated
+from vsync.tools.replies import CallFailed
+from vsync.tools.request import Request
+from vsync.tools.service import Service
+
+POLL_SECONDS: Final = 5
+"""How long a member keeps the wait of a client, which may have failed or been cancelled."""
+VALUE_BYTES_MAX: Final = 1 << 19
+PAGE_BYTES: Final = 1 << 18
+"""A reply has at most so many bytes and one more value, so that it fits into a message."""
+ROW_BYTES: Final = 64
+"""What a row of a reply counts besides its key and value."""
+
+R = TypeVar("R")
+
+
+class Waitable(Protocol):
+    """Data whose changes can be waited for. If it has revisions, each change has the next one."""
+
+    revision: int
+
+    def update(self, change: Any, /) -> Any: ...
+
+    def has_changed(self, topic: str, since: int, /) -> bool:
+        """Whether one who waits for this topic, and knows all up to this revision, has something to read."""
+        ...
+
+
+W = TypeVar("W", bound=Waitable)
+
+
+class Signals:
+    """Where the data of one member announces changes and owners. Nothing here is replicated."""
+
+    def __init__(self) -> None:
+        self.on_owner: Callable[[str], None] = lambda owner: None
+        self._waiting: dict[str, dict[asyncio.Future[int], None]] = {}  # by prefix
+        self._lengths = Counter[int]()  # of these prefixes
+
+    def changed(self, topic: str, before: int = 0) -> None:
+        """Wake those who wait for a prefix of this topic, with the revision before the change."""
+        for length in self._lengths:
+            for woken in self._waiting.get(topic[:length], ()):
+                if not woken.done():
+                    woken.set_result(before)
+
+    def close(self) -> None:
+        """Wake all who wait."""
+        for prefix in self._waiting:
+            self.changed(prefix)
+
+    async def wait(self, prefix: str, seconds: float | None) -> int | None:
+        """Return the revision before the next change under this prefix, or None if there is none in time."""
+        woken: asyncio.Future[int] = asyncio.get_running_loop().create_future()
+        self._waiting.setdefault(prefix, {})[woken] = None
+        self._lengths[len(prefix)] += 1
+        try:
+            await asyncio.wait([woken], timeout=seconds)
+            return woken.result() if woken.done() else None
+        finally:
+            del self._waiting[prefix][woken]
+            self._lengths[len(prefix)] -= 1
+            if not self._waiting[prefix]:
+                del self._waiting[prefix]
+            if not self._lengths[len(prefix)]:
+                del self._lengths[len(prefix)]
+
+
+class Hosted(Generic[W]):
+    """An item with a replica at this process if ``client`` is a ``Service``; else a handle on that of the members."""
+
+    def __init__(self, client: Client, name: str, new: Callable[[Signals], W]) -> None:
+        self.client = client
+        self.name = name
+        self.signals = Signals()
+        self.service = service = client if isinstance(client, Service) else None
+        self.item: Item[Any] = Replicated(service, name, lambda: new(self.signals)) if service else Item(client, name)
+        self._is_closed = False
+        if service:
+            coordinated(service, name=f"wait {name}")(self._polled)
+            service._member.rollout.guard(ITEM + name, f"wait {name}")
+            service._member.background.append(self._until_closed)
+
+    @property
+    def data(self) -> W:
+        """The replica of this member."""
+        assert isinstance(self.item, Replicated)
+        data: W = self.item.data
+        return data
+
+    def check_updates(self, check: Callable[[Any], object]) -> None:
+        """Let each member refuse the changes for which a function raises. Changes in a log are not checked again."""
+        entry = f"update {self.name}"
+        if self.service:
+            self.service.filter(lambda request: check(request.body) if request.entry == entry else None)
+
+    def reap(self, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]) -> None:
+        """Have a change sent for each owner that is gone. The data announces new owners to ``signals.on_owner``."""
+        if service := self.service:
+            service._member.background.append(lambda: self._keep_reaping(service, owners, change))
+
+    async def wait(self, topic: str, since: int = 0) -> tuple[bool, int]:
+        """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
+        if not self.service:
+            return await self.client.call(f"wait {self.name}", (topic, since), returns=tuple[bool, int])
+        self.service._member.check_open()
+        result = await self._wait_here(topic, since, None)
+        await self.service.until(lambda: not self._is_closed)
+        return result
+
+    async def _polled(self, request: Request[tuple[str, int]]) -> tuple[bool, int]:
+        return await self._wait_here(*request.body, POLL_SECONDS)
+
+    async def _wait_here(self, topic: str, since: int, seconds: float | None) -> tuple[bool, int]:
+        if self._is_closed or self.data.has_changed(topic, since):
+            return True, since
+        quiet = await self.signals.wait(topic, seconds)
+        return quiet is not None, max(since, self.data.revision if quiet is None else quiet)
+
+    async def _until_closed(self) -> None:
+        self._is_closed = False
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self._is_closed = True
+            self.signals.close()
+
+    async def _keep_reaping(
+        self, service: Service, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]
+    ) -> None:
+        watched: dict[str, asyncio.Task[None]] = {}
+
+        async def reap(owner: str) -> None:
+            with contextlib.suppress(Excluded, Refused, CallFailed):  # this member is leaving
+                await until_gone(service._member.process, owner)
+                del watched[owner]
+                await self.item.send(change(owner))
+
+        def watch(owner: str) -> None:
+            if owner not in watched:
+                watched[owner] = asyncio.create_task(reap(owner))
+
+        await service.until(lambda: service.group.view.rank == 0)
+        self.signals.on_owner = watch
+        try:
+            for owner in owners(self.data):
+                watch(owner)
+            await asyncio.Event().wait()
+        finally:
+            self.signals.on_owner = lambda owner: None
+            for task in watched.values():
+                task.cancel()
+
+
+def checked_value(what: str, value: object, decode: Callable[[bytes], Any]) -> bytes:
+    """Return the encoding of a value. Raises ``Refused`` if it is too large, or its readers could not decode it."""
+    check_encoded(what, data := bytes(raw(value)), decode)
+    return data
+
+
+def check_encoded(what: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
+    """Raise ``Refused`` if an encoded value is too large, or its readers could not decode it."""
+    if len(data) > VALUE_BYTES_MAX:
+        raise Refused(f"{what} has {len(data)} bytes, but the limit is {VALUE_BYTES_MAX}: store it in parts")
+    try:
+        decode(data)
+    except UNREADABLE as error:
+        raise Refused(f"{what} has another type: {error}") from None
+
+
+def page_of(rows: Iterable[R], size: Callable[[R], int]) -> tuple[list[R], bool]:
+    """Return the first rows that fit into a reply, and whether they are all."""
+    page: list[R] = []
+    left = PAGE_BYTES
+    for row in rows:
+        if left <= 0:
+            return page, False
+        page.append(row)
+        left -= size(row) + ROW_BYTES
+    return page, True
+
+
+def chunks_of(kind: str, rows: Iterable[R], size: Callable[[R], int]) -> Iterator[bytes]:
+    """Encode rows of one kind as chunks of a checkpoint."""
+    some: list[R] = []
+    left = PAGE_BYTES
+    for row in rows:
+        some.append(row)
+        if (left := left - size(row) - ROW_BYTES) <= 0:
+            yield encoded((kind, some))
+            some, left = [], PAGE_BYTES
+    yield encoded((kind, some))

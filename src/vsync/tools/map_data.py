@@ -1,0 +1,208 @@
+"""The replicated data of a ``Map``: values by key, their owners and lifetimes, and the recent changes. It does no I/O.
+
+Each change of a key has the next revision. The data knows only how long a key may live. Members measure that time on
+their own clocks, and the oldest ends the key by an update, so it ends at the same revision everywhere.
+
+Spec: Ownership (Reap).
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Iterator
+from itertools import chain, takewhile
+from typing import Any, Final, assert_never
+
+from msgspec import Raw, Struct
+from sortedcontainers import SortedDict
+
+from vsync.node.bodies import UNREADABLE, decoder_of, encoded
+from vsync.tools.hosted import ROW_BYTES, Signals, chunks_of, page_of
+from vsync.tools.replica import Snapshot
+
+FORMAT: Final = "vsync map 1"
+HISTORY_BYTES_MAX: Final = 1 << 25
+
+
+class Row(Struct, frozen=True, array_like=True, gc=False):
+    """A key as a change has left it. A ``value`` of None is a deletion."""
+
+    key: str
+    value: bytes | None
+    revision: int
+    owner: str = ""
+    ttl: float = 0
+
+    @property
+    def size(self) -> int:
+        """The bytes of its key and value."""
+        return len(self.key.encode()) + len(self.value or b"")
+
+
+class Put(Struct, array_like=True, gc=False, tag=0):
+    """Set or delete a key, if it has the ``expected`` value or revision (0 if absent). None expects nothing."""
+
+    key: str
+    value: bytes | None
+    expected: bytes | int | None
+    owner: str
+    ttl: float
+    nonce: float  # that of the first change tells this map from an earlier one whose state was lost
+
+
+class Expire(Struct, array_like=True, tag=1):
+    """Delete the keys that still have these revisions."""
+
+    keys: list[tuple[str, int]]
+
+
+class Reap(Struct, array_like=True, tag=2):
+    """Delete the keys of an owner."""
+
+    owner: str
+
+
+class Get(Struct, array_like=True, gc=False, tag=0):
+    """Read one key."""
+
+    key: str
+
+
+class Scan(Struct, array_like=True, tag=1):
+    """Read the keys with a prefix, after a key if one is given."""
+
+    prefix: str
+    after: str | None
+
+
+class Since(Struct, array_like=True, tag=2):
+    """Read the changes of the keys with a prefix after a revision. None only asks for the revision."""
+
+    prefix: str
+    revision: int | None
+
+
+class Page(Struct, array_like=True):
+    """The answer to a query, and the map's revision. ``rows`` is None if the history lacks the changes."""
+
+    rows: list[Row] | None
+    is_last: bool
+    revision: int
+    epoch: float | None
+
+
+class MapData:
+    """``on_ttl`` is called with each row that has a lifetime, when it is set or loaded."""
+
+    def __init__(self, signals: Signals, history: int, on_ttl: Callable[[Row], None]) -> None:
+        self.rows: dict[str, Row] = SortedDict()
+        self.owners: dict[str, set[str]] = {}  # their keys
+        self.revision = 0
+        self.epoch: float | None = None
+        self._history: dict[int, Row] = {}  # the last changes, by revision
+        self._history_bytes = 0
+        self._signals, self._history_max, self._on_ttl = signals, history, on_ttl
+
+    def update(self, change: Put | Expire | Reap) -> int:
+        """Return the revision of a ``Put``; 0 if it has changed nothing."""
+        match change:
+            case Put(key, value, expected, owner, ttl, nonce):
+                old = self.rows.get(key)
+                if not is_as_expected(old, expected) or (value is None and old is None):
+                    return 0
+                self.epoch = nonce if self.epoch is None else self.epoch
+                self._change(key, value, owner, ttl)
+            case Expire(keys):
+                for key, revision in keys:
+                    if self.is_current(key, revision):
+                        self._change(key, None)
+            case Reap(owner):
+                for key in sorted(self.owners.get(owner, ())):
+                    self._change(key, None)
+            case _:
+                assert_never(change)
+        return self.revision
+
+    def read(self, query: Get | Scan | Since) -> Page:
+        rows: list[Row] | None = []
+        is_last = True
+        match query:
+            case Get(key):
+                rows = [self.rows[key]] if key in self.rows else []
+            case Scan(prefix, after):
+                sorted_rows: Any = self.rows
+                keys = sorted_rows.irange(prefix if after is None else after, inclusive=(after is None, True))
+                matching = takewhile(lambda key: key.startswith(prefix), keys)
+                rows, is_last = page_of(map(self.rows.__getitem__, matching), _size)
+            case Since(prefix, int(revision)):
+                rows, is_last = page_of(self._since(prefix, revision), _size) if self._keeps(revision) else (None, True)
+        return Page(rows, is_last, self.revision, self.epoch)
+
+    def has_changed(self, topic: str, since: int) -> bool:
+        return not self._keeps(since) or any(self._since(topic, since))
+
+    def is_current(self, key: str, revision: int) -> bool:
+        """Whether this is still the last change of a key that exists."""
+        return key in self.rows and self.rows[key].revision == revision
+
+    def checkpoint(self) -> Snapshot:
+        rows, history = list(dict.values(self.rows)), list(self._history.values())  # unsorted, which is much faster
+        head = encoded((FORMAT, self.revision, self.epoch))
+        return Snapshot(chain([head], chunks_of("rows", rows, _size), chunks_of("history", history, _size)))
+
+    async def restore(self, chunks: AsyncIterator[bytes]) -> None:
+        name, self.revision, self.epoch = decoder_of(tuple[str, int, float | None])(await anext(chunks))
+        if name != FORMAT:
+            raise ValueError(f"the map is stored as {name!r}, which this release cannot read: upgrade it")
+        async for chunk in chunks:
+            kind, rows = decoder_of(tuple[str, Raw])(chunk)
+            for row in decoder_of(list[Row])(rows):
+                (self._insert if kind == "rows" else self._remember)(row)
+
+    def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0) -> None:
+        if (old := self.rows.get(key)) and old.owner:
+            self.owners[old.owner].remove(key)
+            if not self.owners[old.owner]:
+                del self.owners[old.owner]
+        self.revision += 1
+        row = Row(key, value, self.revision, owner, ttl)
+        if value is None:
+            del self.rows[key]
+        else:
+            self._insert(row)
+        self._remember(row)
+        self._signals.changed(key, self.revision - 1)
+
+    def _insert(self, row: Row) -> None:
+        self.rows[row.key] = row
+        if row.owner:
+            self.owners.setdefault(row.owner, set()).add(row.key)
+            self._signals.on_owner(row.owner)
+        if row.ttl:
+            self._on_ttl(row)
+
+    def _remember(self, row: Row) -> None:
+        self._history[row.revision] = row
+        self._history_bytes += row.size + ROW_BYTES
+        while len(self._history) > self._history_max or self._history_bytes > HISTORY_BYTES_MAX:
+            self._history_bytes -= self._history.pop(row.revision + 1 - len(self._history)).size + ROW_BYTES
+
+    def _keeps(self, revision: int) -> bool:
+        return self.revision - len(self._history) <= revision <= self.revision
+
+    def _since(self, prefix: str, revision: int) -> Iterator[Row]:
+        rows = map(self._history.__getitem__, range(revision + 1, self.revision + 1))
+        return (row for row in rows if row.key.startswith(prefix))
+
+
+def is_as_expected(row: Row | None, expected: bytes | int | None) -> bool:
+    """Whether a key has a revision, or a value. Equal dicts may have different bytes."""
+    if not isinstance(expected, bytes):
+        return expected in (None, row.revision if row else 0)
+    try:
+        return row is not None and (row.value == expected or decoder_of(Any)(row.value) == decoder_of(Any)(expected))
+    except UNREADABLE:
+        return False
+
+
+def _size(row: Row) -> int:
+    return row.size

@@ -1,0 +1,215 @@
+"""A work queue: each job goes to one worker at a time, and to another if that one fails.
+
+Spec: Ownership.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Callable
+from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
+
+from vsync.node import Refused
+from vsync.node.bodies import decoder_of
+from vsync.node.events import T
+from vsync.tools.background import RETRY_SECONDS
+from vsync.tools.caller import Caller
+from vsync.tools.client import ANY, Client
+from vsync.tools.hosted import Hosted, check_encoded, checked_value
+from vsync.tools.presence import presence_of, while_present
+from vsync.tools.queue_data import Discard, Outcome, Put, QueueData, Reap, Settle, Stored, Take
+from vsync.tools.replicated import Item
+from vsync.tools.replies import EntryFailed, Unanswered
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+KEY_CHARACTERS_MAX: Final = 1024
+
+
+class Job(NamedTuple, Generic[T]):
+    """A job of a ``Queue``.
+
+    Attributes:
+        body: What was put.
+        id: The number that ``put`` returned. It is the same in each attempt, so it serves as an idempotency key.
+        attempt: The number of this attempt, from 1. It only grows, so it serves as the fencing token of the job.
+    """
+
+    body: T
+    id: int
+    attempt: int
+
+
+class JobCounts(NamedTuple):
+    """How many jobs a ``Queue`` has.
+
+    Attributes:
+        ready: Those that wait for a worker.
+        taken: Those that a worker has.
+        failed: Those that have used up their attempts.
+    """
+
+    ready: int
+    taken: int
+    failed: int
+
+
+class Queue(Generic[T]):
+    """A work queue with at-least-once delivery, and one worker for a job at a time. ``Recovery`` makes it durable.
+
+    Its operations are linearizable. Jobs are handed out by priority, and then in the order in which they were put. Any
+    call may raise ``Excluded``, and all but ``take`` raise ``CallFailed`` if the service has no members.
+
+    Args:
+        client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
+        name: The name of the queue, unique among those of the service.
+        jobs: The type ``T`` of the jobs. Every member checks it. An encoded job may have 512 KiB.
+
+    Raises:
+        Refused: The name is taken, or the service has joined.
+    """
+
+    def __init__(self, client: Client, name: str, jobs: TypeForm[T] = ANY) -> None:
+        self.name = name
+        self._decode: Callable[[bytes], T] = decoder_of(jobs)
+        self._hosted = Hosted(client, f"queue {name}", QueueData)
+        self._hosted.check_updates(self._check)
+        self._hosted.reap(lambda data: data.owners, Reap)
+
+    async def put(self, job: T, *, priority: int = 0, attempts: int | None = None, key: str = "") -> int:
+        """Add a job, and wait until all members have it, and have logged it if they have logs.
+
+        Args:
+            job: The job.
+            priority: Jobs with a greater one come first.
+            attempts: After so many attempts have failed, the job is set aside; see ``failed``. By default it never is.
+            key: If a job with this key is ready or taken, nothing is added. Pass one to retry after ``CallFailed``.
+
+        Returns:
+            The id of the job, or of the one that has the key.
+
+        Raises:
+            Refused: Nothing was sent: an argument is invalid, or the service has no such queue.
+        """
+        if type(priority) is not int or not (attempts is None or (type(attempts) is int and attempts > 0)):
+            raise Refused(f"priority={priority!r} or attempts={attempts!r} is invalid: pass integers, attempts from 1")
+        self._check(change := Put(checked_value("the job", job, self._decode), priority, attempts or 0, key))
+        return await self._hosted.item.update(change, returns=int)
+
+    @contextlib.asynccontextmanager
+    async def take(self) -> AsyncIterator[Job[T]]:
+        """Wait for a job, and work on it for the duration of an ``async with`` block.
+
+        If the block ends without an error, the job is done; the end waits until the members know that. If it raises or
+        is cancelled, the job goes to the back of the queue. If this process fails, the job keeps its place and goes to
+        the next worker. Workers are served in the order in which they came. A client waits while the service has no
+        members, and continues its job meanwhile.
+
+        Yields:
+            The job.
+
+        Raises:
+            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another worker can
+                get the job.
+            Refused: The service has no such queue.
+            Excluded: This process has failed. If the block had ended, the job may or may not be done.
+        """
+        caller = await self._hosted.client._caller()
+        owner = await presence_of(caller.process)
+        claim = Take(f"{owner}#{next(caller.tickets)}.", owner)
+        outcome: Outcome = "unused"
+        try:
+            job = self._job(await self._claim(caller, claim))
+            async with while_present(caller.process, f"work on the job {job.id} of {self.name!r}"):
+                outcome = "failed"
+                yield job
+            outcome = "done"
+        finally:
+            settling = caller.detach(self._settle(caller, Settle(claim.ticket, outcome)))
+        await asyncio.wait([settling])
+        settling.result()
+
+    async def counts(self) -> JobCounts:
+        """Count the jobs.
+
+        Returns:
+            How many are ready, taken and failed.
+        """
+        return await self._hosted.item.read(returns=JobCounts, linearizable=True)
+
+    async def failed(self) -> list[Job[T]]:
+        """List the jobs that have used up their attempts. They stay until you ``discard`` them.
+
+        Returns:
+            The jobs, by id.
+        """
+        jobs: list[Job[T]] = []
+        is_last = False
+        while not is_last:
+            after = jobs[-1].id if jobs else 0
+            page, is_last = await self._hosted.item.read(after, returns=tuple[list[Stored], bool], linearizable=True)
+            jobs += map(self._job, page)
+        return jobs
+
+    async def discard(self, id: int) -> bool:
+        """Forget a job that has used up its attempts.
+
+        Args:
+            id: The id of the job.
+
+        Returns:
+            Whether it was among the ``failed``.
+        """
+        return await self._hosted.item.update(Discard(id)) is not None
+
+    async def _claim(self, caller: Caller, claim: Take) -> Stored:
+        """Spec: Ownership!Begin. The answer to an update comes when all members have logged it."""
+        hosted = self._hosted
+        while True:
+            caller.process.raise_if_ended()
+            try:
+                job: Stored | None = await hosted.item.update(claim, returns=Stored | None)
+                if job:
+                    return job
+                while not (await hosted.wait(claim.ticket))[0]:
+                    pass
+            except Unanswered:
+                await asyncio.sleep(RETRY_SECONDS)
+
+    async def _settle(self, caller: Caller, change: Settle) -> None:
+        """The claim lasts as long as the process. So this persists, even if the task or its service has ended."""
+        client = self._hosted.client
+        item: Item[Any] = Item(_ClientOfProcess(client, caller), self._hosted.name)
+        while True:
+            caller.process.raise_if_ended()
+            try:
+                await item.update(change)
+                return
+            except Unanswered:
+                await asyncio.sleep(RETRY_SECONDS)
+            except (Refused, EntryFailed):
+                if change.outcome != "unused":  # else the claim was refused for the same reason
+                    raise
+                return
+
+    def _job(self, stored: Stored) -> Job[T]:
+        return Job(self._decode(stored.body), stored.id, stored.attempts)
+
+    def _check(self, change: object) -> None:
+        if isinstance(change, Put):
+            if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
+                raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
+            check_encoded("the job", change.body, self._decode)
+
+
+class _ClientOfProcess(Client):
+    """A client that calls as one process only, and never as the node's next one."""
+
+    def __init__(self, client: Client, caller: Caller) -> None:
+        super().__init__(client.node, client.name)
+        self._own = caller
+
+    async def _caller(self) -> Caller:
+        return self._own

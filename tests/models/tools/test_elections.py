@@ -1,0 +1,50 @@
+"""Leader election."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL
+from vsync import tools
+
+
+def candidate(node: vsync.Node, value: str, events: list) -> asyncio.Task:
+    async def lead() -> None:
+        async with tools.Election(node, "e", str).lead(value) as token:
+            events.append((value, token))
+            try:
+                await asyncio.Event().wait()
+            finally:
+                events.append((value, None))
+
+    return asyncio.create_task(lead())
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_candidates_lead_in_turn_and_stop_before_the_next_begins(live: Live) -> None:
+    """Tokens grow. A second task of a process waits for the first. Observers follow, also when nobody leads."""
+    one, two, three = await live.start()
+    election, events, tasks = tools.Election(three, "e", str), [], []
+    leaders = election.observe()
+    assert (await election.leader(), await anext(leaders)) == (None, None)
+    for node, value in ((one, "a"), (two, "b"), (two, "c")):
+        tasks.append(candidate(node, value, events))
+        await asyncio.sleep(0.2)
+    assert await election.leader() == await anext(leaders) == (*events[0], await one.ready())
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(anext(leaders), 0.5)
+    live.cut(1)
+    assert (await anext(leaders)).value == "b"
+    with pytest.raises(tools.LockLost, match="no longer lead 'e'"):
+        await tasks[0]
+    tasks[1].cancel()
+    await until(lambda: len(events) == 5)
+    assert (await anext(leaders)).value == "c"
+    tasks[2].cancel()
+    assert await anext(leaders) is None
+    assert [value for value, _ in events] == [*"aabbcc"]
+    assert events[0][1] < events[2][1] < events[4][1]
+    with pytest.raises(vsync.Refused, match="another type"):
+        await election.lead(5).__aenter__()

@@ -1,0 +1,171 @@
+"""Maps and counters, at members and at clients."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, logged_services, services, serving
+from vsync import tools
+from vsync.tools import hosted
+from vsync.tools.map_data import Put
+
+
+def build(service: tools.Service) -> tools.Map:
+    return tools.Map(service, "m", int, history=20)
+
+
+def logged(service: tools.Service) -> tools.Map:
+    tools.Recovery(service, log_bytes=200)
+    return build(service)
+
+
+async def stop(*members: tools.Service) -> None:
+    for member in members:
+        member.task.cancel()
+    await asyncio.wait([member.task for member in members])
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_compare_and_set_by_value_by_absence_and_by_revision(live: Live) -> None:
+    """Members and clients have the same calls. What is invalid changes nothing."""
+    (a, _), client = await services(live, build, 2)
+    for key, map in (("member", a.tool), ("client", tools.Map(client, "m", int))):
+        swaps = [(1, 2), (None, None), (None, 0), (None, 5), (None, None), (0, 1), (0, 2)]
+        assert [await map.compare_and_set(key, *swap) for swap in swaps] == [0, 1, 1, 0, 0, 1, 0]
+        record = await map.record(key)
+        assert await map.put(key, 1) == record.revision + 1
+        assert not await map.compare_and_set(key, record, 3)
+        assert await map.compare_and_set(key, await map.record(key), None)
+        assert (await map.get(key), await map.delete(key)) == (None, False)
+        for wrong in (("k", "text"), ("k", None), (5, 5), ("k" * 1025, 5)):
+            with pytest.raises(vsync.Refused):
+                await map.put(*wrong)
+        with pytest.raises(vsync.Refused, match="ttl"):
+            await map.put("k", 1, ttl=0)
+    with pytest.raises(tools.EntryFailed, match="another type"):
+        await tools.Map(client, "m").put("k", "text")
+    with pytest.raises(tools.EntryFailed, match="malformed"):
+        await tools.Item(client, "map m").update(Put("k", b"\1", None, "", float("nan"), 0))
+    with pytest.raises(vsync.Refused, match="limit"):
+        await tools.Map(client, "m").put("k", bytes(1 << 19))
+    assert await a.tool.scan() == {}
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_scan_in_pages_shows_one_revision(live: Live) -> None:
+    """Keys are changed, added and deleted between its pages."""
+    live.patch.setattr(hosted, "PAGE_BYTES", 100)
+    (a,), client = await services(live, build, 1)
+    states, state = {}, {}
+
+    async def write(steps: range) -> None:
+        for step in steps:
+            key = f"p/{step * 7 % 12:02}"
+            if step > 11 and step % 5 == 0 and state.pop(key, None) is not None:
+                await a.tool.delete(key)
+            else:
+                state[key] = step
+                await a.tool.put(key, step)
+            states[a.tool._hosted.data.revision] = sorted(state.items())
+            await asyncio.sleep(0.02)
+
+    for other in ("p", "p0"):
+        await a.tool.put(other, 0)
+    await write(range(12))
+    writing = asyncio.create_task(write(range(12, 40)))
+    scans = [await tools.Map(client, "m", int).scan("p/", linearizable=each) for each in (True, False, True)]
+    await writing
+    assert [list(each.items()) for each in scans] == [states[each.revision] for each in scans]
+    assert len({each.revision for each in scans}) == 3
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_watch_continues_without_a_gap_through_a_total_failure(live: Live) -> None:
+    """Changes of other keys do not push an idle watch out of the history; a watch from too far back is told."""
+    members, client = await logged_services(live, build)
+    map, seen = tools.Map(client, "m", int), []
+    first = await map.put("p/a", 1)
+
+    async def follow() -> None:
+        async for record in map.watch("p/", after=first - 1):
+            seen.append(record)
+
+    following = asyncio.create_task(follow())
+    await until(lambda: seen)
+    for number in range(25):
+        await members[0].tool.put("other", number)
+    await map.delete("p/a")
+    await until(lambda: len(seen) == 2)
+    await stop(*members)
+    members = [serving(each.node, logged) for each in members]
+    await until(lambda: all(len(each.members) == 3 for each in members))
+    local = asyncio.create_task(anext(members[1].tool.watch("p/")))
+    await asyncio.sleep(0.5)
+    await map.put("p/b", 2)
+    await until(lambda: len(seen) == 3)
+    assert seen == [("p/a", 1, 1), ("p/a", None, 27), ("p/b", 2, 28)]
+    assert await local == seen[-1]
+    following.cancel()
+    for after in (1, 99):
+        with pytest.raises(tools.Compacted, match="revision 28"):
+            await anext(map.watch(after=after))
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_watch_is_told_when_the_state_is_lost_or_its_service_ends(live: Live) -> None:
+    """Even if the new map has passed its revision."""
+    (a,), client = await services(live, build, 1)
+    await a.tool.put("k", 1)
+    changes = tools.Map(client, "m").watch(after=0)
+    await anext(changes)
+    local = asyncio.create_task(anext(a.tool.watch()))
+    await asyncio.sleep(0.1)
+    await stop(a)
+    with pytest.raises(vsync.Refused, match="not a member"):
+        await local
+    a = serving(a.node, build)
+    await until(lambda: a.members)
+    for value in range(3):
+        await a.tool.put("k", value)
+    with pytest.raises(tools.Compacted, match="lost"):
+        await anext(changes)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_keys_end_with_their_owner_or_after_their_time(live: Live) -> None:
+    """A later put replaces both. A member that joins later takes over from the oldest."""
+    (a,), client = await services(live, build, 1)
+    map, now = tools.Map(client, "m", int), asyncio.get_running_loop().time
+    async with live.nodes[2].spawn() as other:
+        for key in ("owned", "adopted"):
+            await tools.Map(tools.Client(other, "s"), "m").put(key, 1, ephemeral=True)
+        await map.put("adopted", 2, ephemeral=True)
+        for key, ttl in (("renewed", 1), ("renewed", None), ("timed", 2)):
+            started, revision = now(), await map.put(key, 3, ttl=ttl)
+        b = serving(await live.nodes[2].spawn().__aenter__(), build)
+        await until(lambda: b.members)
+        await stop(a)
+        changes = map.watch(after=revision)
+        assert await anext(changes) == ("timed", None, revision + 1)
+        assert 2 <= now() - started < 2.5
+    assert await anext(changes) == ("owned", None, revision + 2)
+    live.crash(3)
+    assert await anext(b.tool.watch(after=revision + 2)) == ("adopted", None, revision + 3)
+    assert await b.tool.scan() == {"renewed": 3}
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_counter_gives_each_value_once(live: Live) -> None:
+    """It refuses to overflow, and a joiner gets it."""
+    (a, b), client = await services(live, lambda service: tools.Counter(service, "c"), 2)
+    counter = tools.Counter(client, "c")
+    assert sorted(await asyncio.gather(*(each.add() for each in (a.tool, b.tool, counter) * 2))) == [1, 2, 3, 4, 5, 6]
+    assert [await counter.compare_and_set(*swap) for swap in ((5, 9), (6, 0), (0, 2**63 - 1))] == [False, True, True]
+    for amount in (1, 0.5, 2**63):
+        with pytest.raises(vsync.Refused):
+            await counter.add(amount)
+    c = serving(client.node, lambda service: tools.Counter(service, "c"))
+    await until(lambda: c.members)
+    assert await c.tool.get(linearizable=False) == await counter.get() == 2**63 - 1

@@ -1,0 +1,117 @@
+"""The work queue."""
+
+import asyncio
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, logged_services, services, serving
+from vsync import tools
+
+
+def build(service: tools.Service) -> tools.Queue:
+    return tools.Queue(service, "q", str)
+
+
+async def finish(queue: tools.Queue) -> tools.Job:
+    async with queue.take() as job:
+        return job
+
+
+def working(queue: tools.Queue, events: list, gate: asyncio.Event | None = None) -> asyncio.Task:
+    async def work() -> None:
+        async with queue.take() as job:
+            events.append(job)
+            try:
+                await (gate or asyncio.Event()).wait()
+            finally:
+                events.append("stopped")
+
+    return asyncio.create_task(work())
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_jobs_come_by_priority_and_order_and_failed_ones_go_to_the_back(live: Live) -> None:
+    """A key keeps a job from being added twice. One that has used up its attempts is set aside."""
+    (a, _), client = await services(live, build, 2)
+    queue = tools.Queue(client, "q", str)
+    bad, plain = await queue.put("bad", attempts=2), await queue.put("plain", key="k")
+    assert await a.tool.put("again", key="k") == plain
+    await queue.put("urgent", priority=1)
+    seen = []
+    for worker in (queue, a.tool) * 2:
+        try:
+            async with worker.take() as job:
+                seen.append((job.body, job.attempt))
+                assert job.body != "bad"
+        except AssertionError:
+            await asyncio.sleep(0.1)
+    assert seen == [("urgent", 1), ("bad", 1), ("plain", 1), ("bad", 2)]
+    assert (await queue.counts(), await queue.failed()) == ((0, 0, 1), [("bad", bad, 2)])
+    assert [await queue.discard(bad), await queue.discard(bad)] == [True, False]
+    assert await queue.put("later", key="k") > plain
+    for wrong in ({"job": 5}, {"job": "", "attempts": 0}, {"job": "", "key": 1}):
+        with pytest.raises(vsync.Refused):
+            await queue.put(**wrong)
+    with pytest.raises(tools.EntryFailed, match="another type"):
+        await tools.Queue(client, "q").put(5)
+    with pytest.raises(vsync.Refused, match="unknown entry"):
+        await finish(tools.Queue(client, "other"))
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_job_is_handed_on_after_its_worker_has_stopped(live: Live) -> None:
+    """Workers that are cancelled or fail while they wait use up no attempt."""
+    (a, b), client = await services(live, build, 2)
+    events, other = [], await client.node.spawn().__aenter__()
+    waiting = []
+    for queue in (a.tool, tools.Queue(client, "q"), tools.Queue(tools.Client(other, "s"), "q"), b.tool):
+        waiting.append(working(queue, events))
+        await asyncio.sleep(0.2)
+    waiting[0].cancel()
+    await asyncio.sleep(6)  # longer than a poll
+    id = await b.tool.put("job")
+    await until(lambda: events)
+    live.cut(3)
+    await until(lambda: len(events) == 3)
+    assert events == [("job", id, 1), "stopped", ("job", id, 2)]
+    with pytest.raises(tools.LockLost, match="job"):
+        await waiting[1]
+    for task in waiting:
+        task.cancel()
+    await asyncio.gather(*waiting, return_exceptions=True)
+    other.abort()
+    assert (await finish(a.tool), await a.tool.counts()) == (("job", id, 3), (0, 0, 0))
+
+
+@cluster_test(worlds=("virtual",), remember=True)
+async def test_workers_continue_while_the_service_restarts_from_its_logs(live: Live) -> None:
+    """One finishes its job meanwhile, one gives it back, one ends, and one waits."""
+
+    def logged(service: tools.Service) -> tools.Queue:
+        tools.Recovery(service, log_bytes=100)
+        return build(service)
+
+    members, client = await logged_services(live, build)
+    queue, gate, events, tasks = tools.Queue(client, "q", str), asyncio.Event(), [], []
+    async with client.node.spawn() as other:
+        for name, worker in (("done", queue), ("back", queue), ("orphan", tools.Queue(tools.Client(other, "s"), "q"))):
+            await queue.put(name)
+            tasks.append(working(worker, events, gate if name == "done" else None))
+            await until(lambda: len(events) == len(tasks))
+        waiting = asyncio.create_task(finish(queue))
+        await asyncio.sleep(0.2)
+        for member in members:
+            member.task.cancel()
+        await asyncio.sleep(0.5)
+    gate.set()
+    tasks[1].cancel()
+    await asyncio.sleep(0.5)
+    assert not tasks[0].done()
+    members = [serving(each.node, logged) for each in members]
+    await tasks[0]
+    assert {await waiting, await finish(queue)} == {("back", 2, 2), ("orphan", 3, 2)}
+    assert await queue.counts() == (0, 0, 0)
+    with pytest.raises(vsync.Excluded):
+        await tasks[2]
