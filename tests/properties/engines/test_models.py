@@ -414,6 +414,14 @@ def test_what_was_not_expected_is_not_pinned(spec: Path) -> None:
     assert tomllib.loads(path.read_text())["MCCounter"]["depth"] == 4
 
 
+def test_a_depth_does_not_outlast_the_states_with_which_it_was_pinned(spec: Path) -> None:
+    """Several workers cannot measure it, and no later run with as many would notice that it is wrong."""
+    holds, _ = load_models(path := spec / "models.toml")
+    update_pins([ModelResult(model=holds, tlc=tlc_result(Verdict.HOLDS, distinct=9, depth=9, workers=2), reasons=())])
+    holds, _ = load_models(path)
+    assert (holds.states, holds.depth) == (9, None)
+
+
 def test_what_cannot_be_edited_by_line_is_left_alone(spec: Path) -> None:
     """A list in another layout is not changed."""
     path = spec / "models.toml"
