@@ -85,7 +85,7 @@ Respond ==
                 /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
                 /\ \E a \in BallotSort :
                     /\ \E w \in SiteViewSort :
-                        /\ (<<t, v, a, w>> \in accepted /\ (\A e \in BallotSort, u \in SiteViewSort : (<<t, v, e, u>> \in accepted => ~ (ballot_before(a, e)))))
+                        /\ (<<t, v, a, w>> \in accepted /\ (\A row \in accepted : ((row[1] = t /\ row[2] = v) => ~ (ballot_before(a, row[3])))))
                         /\ answered' = answered \cup {<<t, v, b, a, w>>}
 
 (* the oldest site proposes a view under the first ballot *)
@@ -131,7 +131,7 @@ Propose ==
                             /\ among(t, q)
                             /\ \E a \in BallotSort :
                                 /\ <<t, v, b, a, w>> \in answered
-                                /\ (\A x \in ProcessSort : (among(x, q) => (\E e \in BallotSort, y \in SiteViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (ballot_before(a, e))))))
+                                /\ (\A x \in ProcessSort : (among(x, q) => (\E row \in answered : (row[1] = x /\ row[2] = v /\ row[3] = b /\ ~ (ballot_before(a, row[4]))))))
                                 /\ a # no_ballot
 
 (* c proposes any next view, as the answers of a majority q show that no earlier proposal is ever committed *)
@@ -158,8 +158,8 @@ ProposeFreely ==
                         /\ \E t \in ProcessSort :
                             /\ among(t, q)
                             /\ \E a \in BallotSort :
-                                /\ (\A x \in ProcessSort : (among(x, q) => (\E e \in BallotSort, y \in SiteViewSort : (<<x, v, b, e, y>> \in answered /\ ~ (ballot_before(a, e))))))
-                                /\ (a = no_ballot \/ (<<v, a>> \in free /\ (\E x \in ProcessSort, e \in BallotSort, y \in SiteViewSort : (owner(v, a, x) /\ ballot_before(a, b) /\ <<x, v, b, e, y>> \in answered))))
+                                /\ (\A x \in ProcessSort : (among(x, q) => (\E row \in answered : (row[1] = x /\ row[2] = v /\ row[3] = b /\ ~ (ballot_before(a, row[4]))))))
+                                /\ (a = no_ballot \/ (<<v, a>> \in free /\ (\E row \in answered : (row[2] = v /\ row[3] = b /\ owner(v, a, row[1]) /\ ballot_before(a, b)))))
                                 /\ \E u \in SiteViewSort :
                                     /\ <<t, v, b, a, u>> \in answered
 
@@ -226,7 +226,7 @@ Stopped ==
     /\ UNCHANGED <<installed, left, accepted, answered, proposed, free, decided, committed>>
     /\ \E t \in ProcessSort :
         /\ ~ (t \in crashed)
-        /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((remembers(t) /\ <<t, v>> \in current /\ owner(v, b, t) /\ <<v, b>> \in free) => ~ (<<v, b, w>> \in committed)))
+        /\ (\A row \in free, w \in SiteViewSort : ((remembers(t) /\ <<t, row[1]>> \in current /\ owner(row[1], row[2], t)) => ~ (<<row[1], row[2], w>> \in committed)))
         /\ crashed' = crashed \cup {t}
         /\ current' = {e \in ProcessSort \X SiteViewSort : (<<e[1], e[2]>> \in current /\ (e[1] # t \/ remembers(t)))}
 
@@ -248,7 +248,7 @@ TestifyResponse ==
                 /\ left' = left \cup {e \in {t} \X {v} \X BallotSort : ballot_before(e[3], b)}
                 /\ \E a \in BallotSort :
                     /\ \E w \in SiteViewSort :
-                        /\ ((<<t, v, a, w>> \in accepted /\ (\A e \in BallotSort, u \in SiteViewSort : (<<t, v, e, u>> \in accepted => ~ (ballot_before(a, e))))) \/ (~ (<<t, v>> \in installed) /\ a = no_ballot /\ w = no_view))
+                        /\ ((<<t, v, a, w>> \in accepted /\ (\A row \in accepted : ((row[1] = t /\ row[2] = v) => ~ (ballot_before(a, row[3]))))) \/ (~ (<<t, v>> \in installed) /\ a = no_ballot /\ w = no_view))
                         /\ answered' = answered \cup {<<t, v, b, a, w>>}
 
 (* the witness t accepts the proposal of ballot b *)
@@ -287,47 +287,47 @@ Spec == Init /\ [][Next]_variables
 
 (* at most one view is proposed under a ballot, and the owner of the ballot has accepted it *)
 OneProposalInv ==
-    ((\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, u \in SiteViewSort : ((<<v, b, w>> \in proposed /\ <<v, b, u>> \in proposed) => w = u)) /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, c \in ProcessSort : ((<<v, b, w>> \in proposed /\ owner(v, b, c)) => <<c, v, b, w>> \in accepted)) /\ (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in proposed => (b # no_ballot /\ follows(v, w) /\ v \in decided))))
+    ((\A row \in proposed, row1 \in proposed : ((row1[1] = row[1] /\ row1[2] = row[2]) => row[3] = row1[3])) /\ (\A row \in proposed, c \in ProcessSort : ((owner(row[1], row[2], c)) => <<c, row[1], row[2], row[3]>> \in accepted)) /\ (\A row \in proposed : (row[2] # no_ballot /\ follows(row[1], row[3]) /\ row[1] \in decided)))
 
 (* each accepted or answered proposal was proposed, or is NoProposal *)
 AcceptedWasProposedInv ==
-    ((\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((<<t, v, b, w>> \in accepted /\ b # no_ballot) => <<v, b, w>> \in proposed)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort : (<<t, v, b, a, w>> \in answered => <<t, v, a, w>> \in accepted)))
+    ((\A row \in accepted : ((row[3] # no_ballot) => <<row[2], row[3], row[4]>> \in proposed)) /\ (\A row \in answered : <<row[1], row[2], row[4], row[5]>> \in accepted))
 
 (* a site installs only decided views, and promises and accepts only in views that it has installed *)
 StandsWhereInstalledInv ==
-    ((\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in current => <<t, v>> \in installed)) /\ (\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in installed => v \in decided)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<t, v, b, w>> \in accepted => <<t, v>> \in installed)))
+    ((\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in current => <<t, v>> \in installed)) /\ (\A t \in ProcessSort, v \in SiteViewSort : (<<t, v>> \in installed => v \in decided)) /\ (\A row \in accepted : <<row[1], row[2]>> \in installed))
 
 (* each committed view was proposed, and is decided *)
 CommittedWasProposedInv ==
-    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in committed => (<<v, b, w>> \in proposed /\ w \in decided)))
+    (\A row \in committed : (<<row[1], row[2], row[3]>> \in proposed /\ row[3] \in decided))
 
 (* a witness has committed no free proposal to follow its view *)
 WitnessCommittedNothingInv ==
-    (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : ((t \in crashed /\ remembers(t) /\ <<t, v>> \in current /\ owner(v, b, t) /\ <<v, b>> \in free) => ~ (<<v, b, w>> \in committed)))
+    (\A row \in free, t \in ProcessSort, w \in SiteViewSort : ((t \in crashed /\ remembers(t) /\ <<t, row[1]>> \in current /\ owner(row[1], row[2], t)) => ~ (<<row[1], row[2], w>> \in committed)))
 
 (* a site that answers a ballot has left all earlier ones, and names the latest proposal that it accepted *)
 AnswerIsTrueInv ==
-    ((\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort : ((<<t, v, b, a, w>> \in answered /\ ballot_before(e, b)) => <<t, v, e>> \in left)) /\ (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort, u \in SiteViewSort : ((<<t, v, b, a, w>> \in answered /\ <<t, v, e, u>> \in accepted /\ ballot_before(e, b)) => ~ (ballot_before(a, e)))))
+    ((\A row \in answered, e \in BallotSort : ((ballot_before(e, row[3])) => <<row[1], row[2], e>> \in left)) /\ (\A row \in answered, row1 \in accepted : ((row1[1] = row[1] /\ row1[2] = row[2] /\ ballot_before(row1[3], row[3])) => ~ (ballot_before(row[4], row1[3])))))
 
 (* a site that answers a ballot has committed no free proposal under an earlier one *)
 AnswerVoidsInv ==
-    (\A t \in ProcessSort, v \in SiteViewSort, b \in BallotSort, a \in BallotSort, w \in SiteViewSort, e \in BallotSort, u \in SiteViewSort : ((<<t, v, b, a, w>> \in answered /\ owner(v, e, t) /\ ballot_before(e, b) /\ <<v, e>> \in free) => ~ (<<v, e, u>> \in committed)))
+    (\A row \in answered, row1 \in free, u \in SiteViewSort : ((row1[1] = row[2] /\ owner(row[2], row1[2], row[1]) /\ ballot_before(row1[2], row[3])) => ~ (<<row[2], row1[2], u>> \in committed)))
 
 (* if a later ballot proposes another view, or was free, then each majority has a site that can no longer accept the earlier one, or its coordinator can no longer commit it *)
 BoundInv ==
-    (\A v \in SiteViewSort, a \in BallotSort, u \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, q \in QuorumSort : ((ballot_before(a, b) /\ a # no_ballot /\ <<v, b, w>> \in proposed /\ (u # w \/ <<v, b>> \in free) /\ majority(q, v)) => ((\E t \in ProcessSort : (among(t, q) /\ <<t, v, a>> \in left /\ ~ (<<t, v, a, u>> \in accepted))) \/ (\E c \in ProcessSort : (owner(v, a, c) /\ <<c, v, a>> \in left /\ ~ (<<v, a, u>> \in committed))))))
+    (\A row \in proposed, a \in BallotSort, u \in SiteViewSort, q \in QuorumSort : ((ballot_before(a, row[2]) /\ a # no_ballot /\ (u # row[3] \/ <<row[1], row[2]>> \in free) /\ majority(q, row[1])) => ((\E t \in ProcessSort : (among(t, q) /\ <<t, row[1], a>> \in left /\ ~ (<<t, row[1], a, u>> \in accepted))) \/ (\E c \in ProcessSort : (owner(row[1], a, c) /\ <<c, row[1], a>> \in left /\ ~ (<<row[1], a, u>> \in committed))))))
 
 (* a ballot is free only if something was proposed under it *)
 FreeWasProposedInv ==
-    (\A v \in SiteViewSort, b \in BallotSort : (<<v, b>> \in free => (\E w \in SiteViewSort : <<v, b, w>> \in proposed)))
+    (\A row \in free : (\E row1 \in proposed : (row1[1] = row[1] /\ row1[2] = row[2])))
 
 (* a majority has accepted each committed view *)
 CommittedByMajorityInv ==
-    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort : (<<v, b, w>> \in committed => (\E q \in QuorumSort : (majority(q, v) /\ (\A t \in ProcessSort : (among(t, q) => <<t, v, b, w>> \in accepted))))))
+    (\A row \in committed : (\E q \in QuorumSort : (majority(q, row[1]) /\ (\A t \in ProcessSort : (among(t, q) => <<t, row[1], row[2], row[3]>> \in accepted)))))
 
 (* each decided view except the last has a committed successor *)
 NoViewSkippedInv ==
-    (\A v \in SiteViewSort, w \in SiteViewSort : ((v \in decided /\ w \in decided /\ before(view_number(v), view_number(w))) => (\E b \in BallotSort, u \in SiteViewSort : <<v, b, u>> \in committed)))
+    (\A v \in SiteViewSort, w \in SiteViewSort : ((v \in decided /\ w \in decided /\ before(view_number(v), view_number(w))) => (\E row \in committed : (row[1] = v))))
 
 (* at most one view is decided for each number *)
 AgreementInv ==
@@ -335,7 +335,7 @@ AgreementInv ==
 
 (* the sites that a proposed view adds were in no earlier view *)
 OnlyNewSitesJoinInv ==
-    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, u \in SiteViewSort, t \in ProcessSort : ((<<v, b, w>> \in proposed /\ u \in decided /\ before(view_number(u), view_number(v)) /\ has_site(u, t) /\ has_site(w, t)) => has_site(v, t)))
+    (\A row \in proposed, u \in SiteViewSort, t \in ProcessSort : ((u \in decided /\ before(view_number(u), view_number(row[1])) /\ has_site(u, t) /\ has_site(row[3], t)) => has_site(row[1], t)))
 
 (* a site that is in two decided views is in all decided views between them *)
 NoSiteReturnsInv ==
@@ -347,7 +347,7 @@ NoNumberSkippedInv ==
 
 (* a view that a majority accepts is decided already, or follows the last decided view *)
 NewIsLastInv ==
-    (\A v \in SiteViewSort, b \in BallotSort, w \in SiteViewSort, q \in QuorumSort, u \in SiteViewSort, c \in ProcessSort : ((<<v, b, w>> \in proposed /\ owner(v, b, c) /\ ~ (<<c, v, b>> \in left) /\ u \in decided /\ before(view_number(v), view_number(u)) /\ majority(q, v) /\ (\A t \in ProcessSort : (among(t, q) => <<t, v, b, w>> \in accepted))) => w \in decided))
+    (\A row \in proposed, q \in QuorumSort, u \in SiteViewSort, c \in ProcessSort : ((owner(row[1], row[2], c) /\ ~ (<<c, row[1], row[2]>> \in left) /\ u \in decided /\ before(view_number(row[1]), view_number(u)) /\ majority(q, row[1]) /\ (\A t \in ProcessSort : (among(t, q) => <<t, row[1], row[2], row[3]>> \in accepted))) => row[3] \in decided))
 
 (* sites install only decided views, and at most one view is decided for each number *)
 AgreementOnViewsInv ==

@@ -82,6 +82,9 @@ class Relation:
 
     It is a variable of the state, or `rigid`: it never changes, and only the axioms about it are known. A `ghost` is a
     variable that only the proof uses: no guard, and no change of another kind of variable, depends on it.
+
+    A `sparse` variable holds for few of the possible tuples. Its TLA+ text quantifies over those that it has, and not
+    over all elements of its sorts, which model checkers would have to try one by one.
     """
 
     name: str
@@ -89,6 +92,7 @@ class Relation:
     meaning: str
     rigid: bool = False
     ghost: bool = False
+    sparse: bool = False
 
     @property
     def z3(self) -> Any:

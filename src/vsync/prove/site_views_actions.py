@@ -63,16 +63,27 @@ RELATIONS = (
     Relation("installed", (P, W), "it has installed this view or, as a witness, stored it"),
     Relation("current", (P, W), "this is its view now"),
     Relation("left", (P, W, B), "in this view, it has promised a later ballot than this one"),
-    Relation("accepted", (P, W, B, W), "in the first view, it has accepted the second under this ballot"),
+    Relation("accepted", (P, W, B, W), "in the first view, it has accepted the second under this ballot", sparse=True),
     Relation(
         "answered",
         (P, W, B, B, W),
         "in the view, it has answered a ballot with the latest proposal that it accepted: ballot, view",
+        sparse=True,
     ),
-    Relation("proposed", (W, B, W), "the second view was proposed under this ballot as the successor of the first"),
-    Relation("free", (W, B), "what was proposed under this ballot to follow the view was free"),
+    Relation(
+        "proposed",
+        (W, B, W),
+        "the second view was proposed under this ballot as the successor of the first",
+        sparse=True,
+    ),
+    Relation("free", (W, B), "what was proposed under this ballot to follow the view was free", sparse=True),
     Relation("decided", (W,), "the view was committed, or is the first"),
-    Relation("committed", (W, B, W), "the second view was committed under this ballot as the successor of the first"),
+    Relation(
+        "committed",
+        (W, B, W),
+        "the second view was committed under this ballot as the successor of the first",
+        sparse=True,
+    ),
 )
 
 

@@ -9,6 +9,7 @@ Spec: `spec/proofs/`, where `MCProve*.tla` define each relation in terms of the 
 """
 
 import itertools
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -182,16 +183,46 @@ class _Writer:
         return f"{name}({', '.join(children)})" if name in self._operators else f"{_tuple(children)} \\in {name}"
 
     def _quantified(self, f: Formula, names: Mapping[str, str]) -> str:
-        inner = dict(names)
-        fresh, bindings = [], []
-        for i in range(f.num_vars()):
-            variable = z3.Const(f"{f.var_name(i)}@{next(_places)}", f.var_sort(i))
-            written = _unused(f.var_name(i).partition("!")[0], {*inner.values(), *self._variables}, 1)
-            inner[str(variable)] = written
-            fresh.append(variable)
-            bindings.append(f"{written} \\in {_sort(f.var_sort(i).name())}")
-        body = self._text(z3.substitute_vars(f.body(), *reversed(fresh)), inner)
-        return f"(\\{'A' if f.is_forall() else 'E'} {', '.join(bindings)} : {body})"
+        """Returns a quantified formula. A condition on a sparse relation becomes a quantifier over its tuples."""
+        fresh = [z3.Const(f"{f.var_name(i)}@{next(_places)}", f.var_sort(i)) for i in range(f.num_vars())]
+        body = z3.substitute_vars(f.body(), *reversed(fresh))
+        conditions, conclusion = _conditions(body, universal=f.is_forall())
+        inner, unbound = dict(names), {str(variable): variable for variable in fresh}
+        bindings, equations, others = [], [], []
+        for condition in conditions:
+            if not (self._is_sparse(condition) and any(str(each) in unbound for each in condition.children())):
+                others.append(condition)
+                continue
+            row = _unused("row", {*inner.values(), *self._variables}, 1)
+            inner[row] = row  # so that no other quantifier takes this name
+            bindings.append(f"{row} \\in {condition.decl().name()}")
+            for place, argument in enumerate(condition.children(), 1):
+                if unbound.pop(str(argument), None) is None:
+                    equations.append((f"{row}[{place}]", argument))
+                else:
+                    inner[str(argument)] = f"{row}[{place}]"
+        for name, variable in unbound.items():
+            inner[name] = _unused(re.split("[!@]", name)[0], {*inner.values(), *self._variables}, 1)
+            bindings.append(f"{inner[name]} \\in {_sort(variable.sort().name())}")
+        if len(others) == len(conditions):
+            text = self._text(body, inner)
+        else:
+            parts = [f"{column} = {self._text(argument, inner)}" for column, argument in equations]
+            parts += [self._text(each, inner) for each in others]
+            text = "(" + (" /\\ ".join(parts) or "TRUE") + ")"
+            if conclusion is not None:
+                text = f"({text} => {self._text(conclusion, inner)})" if parts else self._text(conclusion, inner)
+        return f"(\\{'A' if f.is_forall() else 'E'} {', '.join(bindings)} : {text})"
+
+    def _is_sparse(self, f: Formula) -> bool:
+        return bool(z3.is_app(f)) and any(r.sparse and r.name == f.decl().name() for r in self._proof.variables)
+
+
+def _conditions(body: Formula, *, universal: bool) -> tuple[list[Formula], Formula | None]:
+    """Returns the conditions to which the body restricts a quantifier, and what a universal one then concludes."""
+    if not universal:
+        return _conjuncts(body), None
+    return (_conjuncts(body.arg(0)), body.arg(1)) if z3.is_implies(body) else ([], body)
 
 
 _places = itertools.count()

@@ -19,23 +19,32 @@ which z3 looks for counterexamples (`Proof.small`):
     proof = "site_views"
     sizes = { Process = 3 }
     tuples = { answered = 3 }        # before the step, this relation has at most so many tuples
+    orders = ["before"]              # this total order is that of the numbers of the elements
+    by_action = true                 # one query for each action and each invariant that it may change
 
-Apalache compares a tuple with each one that a set may contain. So `tuples` makes a relation of many columns affordable.
+Apalache compares a tuple with each one that a set may contain. So `tuples` makes a relation of many columns affordable,
+above all one that is `sparse`. The elements of a sort are interchangeable, so `orders` leaves out no case, and spares
+the solver their permutations. `by_action` makes many easy queries in place of a few hard ones. It needs no second step,
+and so is only for a proof that assumes nothing. As in z3, a third question then shows that the lemmas and guarantees
+follow from the invariants, and the step assumes the lemmas.
 
 Spec: `spec/apalache/apalache.toml`.
 """
 
+import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
 import attrs
+import z3
 
 from vsync.engines.apalache import Question
-from vsync.engines.symbolic_models import AT_FIRST, PLANTED, STEP, SymbolicModel, read_tables, recorded_in
+from vsync.engines.symbolic_models import AT_FIRST, IMPLIES, PLANTED, STEP, SymbolicModel, read_tables, recorded_in
 from vsync.errors import InputError
 from vsync.jobs.interrupts import deferred_signals
-from vsync.prove.language import Action, Proof, Relation, Sort
+from vsync.prove.effort import QUICK, Effort
+from vsync.prove.language import Action, Formula, Invariant, Proof, Relation, Sort, symbols, total_order
 from vsync.prove.proofs import PROOFS
 from vsync.prove.tla import module_name, write
 
@@ -48,15 +57,19 @@ _ONLY_AFTER_THE_STEP: Final = "--tuning-options=search.invariant.mode=after:sear
 """Has Apalache translate the invariants once for all actions, and check them only in the last state."""
 _AT_FIRST: Final = Question(AT_FIRST, "Init", "Claim", 0)
 _STEP: Final = Question(STEP, "Before", "Claim", 2, (_ONLY_AFTER_THE_STEP,))
-_KEYS: Final = ("proof", "sizes", "tuples", "verdict", "apalache", "digest")
+_IMPLIES: Final = Question(IMPLIES, "Before", "Consequences", 0)
+_STEP_BY_ACTION: Final = Question(STEP, "WithLemmas", "Invariants", 1)
+_KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "verdict", "apalache", "digest")
 
 
 @attrs.frozen(kw_only=True)
 class _Bounds:
-    """The number of elements of each sort, and the largest number of tuples of some relations."""
+    """The table of a proof, with a size for each sort."""
 
     sizes: Mapping[str, int]
     tuples: Mapping[str, int]
+    orders: Sequence[str]
+    by_action: bool
 
     def __str__(self) -> str:
         sizes = ", ".join(f"{sort} {size}" for sort, size in self.sizes.items())
@@ -78,6 +91,7 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
     """Yields the model of a proof, and that of its planted mistakes."""
     name = f"APProve{module.stem.removeprefix('PR')}"
     bounds = _bounds(proof, name, tables.get(name, {}))
+    step = _STEP_BY_ACTION if bounds.by_action else _STEP
     holds = SymbolicModel(
         name=name,
         module=module,
@@ -85,7 +99,7 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
         kind="inductive",
         constants="Constants",
         next="Next",
-        questions=(_AT_FIRST, _STEP),
+        questions=(_AT_FIRST, _IMPLIES, step) if bounds.by_action else (_AT_FIRST, step),
         fails=None,
         tlc="",
         note=str(bounds),
@@ -95,12 +109,12 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
     )
     yield holds
     if proof.planted:
-        each_once = (*_STEP.options, "--view=Mistake", f"--max-error={len(proof.planted)}")
+        each_once = (*step.options, "--view=Mistake", f"--max-error={len(proof.planted)}")
         name += "_Planted"
         yield attrs.evolve(
             holds,
             name=name,
-            questions=(_STEP._replace(options=each_once),),
+            questions=(step._replace(options=each_once),),
             fails=STEP,
             note=f"as {holds.name}, with each of {', '.join(proof.planted)}",
             generated={name: _wrapper(proof, name, bounds, _with_mistakes(proof, bounds)), **_variants(proof)},
@@ -127,18 +141,46 @@ def _variants(proof: Proof) -> dict[str, str]:
 
 
 def _bounds(proof: Proof, name: str, table: Any) -> _Bounds:
-    """Returns the bounds in the table of a proof, without those of sorts and relations that it does not have."""
+    """Returns the bounds in the table of a proof."""
     if unknown := [key for key in table if key not in _KEYS]:
         raise InputError(f"{name}: the model of a proof has no key {unknown[0]!r}: choose from {', '.join(_KEYS)}")
-    for key in ("sizes", "tuples"):
+    for key, what, known in (("sizes", "sort", proof.sorts), ("tuples", "relation", proof.relations)):
         given = table.get(key, {})
         if not isinstance(given, dict) or any(type(number) is not int or number < 1 for number in given.values()):
             raise InputError(f"{name}: {key} is {given!r}, but must be a table of numbers above 0")
-    sizes, tuples = table.get("sizes", {}), table.get("tuples", {})
+        names = [each.name for each in known]
+        if unknown := [each for each in given if each not in names]:
+            raise InputError(f"{name}: {key} has the unknown {what} {unknown[0]!r}: choose from {', '.join(names)}")
+    sizes, tuples, by_action = table.get("sizes", {}), table.get("tuples", {}), table.get("by_action", False)
+    if type(by_action) is not bool or (by_action and proof.assumes):
+        raise InputError(f"{name}: by_action must be true or false, and false if the proof has assumptions: correct it")
     defaults = proof.small[-1] if proof.small else [SIZE] * len(proof.sorts)
     return _Bounds(
         sizes={sort.name: sizes.get(sort.name, size) for sort, size in zip(proof.sorts, defaults, strict=True)},
         tuples={relation.name: tuples[relation.name] for relation in proof.relations if relation.name in tuples},
+        orders=_orders(proof, name, table.get("orders", [])),
+        by_action=by_action,
+    )
+
+
+def _orders(proof: Proof, name: str, given: Any) -> list[str]:
+    """Returns the relations under `orders`. Raises InputError unless they are total orders, each of another sort."""
+    if not isinstance(given, list):
+        raise InputError(f"{name}: orders is {given!r}, but must be a list of relations")
+    pairs = {r.name: r for r in proof.relations if r.rigid and len(r.sorts) == 2 and r.sorts[0] == r.sorts[1]}
+    axioms = [axiom for sentence, axiom in proof.axioms.items() if sentence not in proof.planted.values()]
+    for each in given:
+        if not (isinstance(each, str) and each in pairs and _is_total_order(pairs[each], axioms)):
+            raise InputError(f"{name}: the axioms do not make {each!r} a total order: remove it from orders")
+    if len({pairs[each].sorts for each in given}) < len(given):
+        raise InputError(f"{name}: orders has two relations of one sort: remove one")
+    return given
+
+
+def _is_total_order(relation: Relation, axioms: Sequence[Formula]) -> bool:
+    denied = z3.Not(total_order(relation.sorts[0], relation))
+    return any(
+        Effort().decide([axiom, denied], *QUICK[0]) == z3.unsat for axiom in axioms if relation.name in symbols(axiom)
     )
 
 
@@ -147,8 +189,7 @@ def _wrapper(proof: Proof, name: str, bounds: _Bounds, system: Sequence[str]) ->
     rigid = [relation for relation in proof.relations if relation.rigid]
     lines = [f"---- MODULE {name} ----", "EXTENDS Apalache", ""]
     for sort in proof.sorts:
-        elements = (f'"{sort.letter}{number + 1}_OF_{_type([sort])}"' for number in range(bounds.sizes[sort.name]))
-        lines.append(f"{sort.name}Sort == {{{', '.join(elements)}}}")
+        lines.append(f"{sort.name}Sort == {{{', '.join(_elements(sort, bounds))}}}")
     declared = [("CONSTANT", constant.name, _type([constant.sort])) for constant in proof.constants]
     declared += [("CONSTANT", f"{relation.name}Tuples", f"Set({_type(relation.sorts)})") for relation in rigid]
     declared += [
@@ -171,7 +212,24 @@ def _wrapper(proof: Proof, name: str, bounds: _Bounds, system: Sequence[str]) ->
         *_list("Constants", constants or ["TRUE"]),
         *_list("Claim", [f'stage = "after" => Proved!{each.name}Inv' for each in claimed]),
     ]
-    return "\n".join([*lines, *system, "====", ""])
+    return "\n".join([*lines, *system, *(_by_action(proof) if bounds.by_action else ()), "====", ""])
+
+
+def _by_action(proof: Proof) -> list[str]:
+    """Returns the definitions for a proof whose lemmas are shown once, and then help with each action."""
+    return [
+        *_list("Invariants", _formulas(proof.invariants)),
+        *_list("Consequences", _formulas([*proof.lemmas, *proof.guarantees])),
+        *_list("WithLemmas", ["Before", *_formulas(proof.lemmas)]),
+    ]
+
+
+def _formulas(invariants: Iterable[Invariant]) -> list[str]:
+    return [f"Proved!{each.name}Inv" for each in invariants]
+
+
+def _elements(sort: Sort, bounds: _Bounds) -> list[str]:
+    return [f'"{sort.letter}{number + 1}_OF_{_type([sort])}"' for number in range(bounds.sizes[sort.name])]
 
 
 def _operator(name: str, sorts: Sequence[Sort], result: str, body: str) -> list[str]:
@@ -185,7 +243,7 @@ def _operator(name: str, sorts: Sequence[Sort], result: str, body: str) -> list[
 
 def _as_proved(proof: Proof, bounds: _Bounds) -> list[str]:
     return [
-        *_induction(proof, [*_any_state(proof, bounds), "Proved!Axioms"], _actions(proof), dropped={}, kept=()),
+        *_induction(proof, bounds, [*_any_state(proof, bounds), "Proved!Axioms"], _actions(proof), dropped={}, kept=()),
         *_list("Init", ['stage = "after"', "Proved!Init", "Proved!Axioms", "Established"]),
     ]
 
@@ -206,12 +264,18 @@ def _with_mistakes(proof: Proof, bounds: _Bounds) -> list[str]:
     return [
         *("", "VARIABLE", "    \\* @type: Str;", f"    {PLANTED}", f"Mistake == {PLANTED}"),
         *(f"With{bug} == INSTANCE {module_name(proof)}_{bug}" for bug in _written_out(proof)),
-        *_induction(proof, before, actions, dropped=dropped, kept=[PLANTED]),
+        *_induction(proof, bounds, before, actions, dropped=dropped, kept=[PLANTED]),
     ]
 
 
 def _induction(
-    proof: Proof, before: Sequence[str], actions: Sequence[str], *, dropped: Mapping[str, str], kept: Sequence[str]
+    proof: Proof,
+    bounds: _Bounds,
+    before: Sequence[str],
+    actions: Sequence[str],
+    *,
+    dropped: Mapping[str, str],
+    kept: Sequence[str],
 ) -> list[str]:
     """Returns the definitions of Before and Next.
 
@@ -228,7 +292,7 @@ def _induction(
         *_list("Actions", actions, "\\/"),
         *_list("Act", ['stage = "before"', 'stage\' = "acted"', "Actions"]),
         *_list("Assume", ['stage = "acted"', 'stage\' = "after"', "Established", *unchanged]),
-        *_list("Next", ["(Act \\/ Assume)", *(f"UNCHANGED {name}" for name in kept)]),
+        *_list("Next", ["Act" if bounds.by_action else "(Act \\/ Assume)", *(f"UNCHANGED {name}" for name in kept)]),
     ]
 
 
@@ -239,7 +303,7 @@ def _actions(proof: Proof) -> list[str]:
 def _any_state(proof: Proof, bounds: _Bounds) -> list[str]:
     """Returns the conjuncts that allow any state which satisfies the invariants."""
     values = [_any_value(relation.name, relation, bounds) for relation in proof.variables]
-    return [*values, *(f"Proved!{each.name}Inv" for each in proof.invariants)]
+    return [*values, *_formulas(proof.invariants)]
 
 
 def _list(name: str, items: Sequence[str], bullet: str = "/\\") -> list[str]:
@@ -252,6 +316,9 @@ def _strings(names: Iterable[str]) -> str:
 
 def _any_value(name: str, relation: Relation, bounds: _Bounds) -> str:
     """Returns the formula that gives a relation any value within the bounds."""
+    if relation.name in bounds.orders:
+        pairs = itertools.combinations(_elements(relation.sorts[0], bounds), 2)
+        return f"{name} = {{{', '.join(map(_tuple, pairs))}}}"
     if relation.name not in bounds.tuples:
         return f"{name} \\in SUBSET ({_product(relation.sorts)})"
     parts = [f"tuple[{place}]" for place, _ in enumerate(relation.sorts, 1)] if len(relation.sorts) > 1 else ["tuple"]

@@ -67,7 +67,19 @@ def test_each_planted_mistake_needs_its_own_counterexample(
     assert proof_models(path)[1].confirmed_by() is None
 
 
-@pytest.mark.parametrize("line", ["sizes = 3", "sizes = { Process = 0 }", "size = { Process = 3 }"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "sizes = 3",
+        "sizes = { Process = 0 }",
+        "size = { Process = 3 }",
+        "sizes = { Proces = 3 }",
+        "tuples = { gt = 3 }",
+        'orders = ["member"]',
+        "orders = 1",
+        "by_action = 1",
+    ],
+)
 def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -> None:
     """The message names the table."""
     (copy / "apalache" / "apalache.toml").write_text(f'[APProveFlush]\nproof = "flush"\n{line}\n')
