@@ -64,7 +64,9 @@ CONSTANTS
     \* @type: PROCESS;
     NoProcess,     \* none of them
     \* @type: Int;
-    Window         \* how many blocks may be in flight to a joiner
+    Window,        \* how many blocks may be in flight to a joiner
+    \* @type: (PROCESS, SNAPSHOT) => Seq(Seq(Int));
+    Cut(_, _)      \* the blocks into which the application of a process splits a snapshot
 
 VARIABLES
     \* @type: Seq(EVENT);
@@ -118,9 +120,6 @@ BlockPacket(k, n, of, b, from) == Packet("block", k, n, of, b, from)
 ReceivedPacket(k, n)           == Packet("received", k, n, 0, <<>>, 0)
 DonePacket(k)                  == Packet("done", k, 0, 0, <<>>, 0)
 DeclinedPacket(k)              == Packet("declined", k, 0, 0, <<>>, 0)
-
-(* A state in blocks: at least one, so that there is something to send.     *)
-Blocks(s) == IF s = <<>> THEN <<<<>>>> ELSE [i \in DOMAIN s |-> <<s[i]>>]
 
 (* The state that these blocks make.                                        *)
 Assembled(bs) ==
@@ -219,9 +218,6 @@ Turn(p, j) ==
 
 (* What p keeps for a joiner of view k.                                     *)
 SnapshotFor(p, k) == {s \in snapshots[p] : s.view = k}
-
-(* The blocks into which p splits the state that it keeps.                  *)
-Cut(p, s) == Blocks(s.state)
 
 (* The block that p sends next to one that has asked.                       *)
 NextBlock(r) == Max({r.sent, r.next}) + 1
@@ -549,6 +545,7 @@ TransferTypeOK ==
                           /\ donor[p] = NoProcess /\ sources[p] = <<>>
         /\ ~ complete[p] => state[p] = <<>> /\ snapshots[p] = {}
         /\ Len(blocks[p]) <= total[p]
+        /\ \A s \in snapshots[p] : Cut(p, s) # <<>> /\ Assembled(Cut(p, s)) = s.state
         /\ \A r \in asked[p] : \E x \in pending[p] : x = <<r.view, r.joiner>>
 
 (* At most a window of new blocks is in flight to any joiner. (A bulk       *)

@@ -17,8 +17,9 @@
 (* updates of a view in different orders; the n-th update here is the n-th  *)
 (* of each. That they are the same updates is checked by the guarantee      *)
 (* VirtualSynchrony, on service events. Updates that only crashed members   *)
-(* heard come at the end of their view and are lost; all other members skip *)
-(* them.                                                                    *)
+(* heard come at the end of their view and are lost. As in System, each     *)
+(* process runs StateTransfer on the events that it is told of, so the      *)
+(* others miss those (Miss). No definition of StateTransfer is replaced.    *)
 (*                                                                          *)
 (* The network is the specification's own, also between processes of one    *)
 (* site.  Two things are otherwise in a run.  Blocks in a bulk channel do   *)
@@ -44,54 +45,58 @@
 (* Python: src/vsync/engines/recorded/state_transfer.py generates the       *)
 (* module RecordedTraces from the traces.                                   *)
 (****************************************************************************)
-EXTENDS StateTransfer, RecordedTraces, TLC
+EXTENDS VSTypes, RecordedTraces, TLC
 
 CONSTANT
     Telling        \* whether to report where each trace stops, and why
 
 VARIABLES
     trace,         \* the number of the trace that is checked
-    line           \* how many of its steps have been checked
+    line,          \* how many of its steps have been checked
+    events,        \* for each process, the events of the group except those that it has missed
+    totals         \* triples <<p, k, n>>: p splits its state at view k into n blocks
 
-(* Each group has its own creator: TraceInit. Each step that sends a block  *)
-(* gives its window.                                                        *)
-NoFounders == <<>>
-NoUpdates  == <<>>
-Nobody     == 0
-WithoutEnd == 1000000
+(* The other variables of StateTransfer.                                    *)
+VARIABLES
+    crashed, heard, complete, state, origin, buffered, blocks, total, donor, sources,
+    snapshots, pending, asked, net, foundings
 
-(****************************************************************************)
-(* In place of definitions of the specification                             *)
-(****************************************************************************)
+unsent == <<heard, complete, state, origin, buffered, blocks, total, donor, sources,
+            snapshots, pending, asked, foundings>>
 
-(* The event that p is told of next. It may skip lost ones, and its site    *)
-(* skips all updates if p has left or crashed.                              *)
-ToHearOfKept(p) ==
-    LET ends == Left(p) \/ Traces[trace].lines[line + 1].stopped
-        passed(i) == i \in Traces[trace].lost \/ (ends /\ events[i].view = NoView)
-    IN  IF heard[p] = 0 THEN {i \in DOMAIN events : p \in Newcomers(i)}
-        ELSE {i \in DOMAIN events : i > heard[p] /\ \A j \in (heard[p] + 1)..(i - 1) : passed(j)}
+Process   == RecordedProcesses
+NoProcess == 0
+
+(* A sequence without its i-th element.                                     *)
+Removed(list, i) == SubSeq(list, 1, i - 1) \o SubSeq(list, i + 1, Len(list))
 
 (* Into how many blocks p splits its state at view k.                       *)
-Total(p, k) ==
-    LET recorded == {x \in Traces[trace].totals : x[1] = p /\ x[2] = k}
-    IN  IF recorded = {} THEN 1 ELSE (CHOOSE x \in recorded : TRUE)[3]
+Total(recorded, p, k) ==
+    LET its == {x \in recorded : x[1] = p /\ x[2] = k}
+    IN  IF its = {} THEN 1 ELSE (CHOOSE x \in its : TRUE)[3]
 
-(* A state in that many blocks, all that is left over in the last.          *)
-CutAsRecorded(p, s) ==
-    LET n == Total(p, s.view)
-    IN  [i \in 1..n |-> IF i = n THEN SubSeq(s.state, n, Len(s.state))
-                        ELSE IF i \in DOMAIN s.state THEN <<s.state[i]>>
-                        ELSE <<>>]
+(* A state in n blocks, with all that is left over in the last.             *)
+Split(whole, n) ==
+    [i \in 1..n |-> IF i = n THEN SubSeq(whole, n, Len(whole))
+                    ELSE IF i \in DOMAIN whole THEN <<whole[i]>>
+                    ELSE <<>>]
+
+(* StateTransfer, as process p sees it. Each group has its own creator      *)
+(* (TraceInit), and each step that sends a block gives its window.          *)
+Transfer(p, recorded) == INSTANCE StateTransfer WITH
+    Founders <- <<>>, Initial <- <<>>, Window <- 1000000, Guarantee <- "fifo",
+    Cut <- LAMBDA q, s : Split(s.state, Total(recorded, q, s.view)),
+    events <- events[p], failed <- Process \ {p}
 
 TraceInit ==
     /\ trace \in DOMAIN Traces
     /\ line = 0
-    /\ events    = Traces[trace].events
+    /\ \E recorded \in {Traces[trace]} :
+        /\ events = [p \in Process |-> recorded.events]
+        /\ totals = recorded.totals
     /\ crashed   = {}
-    /\ failed    = Process
     /\ heard     = [p \in Process |-> 0]
-    /\ complete  = [p \in Process |-> events[1].view.id = 1 /\ p \in Members(events[1].view)]
+    /\ complete  = [p \in Process |-> events[p][1].view.id = 1 /\ p \in Members(events[p][1].view)]
     /\ state     = [p \in Process |-> <<>>]
     /\ origin    = [p \in Process |-> 0]
     /\ buffered  = [p \in Process |-> <<>>]
@@ -102,7 +107,7 @@ TraceInit ==
     /\ snapshots = [p \in Process |-> {}]
     /\ pending   = [p \in Process |-> {}]
     /\ asked     = [p \in Process |-> {}]
-    /\ net       = Quiet(Process)
+    /\ net       = [p \in Process |-> [q \in Process |-> <<>>]]
     /\ foundings = {[view |-> 0, from |-> 1, base |-> <<>>]}
 
 (****************************************************************************)
@@ -113,7 +118,7 @@ TraceInit ==
 Came(e) == net[e.q][e.p][1]
 
 (* The event that the step is about, after it.                              *)
-Told(e) == events[heard'[e.p]]
+Told(e) == events[e.p][heard'[e.p]]
 
 (* A block may come through a channel of its own, and so before what was    *)
 (* sent earlier by another.                                                 *)
@@ -124,50 +129,51 @@ Overtake(e) ==
             /\ net[q][e.p][i].type = "block"
             /\ net[q][e.p][i].number = e.block[2]
             /\ net' = [net EXCEPT ![q][e.p] = <<@[i]>> \o Removed(@, i)]
-    /\ UNCHANGED <<service, heard, joining, serving, foundings>>
+    /\ UNCHANGED <<crashed, unsent>>
 
-Step(e) ==
-    CASE e.action = "StateTransfer!HearUpdate" -> HearUpdate(e.p)
+(* The step of process p; T are the recorded totals.                        *)
+Step(e, p, T) ==
+    CASE e.action = "StateTransfer!HearUpdate" -> Transfer(p, T)!HearUpdate(p)
       [] e.action = "StateTransfer!HearView" ->
-            /\ HearView(e.p)
+            /\ Transfer(p, T)!HearView(p)
             /\ Told(e).view = e.view
-            /\ Newcomers(heard'[e.p]) \ {e.p} = e.newcomers
-      [] e.action = "StateTransfer!HearEnd"  -> HearEnd(e.p) /\ Told(e).view = e.view
-      [] e.action = "StateTransfer!HearFailure" -> HearFailure(e.p, e.q)
-      [] e.action = "StateTransfer!Ask"      -> Ask(e.p)
+            /\ Transfer(p, T)!Newcomers(heard'[p]) \ {p} = e.newcomers
+      [] e.action = "StateTransfer!HearEnd"  -> Transfer(p, T)!HearEnd(p) /\ Told(e).view = e.view
+      [] e.action = "StateTransfer!HearFailure" -> Transfer(p, T)!HearFailure(p, e.q)
+      [] e.action = "StateTransfer!Ask"      -> Transfer(p, T)!Ask(p)
       [] e.action = "StateTransfer!ReceiveAsk" ->
-            ReceiveAsk(e.p, e.q) /\ Came(e).view = e.k /\ Came(e).number = e.number
+            Transfer(p, T)!ReceiveAsk(p, e.q) /\ Came(e).view = e.k /\ Came(e).number = e.number
       [] e.action = "StateTransfer!SendBlock" ->
             /\ e.window > 0 =>
-                \A r \in asked[e.p] : r.joiner = e.q => NextBlock(r) <= r.next + e.window
-            /\ SendBlock(e.p, e.q)
+                \A r \in asked[p] : r.joiner = e.q => Transfer(p, T)!NextBlock(r) <= r.next + e.window
+            /\ Transfer(p, T)!SendBlock(p, e.q)
       [] e.action = "StateTransfer!ReceiveBlock" ->
             \E q \in Process :
-                /\ ReceiveBlock(e.p, q)
-                /\ e.block = <<net[q][e.p][1].view, net[q][e.p][1].number,
-                               net[q][e.p][1].total, net[q][e.p][1].origin>>
+                /\ Transfer(p, T)!ReceiveBlock(p, q)
+                /\ e.block = <<net[q][p][1].view, net[q][p][1].number,
+                               net[q][p][1].total, net[q][p][1].origin>>
       [] e.action = "StateTransfer!ReceiveAcknowledgement" ->
-            ReceiveAcknowledgement(e.p, e.q) /\ Came(e).number = e.number
-      [] e.action = "StateTransfer!Complete" -> Complete(e.p)
-      [] e.action = "StateTransfer!Found"    -> Found(e.p)
-      [] e.action = "StateTransfer!ReceiveDone" -> ReceiveDone(e.p, e.q)
-      [] e.action = "StateTransfer!Decline"  -> Decline(e.p, e.q)
-      [] e.action = "StateTransfer!ReceiveDeclined" -> ReceiveDeclined(e.p, e.q)
-      [] e.action = "StateTransfer!Forfeit"  -> Forfeit(e.p, e.k)
-      [] e.action = "StateTransfer!Break"    -> Break(e.p, e.kept)
+            Transfer(p, T)!ReceiveAcknowledgement(p, e.q) /\ Came(e).number = e.number
+      [] e.action = "StateTransfer!Complete" -> Transfer(p, T)!Complete(p)
+      [] e.action = "StateTransfer!Found"    -> Transfer(p, T)!Found(p)
+      [] e.action = "StateTransfer!ReceiveDone" -> Transfer(p, T)!ReceiveDone(p, e.q)
+      [] e.action = "StateTransfer!Decline"  -> Transfer(p, T)!Decline(p, e.q)
+      [] e.action = "StateTransfer!ReceiveDeclined" -> Transfer(p, T)!ReceiveDeclined(p, e.q)
+      [] e.action = "StateTransfer!Forfeit"  -> Transfer(p, T)!Forfeit(p, e.k)
+      [] e.action = "StateTransfer!Break"    -> Transfer(p, T)!Break(p, e.kept)
       [] e.action = "overtake"               -> Overtake(e)
-      [] e.action = "crash"                  -> Crash(e.p)
+      [] e.action = "crash"                  -> Transfer(p, T)!Crash(p)
 
 (****************************************************************************)
 (* The variables whose values after the step differ from the recorded ones. *)
 (****************************************************************************)
-Counts(e) == \A x \in e.cuts : x[2] = Total(e.p, x[1])
+Counts(e) == \A x \in e.cuts : x[2] = Total(totals, e.p, x[1])
 
 Differing(e) ==
     IF ~ e.shown THEN {}
     ELSE {x \in {<<"complete",  complete'[e.p] = e.complete>>,
                  <<"origin",    origin'[e.p]   = e.origin>>,
-                 <<"buffered",  [n \in DOMAIN buffered'[e.p] |-> events[buffered'[e.p][n]].view.id]
+                 <<"buffered",  [n \in DOMAIN buffered'[e.p] |-> events[e.p][buffered'[e.p][n]].view.id]
                                     = e.buffered>>,
                  <<"blocks",    Len(blocks'[e.p]) = e.blocks>>,
                  <<"total",     total'[e.p]    = e.total>>,
@@ -179,8 +185,9 @@ Differing(e) ==
 
 CheckLine ==
     /\ line < Len(Traces[trace].lines)
+    /\ UNCHANGED <<trace, events, totals>>
     /\ \E e \in {Traces[trace].lines[line + 1]} :
-        /\ Step(e)
+        /\ \E p \in {e.p}, T \in {totals} : Step(e, p, T)
         /\ \E wrong \in {Differing(e)} :
             \/ /\ wrong = {}
                /\ line' = line + 1
@@ -189,13 +196,23 @@ CheckLine ==
                /\ Telling
                /\ PrintT(<<"differs", trace, line + 1, {x[1] : x \in wrong}>>)
                /\ FALSE
-    /\ UNCHANGED trace
+
+(* The service withholds the next update from a process that is about to    *)
+(* hear a view: the update is lost, or the process has stopped.             *)
+Miss ==
+    /\ line < Len(Traces[trace].lines)
+    /\ \E e \in {Traces[trace].lines[line + 1]} : \E i \in {heard[e.p] + 1} :
+        /\ e.action \in {"StateTransfer!HearView", "StateTransfer!HearEnd"}
+        /\ i \in 2..Len(events[e.p]) /\ events[e.p][i].view = NoView
+        /\ e.stopped \/ events[e.p][i].update \in Traces[trace].lost
+        /\ events' = [events EXCEPT ![e.p] = Removed(@, i)]
+    /\ UNCHANGED <<trace, line, totals, crashed, net, unsent>>
 
 Accept ==
     /\ line = Len(Traces[trace].lines)
     /\ PrintT(<<"accepted", trace>>)
     /\ line' = line + 1
-    /\ UNCHANGED <<trace, vars>>
+    /\ UNCHANGED <<trace, events, totals, crashed, net, unsent>>
 
-TraceSpec == TraceInit /\ [][CheckLine \/ Accept]_<<trace, line, vars>>
+TraceSpec == TraceInit /\ [][CheckLine \/ Miss \/ Accept]_<<trace, line, events, totals, crashed, net, unsent>>
 =============================================================================

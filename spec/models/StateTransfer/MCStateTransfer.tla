@@ -32,6 +32,10 @@ all == <<vars, breaks, forfeits>>
 
 Init == TransferInit /\ breaks = 0 /\ forfeits = 0
 
+(* One block for each update; at least one, so there is something to send.  *)
+Blocks(s)         == IF s = <<>> THEN <<<<>>>> ELSE [i \in DOMAIN s |-> <<s[i]>>]
+CutByUpdate(p, s) == Blocks(s.state)
+
 (* Members split their states differently: p2 puts all into its first       *)
 (* block.                                                                   *)
 CutByMember(p, s) == IF p = p2 THEN <<s.state, <<>>>> ELSE Blocks(s.state)

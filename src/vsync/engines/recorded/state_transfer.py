@@ -16,7 +16,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from vsync.engines.recorded.writing import (
-    CHANNELS,
     Line,
     Names,
     Steps,
@@ -289,12 +288,4 @@ def _pairs(pairs: Iterable[tuple[int, int]]) -> str:
     return set_of(f"<<{first}, {second}>>" for first, second in pairs)
 
 
-TRACE_STATE_TRANSFER: Final = Writer(
-    module="TraceStateTransfer",
-    steps=_transfer_steps,
-    constants={**CHANNELS, "Initial": "NoUpdates", "NoProcess": "Nobody", "Window": "WithoutEnd"},
-    replaced={
-        "ToHear": "ToHearOfKept",
-        "Cut": "CutAsRecorded",
-    },
-)
+TRACE_STATE_TRANSFER: Final = Writer(module="TraceStateTransfer", steps=_transfer_steps, constants={})
