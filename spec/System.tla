@@ -27,12 +27,16 @@
 (* Channels), and unique names for the sites, which Discovery provides      *)
 (* (SystemDiscovery).                                                       *)
 (*                                                                          *)
-(* This module adds state transfer, for one group. StateTransfer assumes    *)
-(* that all members hear the same events in the same order. Here a member   *)
-(* hears what Groups has put into its own log, where concurrent CBCASTs     *)
-(* come in any order, and where a member of an excluded site may get        *)
-(* messages that no survivor gets. So states are compared as sets of        *)
-(* updates.                                                                 *)
+(* Above it, a node adds leases (SystemLease) and streams the states        *)
+(* (SystemStream).                                                          *)
+(*                                                                          *)
+(* This module adds state transfer. The processes of StateTransfer are      *)
+(* memberships, each a process in one group, so one instance serves all     *)
+(* groups. It assumes that all members hear the same events in the same     *)
+(* order. Here a member hears what Groups has put into its own log, where   *)
+(* concurrent CBCASTs come in any order, and where a member of an excluded  *)
+(* site may get messages that no survivor gets. So states are compared as   *)
+(* sets of updates.                                                         *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2 and 3.                        *)
 (* Refines: VirtualSynchrony for each group (SystemService);                *)
@@ -43,12 +47,12 @@ EXTENDS SystemGroups
 
 CONSTANTS
     Standing,      \* the view of each group at the beginning, or NoView
-    Shared,        \* the group whose members share a state, or 0 for none
+    Shared,        \* the groups whose members share a state
     Window,        \* how many blocks of a state may be in flight to a joiner
     NoProcess      \* a value that is no process
 
 VARIABLE
-    events         \* the views and updates of that group that each process has been told of
+    events         \* the views and updates of its group that each membership has been told of
 
 (* The variables of StateTransfer. It calls the first three `heard`,        *)
 (* `asked` and `net`.                                                       *)
@@ -60,21 +64,38 @@ transferVars == <<eventsHeard, stateAsked, stateNet, complete, state, origin, bu
                   donor, sources, snapshots, pending, foundings>>
 vars         == <<siteVars, groupVars, events, transferVars>>
 
-(* The first members of the group. They start with an empty state.          *)
-Founders == IF Shared = Groups!NoGroup THEN <<>> ELSE Standing[Shared].members
+(* A process in a group with a state.                                       *)
+Membership == Process \X Shared
 
-(* State transfer, as process p and its site see it. For StateTransfer a    *)
+Home(m) == SiteOf[m[1]]
+
+(* A view of group g, with the memberships in place of its members.         *)
+In(g, view) == View(view.id, [i \in DOMAIN view.members |-> <<view.members[i], g>>])
+
+(* The first members of all groups. They start with an empty state, and so  *)
+(* does the creator of a later group.                                       *)
+Founders ==
+    LET groups == Without(GroupList, Range(GroupList) \ Shared)
+        upTo[i \in 0..Len(groups)] ==
+            IF i = 0 THEN <<>> ELSE upTo[i - 1] \o In(groups[i], Standing[groups[i]]).members
+    IN  upTo[Len(groups)]
+
+(* A snapshot has one block for each update, and at least one.              *)
+ByUpdate(m, snapshot) ==
+    IF snapshot.state = <<>> THEN <<<<>>>> ELSE [i \in DOMAIN snapshot.state |-> <<snapshot.state[i]>>]
+
+(* State transfer, as membership m and its site see it. For StateTransfer a *)
 (* process stands with its site: it has crashed if its site has, and has    *)
 (* failed if its site is no longer in the view.                             *)
-Transfer(p) == INSTANCE StateTransfer WITH
-    Guarantee <- "fifo", Initial <- <<>>, events <- events[p],
-    crashed <- {q \in Process : SiteOf[q] \in crashed},
-    failed  <- {q \in Process : SiteOf[q] \notin Members(siteView[SiteOf[p]])},
+Transfer(m) == INSTANCE StateTransfer WITH
+    Process <- Membership, Guarantee <- "fifo", Initial <- <<>>, Cut <- ByUpdate, events <- events[m],
+    crashed <- {n \in Membership : Home(n) \in crashed},
+    failed  <- {n \in Membership : Home(n) \notin Members(siteView[Home(m)])},
     heard <- eventsHeard, asked <- stateAsked, net <- stateNet
 
 (* The same at the beginning, as the first members see it.                  *)
 Initially == INSTANCE StateTransfer WITH
-    Guarantee <- "fifo", Initial <- <<>>,
+    Process <- Membership, Guarantee <- "fifo", Initial <- <<>>, Cut <- ByUpdate,
     events <- <<[view |-> View(1, Founders), update |-> 0]>>, failed <- {},
     heard <- eventsHeard, asked <- stateAsked, net <- stateNet
 
@@ -82,41 +103,41 @@ Initially == INSTANCE StateTransfer WITH
 (* What the groups tell the state transfer                                  *)
 (****************************************************************************)
 
-(* Every message to the group is an update of its state. StateTransfer      *)
-(* knows updates by their numbers.                                          *)
-ProcessList == CHOOSE list \in Orders(Process) : TRUE
-UpdateOf(id) ==
-    Cardinality(Process) * id[2] + (CHOOSE i \in DOMAIN ProcessList : ProcessList[i] = id[1])
+(* Every message to a group is an update of its state. StateTransfer knows  *)
+(* updates by their numbers.                                                *)
+PlaceIn(list, x) == CHOOSE i \in DOMAIN list : list[i] = x
+ProcessList      == CHOOSE list \in Orders(Process) : TRUE
+UpdateOf(id)     == Cardinality(Process) * id[2] + PlaceIn(ProcessList, id[1])
 
-Changed(view) == [view |-> view, update |-> 0]
-Updated(id)   == [view |-> NoView, update |-> UpdateOf(id)]
+Changed(g, view) == [view |-> In(g, view), update |-> 0]
+Updated(id)      == [view |-> NoView, update |-> UpdateOf(id)]
 
-(* The events among these entries of a log: views of the group, and         *)
-(* messages to it that are delivered to a member.                           *)
-EventsIn(entries) ==
-    LET counts(x) == \/ x.entry.event = "install" /\ x.group = Shared
-                     \/ x.entry.event = "deliver" /\ Shared \in x.to /\ x.views[Shared] # NoView
+(* This entry of a log delivers a message to g, and to a member of g.       *)
+IsUpdate(g, x) == x.entry.event = "deliver" /\ g \in x.to /\ x.views[g] # NoView
+
+(* The events of g among these entries of a log: its views and its updates. *)
+EventsIn(g, entries) ==
+    LET counts(x) == (x.entry.event = "install" /\ x.group = g) \/ IsUpdate(g, x)
         list == SelectSeq(entries, counts)
     IN  [i \in DOMAIN list |->
-            IF list[i].group = Shared THEN Changed(list[i].entry.view)
-                                      ELSE Updated(list[i].entry.message)]
+            IF list[i].group = g THEN Changed(g, list[i].entry.view) ELSE Updated(list[i].entry.message)]
 
-(* p has left the group, or has failed. If it joins again, that is not      *)
-(* followed here.                                                           *)
-HasEnded(p) ==
-    \E x \in Range(log[p]) : x.entry.event = "crash" \/ (x.entry.event = "leave" /\ x.group = Shared)
+(* The process has left the group, or has failed. If it joins again, that   *)
+(* is not followed here.                                                    *)
+HasEnded(m) ==
+    \E x \in Range(log[m[1]]) : x.entry.event = "crash" \/ (x.entry.event = "leave" /\ x.group = m[2])
 
-(* A view of the group, as it concerns a process that has ended. Its site   *)
+(* A view of a group, as it concerns a process that has ended. Its site     *)
 (* still serves the states that it has handed over, but it takes no more    *)
 (* snapshots, even while the group has not removed it.                      *)
 ForEnded(p, view) == View(view.id, Without(view.members, {p}))
 
-(* The events that a step of the lower layers has for p: the new entries of *)
-(* its log or, when it has ended, the new view at its site.                 *)
-NewEvents(p) ==
-    IF ~ HasEnded(p)' THEN EventsIn(SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p])))
-    ELSE IF events[p] # <<>> /\ directory'[SiteOf[p]][Shared].id > directory[SiteOf[p]][Shared].id
-    THEN <<Changed(ForEnded(p, directory'[SiteOf[p]][Shared]))>>
+(* The events that a step of the lower layers has for p in g: the new       *)
+(* entries of its log or, when it has ended, the new view at its site.      *)
+NewEvents(p, g) ==
+    IF ~ HasEnded(<<p, g>>)' THEN EventsIn(g, SubSeq(log'[p], Len(log[p]) + 1, Len(log'[p])))
+    ELSE IF events[<<p, g>>] # <<>> /\ directory'[SiteOf[p]][g].id > directory[SiteOf[p]][g].id
+    THEN <<Changed(g, ForEnded(p, directory'[SiteOf[p]][g]))>>
     ELSE <<>>
 
 (****************************************************************************)
@@ -124,35 +145,34 @@ NewEvents(p) ==
 (****************************************************************************)
 Init ==
     /\ GroupsInit(Standing)
-    /\ events = [p \in Process |->
-            IF p \in Range(Founders) THEN <<Changed(View(1, Founders))>> ELSE <<>>]
+    /\ events = [m \in Membership |-> IF m \in Range(Founders) THEN <<Changed(m[2], Standing[m[2]])>> ELSE <<>>]
     /\ Initially!TransferInit
 
 (* This step of the lower layers, whose events are passed up.               *)
 Lower(action) ==
     /\ action
-    /\ events' = IF Shared = Groups!NoGroup \/ UNCHANGED <<log, directory>> THEN events
-                 ELSE [p \in Process |-> events[p] \o NewEvents(p)]
+    /\ events' = IF Shared = {} \/ UNCHANGED <<log, directory>> THEN events
+                 ELSE [m \in Membership |-> events[m] \o NewEvents(m[1], m[2])]
     /\ UNCHANGED transferVars
 
 (* This action of StateTransfer, in which the lower layers do not take      *)
 (* part.                                                                    *)
 InTransfer(action) == UNCHANGED <<siteVars, groupVars, events>> /\ action
 
-(* The site of p hears an event for it, serves a joiner, or gets its state. *)
-Transferring(p) ==
-    /\ Idle /\ events[p] # <<>>
-    /\ InTransfer(Transfer(p)!React(p))
+(* The site of m hears an event for it, serves a joiner, or gets its state. *)
+Transferring(m) ==
+    /\ Idle /\ events[m] # <<>>
+    /\ InTransfer(Transfer(m)!React(m))
 
 (* A process that has ended does not hand over a state; a bulk channel      *)
 (* breaks; or the last packet of a crashed site is lost.                    *)
-TransferFails(p) ==
-    /\ Idle /\ events[p] # <<>>
-    /\ InTransfer(\/ \E x \in snapshots[p] : Transfer(p)!Forfeit(p, x.view)
-                  \/ \E kept \in BOOLEAN : Transfer(p)!Break(p, kept)
-                  \/ \E q \in Process : Transfer(p)!Lose(p, q))
+TransferFails(m) ==
+    /\ Idle /\ events[m] # <<>>
+    /\ InTransfer(\/ \E x \in snapshots[m] : Transfer(m)!Forfeit(m, x.view)
+                  \/ \E kept \in BOOLEAN : Transfer(m)!Break(m, kept)
+                  \/ \E n \in Membership : Transfer(m)!Lose(m, n))
 
-Next == Lower(GroupsNext) \/ \E p \in Process : Transferring(p) \/ TransferFails(p)
+Next == Lower(GroupsNext) \/ \E m \in Membership : Transferring(m) \/ TransferFails(m)
 
 Spec == Init /\ [][Next]_vars
 
@@ -160,21 +180,24 @@ Spec == Init /\ [][Next]_vars
 (* Assumptions: what StateTransfer needs from Groups                        *)
 (****************************************************************************)
 
-(* The positions of the views that have p as a member, among its events.    *)
-ViewsOf(p) == {i \in DOMAIN events[p] : p \in Members(events[p][i].view)}
+(* The memberships in the group of m.                                       *)
+Fellows(m) == Process \X {m[2]}
 
-(* The updates that p was told of in the view that ends at its i-th event.  *)
-UpdatesBefore(p, i) ==
-    {events[p][k].update : k \in (Max({j \in ViewsOf(p) : j < i}) + 1)..(i - 1)}
+(* The positions of the views that have m as a member, among its events.    *)
+ViewsOf(m) == {i \in DOMAIN events[m] : m \in Members(events[m][i].view)}
+
+(* The updates that m was told of in the view that ends at its i-th event.  *)
+UpdatesBefore(m, i) ==
+    {events[m][k].update : k \in (Max({j \in ViewsOf(m) : j < i}) + 1)..(i - 1)}
 
 (* StateTransfer assumes that members hear the same events. As far as it    *)
 (* depends on that: two members hear the same view under one number, and if *)
 (* both continue into it, the same updates in the view before.              *)
 SameEventsInv ==
-    \A p, q \in Process : \A i \in ViewsOf(p), j \in ViewsOf(q) :
-        events[p][i].view.id = events[q][j].view.id =>
-            /\ events[p][i] = events[q][j]
-            /\ i > 1 /\ j > 1 => UpdatesBefore(p, i) = UpdatesBefore(q, j)
+    \A m \in Membership : \A n \in Fellows(m) : \A i \in ViewsOf(m), j \in ViewsOf(n) :
+        events[m][i].view.id = events[n][j].view.id =>
+            /\ events[m][i] = events[n][j]
+            /\ i > 1 /\ j > 1 => UpdatesBefore(m, i) = UpdatesBefore(n, j)
 
 (* All that the layers assume of each other.                                *)
 AssumptionsInv ==
@@ -186,19 +209,20 @@ AssumptionsInv ==
 (* The guarantee of state transfer                                          *)
 (****************************************************************************)
 
-(* For each view that p has heard as a member with its state: its number,   *)
-(* and the updates that p had then. Members that leave forget their state.  *)
-StatesOf(p) ==
-    IF ~ complete[p] \/ eventsHeard[p] \notin 1..Len(events[p]) \/ HasEnded(p) THEN {}
-    ELSE {<<events[p][i].view.id, Range(state[p]) \ {events[p][k].update : k \in i..eventsHeard[p]}>> :
-            i \in {j \in ViewsOf(p) : j <= eventsHeard[p]}}
+(* For each view that m has heard as a member with its state: its number,   *)
+(* and the updates that m had then. Members that leave forget their state.  *)
+StatesOf(m) ==
+    IF ~ complete[m] \/ eventsHeard[m] \notin 1..Len(events[m]) \/ HasEnded(m) THEN {}
+    ELSE {<<events[m][i].view.id, Range(state[m]) \ {events[m][k].update : k \in i..eventsHeard[m]}>> :
+            i \in {j \in ViewsOf(m) : j <= eventsHeard[m]}}
 
 (* State at Join, across all layers. No member has an update twice, and at  *)
 (* each view all members have the same updates, whether they heard them or  *)
 (* got them with their state. (The exception is a state that was started    *)
 (* again, because all members that had the old one were lost.)              *)
 StateAtJoinInv ==
-    /\ \A p \in Process : Distinct(state[p])
-    /\ \A p, q \in Process : origin[p] = origin[q] =>
-        \A x \in StatesOf(p), y \in StatesOf(q) : x[1] = y[1] => x = y
+    \A m \in Membership :
+        /\ Distinct(state[m])
+        /\ \A n \in Fellows(m) : origin[m] = origin[n] =>
+            \A x \in StatesOf(m), y \in StatesOf(n) : x[1] = y[1] => x = y
 =============================================================================

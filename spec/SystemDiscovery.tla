@@ -91,7 +91,7 @@ Grant(n, x) == Search!Grant(n, x) /\ UNCHANGED <<viewVars, became>>
 (* Node n becomes the site that it was granted.                             *)
 Join(n) ==
     /\ Search!Join(n)
-    /\ became' = became \cup {<<Search!Life(n), <<n, incarnation'[n]>>>>}
+    /\ became' = became \cup {<<Search!Life(n), SiteAt(n)'>>}
     /\ UNCHANGED viewVars
 
 (* Node n starts again. Its site, if it had one, has crashed or has learned *)

@@ -48,4 +48,38 @@ DropsDuringFlush(s, m) ==
 (* misses updates, takes a snapshot for a joiner as long as the group has   *)
 (* not removed it.                                                          *)
 SnapshotsAfterFailure(p, view) == view
+
+(* MCSystem_OffersJoinersFirst: the multicast layer is told of a view with  *)
+(* the new sites first, so their ranks differ from their ages.              *)
+OffersJoinersFirst(s) ==
+    [k \in DOMAIN knownViews[s] |->
+        IF k = 1 THEN knownViews[s][k]
+        ELSE LET old == Views!Sites(knownViews[s][k - 1])
+             IN  [knownViews[s][k] EXCEPT !.sites = Without(@, old) \o Without(@, Range(@) \ old)]]
+
+(* MCSystem_ForgetsByAgreement: a site forgets views when its agreement     *)
+(* layer has installed a later one, and not its multicast layer.            *)
+ForgetsByAgreement(s) ==
+    {i \in DOMAIN knownViews[s] : i < Len(knownViews[s]) /\ ~ Views!IsForgotten(knownViews[s][i])}
+
+(* MCSystem_SkipsOwnChanges: a site is not handed the changes that it has   *)
+(* announced itself, so its groups stay in the old epoch.                   *)
+SkipsOwnChanges(s, ids) ==
+    LET upTo[i \in 0..Len(ids)] ==
+            IF i = 0 THEN <<>> ELSE upTo[i - 1] \o (IF ids[i][1] = s THEN <<>> ELSE ContentOf(ids[i]).changes)
+    IN  upTo[Len(ids)]
+
+(* MCSystem_DirectoryToOldSites: the directory is multicast only to the     *)
+(* sites that had it already.                                               *)
+DirectoryToOldSites(s) == Sending(s, "cbcast", informed[s] \cap Members(siteView[s]), At(s)!TellDirectory(s))
+
+(* MCSystem_TakesItselfForSender: a packet is handed to the groups under    *)
+(* the name of the receiving site.                                          *)
+TakesItselfForSender(s, content) ==
+    {[m EXCEPT !.awaited = {s}, !.epoch = applied[s], !.from = s] :
+        m \in {x \in content.packets : s \in x.awaited}}
+
+(* MCSystem_UpdatesAllGroups: a message to one group of a process updates   *)
+(* the states of all its groups.                                            *)
+UpdatesAllGroups(x, entry) == entry.entry.event = "deliver" /\ entry.views[x] # NoView
 =============================================================================

@@ -35,8 +35,10 @@ mcVars == <<vars, serviceVars, done>>
 (* beginning. A join needs no credentials.                                  *)
 Homes    == [p \in Process |-> (a :> s1 @@ b :> s2 @@ c :> s3 @@ d :> s4 @@ e :> s5)[p]]
 OnTwo    == a :> s1 @@ b :> s2 @@ c :> s2
+OnOne    == [p \in Process |-> s1]
 Anybody  == [x \in Range(GroupList) |-> {""}]
 OneGroup == <<g>>
+GAndH    == <<g, h>>
 One      == <<s1>>
 Two      == <<s1, s2>>
 Three    == <<s1, s2, s3>>
@@ -45,6 +47,7 @@ InG(members) == [x \in Range(GroupList) |-> IF x = g THEN View(1, members) ELSE 
 A   == InG(<<a>>)
 AB  == InG(<<a, b>>)
 ABC == InG(<<a, b, c>>)
+ABAndA == g :> View(1, <<a, b>>) @@ h :> View(1, <<a>>)
 
 (* In place of SiteViews!Remembers, in the models with persistent votes.    *)
 StoresVotes(s) == s \in Durable
@@ -98,8 +101,8 @@ Spontaneous(s, layer) ==
                               \/ \E m \in received[s] : \/ Casts!Propose(s, m) \/ Casts!Order(s, m)
                                                         \/ Casts!Note(s, m)    \/ Casts!Release(s, m)
                            /\ UNCHANGED gbcastVars)))
-      [] layer = 5 -> /\ \E p \in Groups!Local(s) :
-                            Transferring(p) /\ \A q \in Process : stateNet'[q][p] = stateNet[q][p]
+      [] layer = 5 -> /\ \E m \in Groups!Local(s) \X Shared :
+                            Transferring(m) /\ \A n \in Membership : stateNet'[n][m] = stateNet[n][m]
                       /\ UNCHANGED done
 
 (* The inputs of s: packets, and the moments at which it begins something.  *)
@@ -115,7 +118,7 @@ Input(s) ==
                \/ \E j \in joinRequests[s] : AskAgain(s, j.request.process, j.request.group)
                \/ unwelcomed[s] # {} /\ Welcome(s, Groups!MayWelcome(s))
                \/ proposed[s] # <<>> /\ Announce(s, proposed[s]))
-    \/ \E p \in Groups!Local(s) : Transferring(p) /\ UNCHANGED done
+    \/ \E m \in Groups!Local(s) \X Shared : Transferring(m) /\ UNCHANGED done
 
 (* The environment: a call, a wrong suspicion, a request to join, a crash.  *)
 MakeCall == \E call \in Calls : Once(call) /\ Lower(Make(call))
@@ -131,13 +134,16 @@ CrashSome ==
 
 Environment == MakeCall \/ Doubt \/ Admit \/ CrashSome
 
+(* No layer above keeps s from this step. (One does in MCSystemNode.)       *)
+Allowed(s) == TRUE
+
 (* The first layer of a site, from the i-th on, that has a step to take     *)
 (* without an input: none, or one.                                          *)
 RECURSIVE Urgent(_, _)
 Urgent(S, i) ==
     IF S = {} THEN {}
     ELSE UNION {IF i > 5 THEN Urgent(S \ {s}, 1)
-                ELSE IF ENABLED Spontaneous(s, i) THEN {<<s, i>>}
+                ELSE IF ENABLED (Spontaneous(s, i) /\ Allowed(s)) THEN {<<s, i>>}
                 ELSE Urgent(S, i + 1) : s \in {CHOOSE t \in S : TRUE}}
 
 (* The next step, with this choice among the inputs and the steps of the    *)
@@ -152,15 +158,30 @@ MCInit == Init /\ ServiceInit /\ done = {}
 MCNext == Scheduled(Environment \/ \E s \in Site : Input(s))
 MCSpec == MCInit /\ [][MCNext]_mcVars
 
+(* The steps of a site while its agreement layer runs ahead of the layers   *)
+(* above, which get no packet.                                              *)
+Ahead(s) ==
+    Quietly(\/ Below(\/ InViews(s, Views!Coordinate(s)) \/ Notice(s)
+                     \/ \E q \in Site : InViews(s, Views!Handle(s, q) \/ Views!Testify(s, q)) \/ Summon(s, q))
+            \/ Stopping(s, \E q \in Site : Cease(s, q)))
+
+AheadNext == (Copy /\ UNCHANGED done) \/ Observed(Environment \/ \E s \in Site : Ahead(s))
+
+(* The multicast layers are then told of the views at any later time.       *)
+AheadSpec == MCInit /\ [][AheadNext \/ \E s \in Site : Observed(Spontaneous(s, 2))]_mcVars
+
 (* The calls, the doubts and the joiners of the models.                     *)
 ACasts       == {Does(a, "cbcast", g)}
 ALeaves      == {Does(a, "leave", g)}
 CJoinsACasts == {Does(c, "join", g), Does(a, "cbcast", g)}
 TwoLeave     == {Does(a, "leave", g), Does(c, "leave", g), Does(b, "uniform", g)}
 DonorFails   == {Does(a, "fail", g), Does(b, "cbcast", g), Does(c, "join", g)}
+CJoins       == {Does(c, "join", g)}
+CJoinsBoth   == {Does(c, "join", g), Does(c, "join", h), Does(a, "cbcast", g), Does(a, "cbcast", h)}
 FirstDoubted == {<<s2, s1>>}
 Duel         == {<<s2, s1>>, <<s1, s3>>}
 ThirdJoins   == {<<s1, s3>>}
+SecondJoins  == {<<s1, s2>>}
 TwoJoin      == {<<s1, s2>>, <<s1, s3>>}
 
 (****************************************************************************)
@@ -190,12 +211,24 @@ SometimesFlushedChangesInv == \A s \in Site : Due(s, "apply") /\ epoch[s] > 0 =>
 
 (* A joiner has a state with an update that it did not hear itself.         *)
 SometimesTransferredInv ==
-    \A p \in Process : Range(state[p]) \subseteq {x.update : x \in Range(events[p])}
+    \A m \in Membership : Range(state[m]) \subseteq {x.update : x \in Range(events[m])}
+
+(* A process has such states of two groups.                                 *)
+SometimesTwoStatesInv ==
+    \A p \in Process : \E x \in Shared :
+        Range(state[<<p, x>>]) \subseteq {y.update : y \in Range(events[<<p, x>>])}
 
 (* A joiner gets its state although a member has failed or left since it    *)
 (* asked.                                                                   *)
 SometimesServedAfterFailureInv ==
-    \A p \in Process \ Range(Founders) : complete[p] => \A q \in Range(Founders) : ~ HasEnded(q)
+    \A m \in Membership \ Range(Founders) : complete[m] => \A n \in Range(Founders) : ~ HasEnded(n)
+
+(* A site has installed two views that its multicast layer has not been     *)
+(* told of.                                                                 *)
+SometimesAheadInv == \A s \in Range(FirstSites) : Len(knownViews[s]) < known[s] + 2
+
+(* A site that has joined gets a welcome.                                   *)
+SometimesWelcomedInv == \A s \in Site \ Range(FirstSites) : \A m \in Arrived(s) : m.kind # "welcome"
 
 (* A site has forgotten a view.                                             *)
 SometimesForgottenInv == \A s \in Site : \A v \in Range(knownViews[s]) : ~ Views!IsForgotten(v)

@@ -29,4 +29,8 @@ SometimesRejoinedInv == \A s \in Site : s[2] > 1 => known[s] = <<>>
 (* incarnations as soon as it suspects all older ones, and not only when a  *)
 (* view has made it the oldest.                                             *)
 CoordinatorGrants(s) == Views!Coordinator(Views!Current(s), wanted[s]) = s
+
+(* Planted bug MCSystemDiscovery_NamedByView: a node names its site after   *)
+(* the view in which it was granted an incarnation, and not after the next. *)
+NamedByView(n) == <<n, Max({1, incarnation[n] - 1})>>
 =============================================================================

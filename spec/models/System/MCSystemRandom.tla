@@ -23,7 +23,6 @@ Picked(list) == list[(dice % Len(list)) + 1]
 
 Five      == <<s1, s2, s3, s4, s5>>
 Scattered == a :> s1 @@ b :> s2 @@ c :> s2 @@ d :> s5 @@ e :> s6
-GAndH     == <<g, h>>
 ABandBD   == g :> View(1, <<a, b>>) @@ h :> View(1, <<b, d>>)
 
 AnyCalls ==

@@ -1,7 +1,8 @@
 """Derives the evidence for each behaviour of the shipped system, as the tables of `docs/concepts/verification.md`.
 
-`spec/behaviours.toml` only says where to look. What is found there comes from the lists of models, the trace modules,
-`spec/traces/coverage.toml`, the proofs, and the verdicts that Apalache has given on the present modules.
+`spec/seams.toml` gives the table of `docs/concepts/composition.md`. It and `spec/behaviours.toml` only say where to
+look. What is found there comes from the lists of models, the trace modules, `spec/traces/coverage.toml`, the proofs,
+and the verdicts that Apalache has given on the present modules.
 """
 
 import re
@@ -17,6 +18,7 @@ from vsync.engines.configurations import constants_of, read_config
 from vsync.engines.models import Model, load_models
 from vsync.engines.symbolic_models import SymbolicModel
 from vsync.engines.tla_source import Module, modules_used, resolve, without_comments
+from vsync.engines.twins import StoredTwins
 from vsync.errors import InputError
 from vsync.locate import module_folders
 from vsync.prove.language import Proof
@@ -106,6 +108,27 @@ class Evidence:
             planted = next((model for model in models if model.planted and model.proof == holds.proof), None)
             found = _given(planted, f"finds all {len(planted.planted)}") if planted else "none"
             yield f"`{holds.proof}`", holds.note, _given(holds, "holds"), found
+
+    def seams(self) -> Iterator[Row]:
+        """Yields for each planted bug of an assumption: the seam, the formula, the bug, and the model without the bug.
+
+        Raises InputError if an assumption has no planted bug, or the bug no such model.
+        """
+        composed = [model for model in self.models if model.checks == COMPOSED]
+        twins = StoredTwins(composed)
+        for name, seam in tomllib.loads((self._directory / "seams.toml").read_text(encoding="utf-8")).items():
+            if not (bugs := [model for model in composed if model.by == name]):
+                raise InputError(f"no model of {COMPOSED} violates {name} of seams.toml: plant a bug that does")
+            for bug in bugs:
+                if (twin := twins.of(bug)) is None:
+                    raise InputError(f"no model holds at the bounds of {bug.name}: add one")
+                yield (
+                    f"`{seam['module']}` of `{seam['provider']}`: {seam['assumes']}" if bug is bugs[0] else "",
+                    f"`{name}`",
+                    f"{_marked(f'`{bug.name}`', bug.in_ci)}: {bug.note.partition('; ')[2]}",
+                    f"{_marked(f'`{twin.name}`', twin.in_ci)}: {twin.note}",
+                    f"{twin.states:,}" if twin.states else "not pinned",
+                )
 
     # ------------------------------------------------------------------------------------------- the columns
 

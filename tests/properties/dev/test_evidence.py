@@ -1,11 +1,15 @@
 """The page on what is verified follows from the specification, and leaves out no module and no proof."""
 
+import re
 import shutil
 from pathlib import Path
 
 import pytest
 
 from vsync.dev.evidence import COMPOSED, Evidence
+from vsync.engines.configurations import settings_of
+from vsync.engines.tla_source import without_comments
+from vsync.engines.twins import StoredTwins
 from vsync.errors import InputError
 from vsync.locate import spec_directory
 from vsync.prove.proofs import PROOFS
@@ -47,3 +51,35 @@ def test_a_verdict_of_apalache_on_another_text_is_shown_as_not_checked(tmp_path:
     table = '[APProveFlush]\nproof = "flush"\nverdict = "holds"\napalache = "0.62.1"\ndigest = "0123456789abcdef"\n'
     (spec / "apalache" / "apalache.toml").write_text(table)
     assert {row[2:] for row in Evidence(spec).apalache()} == {("not checked", "not checked")}
+
+
+def composing_modules() -> list[str]:
+    return [path.read_text(encoding="utf-8") for path in spec_directory().glob(f"{COMPOSED}*.tla")]
+
+
+def test_each_assumption_of_the_composed_system_is_a_seam_with_a_planted_bug() -> None:
+    """Assumptions are the invariants of that section of a module, but for their conjunction and one consequence."""
+    bar = "(" + "*" * 76 + ")"
+    sections = [text.partition("(* Assumptions: ")[2].split(bar)[1:2] for text in composing_modules()]
+    stated = {name for texts in sections for text in texts for name in re.findall(r"(?m)^(\w+Inv) ==", text)}
+    listed = {row[1].strip("`") for row in Evidence(spec_directory()).seams()}
+    assert stated - {"AssumptionsInv", "DirectoriesAgreeInv", "AgreementInv"} == listed
+
+
+def test_the_planted_bugs_of_the_composed_system_are_between_the_modules() -> None:
+    """Each replaces only definitions of the modules that connect the others, so no model of those can find it."""
+    models = [model for model in Evidence(spec_directory()).models if model.checks == COMPOSED]
+    connecting = {name for text in composing_modules() for name in re.findall(r"(?m)^\w+", without_comments(text))}
+    twins = StoredTwins(models)
+    for bug in (model for model in models if model.kind == "planted bug"):
+        replaced = settings_of(bug.config).keys() - settings_of(twins.of(bug).config).keys()
+        assert replaced
+        assert replaced <= connecting, bug.name
+
+
+def test_a_seam_without_a_planted_bug_is_refused(tmp_path: Path) -> None:
+    """So the table cannot have a gap."""
+    spec = shutil.copytree(spec_directory(), tmp_path / "spec")
+    (spec / "seams.toml").write_text('[StateAtJoinInv]\nmodule = "A"\nprovider = "B"\nassumes = "all is well"\n')
+    with pytest.raises(InputError, match="no model of System violates StateAtJoinInv"):
+        list(Evidence(spec).seams())
