@@ -177,7 +177,7 @@ CJoinsACasts == {Does(c, "join", g), Does(a, "cbcast", g)}
 TwoLeave     == {Does(a, "leave", g), Does(c, "leave", g), Does(b, "uniform", g)}
 DonorFails   == {Does(a, "fail", g), Does(b, "cbcast", g), Does(c, "join", g)}
 CJoins       == {Does(c, "join", g)}
-CJoinsBoth   == {Does(c, "join", g), Does(c, "join", h), Does(a, "cbcast", g), Does(a, "cbcast", h)}
+CJoinsBoth   == {Does(c, "join", g), Does(c, "join", h), Does(a, "cbcast", h)}
 FirstDoubted == {<<s2, s1>>}
 Duel         == {<<s2, s1>>, <<s1, s3>>}
 ThirdJoins   == {<<s1, s3>>}
@@ -213,10 +213,8 @@ SometimesFlushedChangesInv == \A s \in Site : Due(s, "apply") /\ epoch[s] > 0 =>
 SometimesTransferredInv ==
     \A m \in Membership : Range(state[m]) \subseteq {x.update : x \in Range(events[m])}
 
-(* A process has such states of two groups.                                 *)
-SometimesTwoStatesInv ==
-    \A p \in Process : \E x \in Shared :
-        Range(state[<<p, x>>]) \subseteq {y.update : y \in Range(events[<<p, x>>])}
+(* Moreover, the third process has the states of all groups.                *)
+SometimesTwoStatesInv == SometimesTransferredInv \/ \E x \in Shared : ~ complete[<<c, x>>]
 
 (* A joiner gets its state although a member has failed or left since it    *)
 (* asked.                                                                   *)

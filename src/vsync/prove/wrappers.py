@@ -21,12 +21,14 @@ which z3 looks for counterexamples (`Proof.small`):
     tuples = { answered = 3 }        # before the step, this relation has at most so many tuples
     orders = ["before"]              # this total order is that of the numbers of the elements
     by_action = true                 # one query for each action and each invariant that it may change
+    hints = { Bug = ["Bound"] }      # with by_action: look for this mistake only in these invariants and actions
 
 Apalache compares a tuple with each one that a set may contain. So `tuples` makes a relation of many columns affordable,
 above all one that is `sparse`. The elements of a sort are interchangeable, so `orders` leaves out no case, and spares
 the solver their permutations. `by_action` makes many easy queries in place of a few hard ones. It needs no second step,
 and so is only for a proof that assumes nothing. As in z3, a third question then shows that the lemmas and guarantees
-follow from the invariants, and the step assumes the lemmas.
+follow from the invariants, and the step assumes the lemmas. `hints` spares the run with the planted mistakes the
+queries that would find nothing, which are the hard ones.
 
 Spec: `spec/apalache/apalache.toml`.
 """
@@ -59,7 +61,7 @@ _AT_FIRST: Final = Question(AT_FIRST, "Init", "Claim", 0)
 _STEP: Final = Question(STEP, "Before", "Claim", 2, (_ONLY_AFTER_THE_STEP,))
 _IMPLIES: Final = Question(IMPLIES, "Before", "Consequences", 0)
 _STEP_BY_ACTION: Final = Question(STEP, "WithLemmas", "Invariants", 1)
-_KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "verdict", "apalache", "digest")
+_KEYS: Final = ("proof", "sizes", "tuples", "orders", "by_action", "hints", "verdict", "apalache", "digest")
 
 
 @attrs.frozen(kw_only=True)
@@ -70,6 +72,7 @@ class _Bounds:
     tuples: Mapping[str, int]
     orders: Sequence[str]
     by_action: bool
+    hints: Mapping[str, Sequence[str]]
 
     def __str__(self) -> str:
         sizes = ", ".join(f"{sort} {size}" for sort, size in self.sizes.items())
@@ -114,7 +117,7 @@ def _models(proof: Proof, module: Path, tables: Mapping[str, Any]) -> Iterator[S
         yield attrs.evolve(
             holds,
             name=name,
-            questions=(step._replace(options=each_once),),
+            questions=(step._replace(options=each_once, invariant="Hinted" if bounds.by_action else step.invariant),),
             fails=STEP,
             note=f"as {holds.name}, with each of {', '.join(proof.planted)}",
             generated={name: _wrapper(proof, name, bounds, _with_mistakes(proof, bounds)), **_variants(proof)},
@@ -160,7 +163,26 @@ def _bounds(proof: Proof, name: str, table: Any) -> _Bounds:
         tuples={relation.name: tuples[relation.name] for relation in proof.relations if relation.name in tuples},
         orders=_orders(proof, name, table.get("orders", [])),
         by_action=by_action,
+        hints=_hints(proof, name, table.get("hints", {})),
     )
+
+
+def _hints(proof: Proof, name: str, given: Any) -> dict[str, list[str]]:
+    """Returns the table under `hints`. Raises InputError for a name that the proof does not have."""
+    if not isinstance(given, dict) or not all(isinstance(each, list) for each in given.values()):
+        raise InputError(f"{name}: hints is {given!r}, but must be a table of lists of names")
+    known = [*(each.name for each in proof.invariants), *(each.operator for each in proof.actions)]
+    for bug, names in given.items():
+        if bug not in proof.planted:
+            raise InputError(f"{name}: hints has the unknown mistake {bug!r}: choose from {', '.join(proof.planted)}")
+        if unknown := [each for each in names if each not in known]:
+            raise InputError(f"{name}: hints has the unknown name {unknown[0]!r}: choose from {', '.join(known)}")
+    return given
+
+
+def _suspected(bounds: _Bounds, bugs: Iterable[str], name: str, names: Sequence[str]) -> list[str]:
+    """Returns the mistakes to look for in one of these actions or invariants: all whose hints name no other."""
+    return [bug for bug in bugs if name in ({*bounds.hints.get(bug, ())} & {*names} or {name})]
 
 
 def _orders(proof: Proof, name: str, given: Any) -> list[str]:
@@ -259,13 +281,25 @@ def _with_mistakes(proof: Proof, bounds: _Bounds) -> list[str]:
         *(f'{PLANTED} = "{bug}" => With{bug}!Axioms' for bug in lacks_axiom),
     ]
     steps = [([bug], f"With{bug}!{each.operator}") for bug, each in proof.planted.items() if isinstance(each, Action)]
-    steps += [([*dropped], action) for action in _actions(proof) if dropped]
+    names = [action.operator for action in proof.actions]
+    steps += [(bugs, f"Proved!{name}") for name in names if (bugs := _suspected(bounds, dropped, name, names))]
     actions = [f"{PLANTED} \\in {_strings(bugs)} /\\ {action}" for bugs, action in steps]
     return [
         *("", "VARIABLE", "    \\* @type: Str;", f"    {PLANTED}", f"Mistake == {PLANTED}"),
         *(f"With{bug} == INSTANCE {module_name(proof)}_{bug}" for bug in _written_out(proof)),
         *_induction(proof, bounds, before, actions, dropped=dropped, kept=[PLANTED]),
+        *(_hinted(proof, bounds) if bounds.by_action else ()),
     ]
+
+
+def _hinted(proof: Proof, bounds: _Bounds) -> list[str]:
+    """Returns the definition of the invariants after the step, each for the mistakes that may break it."""
+    names = [each.name for each in proof.invariants]
+    suspected = {name: _suspected(bounds, proof.planted, name, names) for name in names}
+    premises = {
+        name: f'stage = "acted" /\\ {PLANTED} \\in {_strings(bugs)}' for name, bugs in suspected.items() if bugs
+    }
+    return _list("Hinted", [f"({premise}) => Proved!{name}Inv" for name, premise in premises.items()])
 
 
 def _induction(

@@ -78,6 +78,7 @@ def test_each_planted_mistake_needs_its_own_counterexample(
         'orders = ["member"]',
         "orders = 1",
         "by_action = 1",
+        "hints = { Nothing = [] }",
     ],
 )
 def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -> None:
