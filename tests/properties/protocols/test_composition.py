@@ -28,7 +28,9 @@ def reached(module: str, keywords: str) -> set[str]:
     return {module}.union(*(reached(other, keywords) for other in listed_after(keywords, module)))
 
 
-@pytest.mark.parametrize("module", ["MCSystemRandom", "MCSystemNode", "TraceStateTransfer", "MCSystemDiscovery", "TraceSystem"])
+@pytest.mark.parametrize(
+    "module", ["MCSystemRandom", "MCSystemNode", "TraceStateTransfer", "MCSystemDiscovery", "TraceSystem"]
+)
 def test_no_variable_has_the_name_of_a_definition_in_an_instance(module: str) -> None:
     """TLC 2.15 looks a name up in the state first, so it would read the variable in place of the definition."""
     variables = {name for each in reached(module, "EXTENDS") for name in listed_after("VARIABLES?", each)}
