@@ -11,7 +11,7 @@ from vsync.learn.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.client.stream import Order
-from vsync.node.daemon import ClientConnection
+from vsync.node.client_connection import ClientConnection
 from vsync.node.driver import Driver
 from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders

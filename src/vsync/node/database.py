@@ -12,7 +12,7 @@ from typing import Final
 from vsync.errors import InputError
 from vsync.node.forks import leak_on_fork
 
-DAMAGED: Final = "keep the file, and read docs/operations/backups.md before you start without it"
+DAMAGED: Final = 'keep the file, and see "Damaged files" in docs/operations/backups.md'
 PRAGMAS: Final = (
     "locking_mode = EXCLUSIVE",
     "auto_vacuum = INCREMENTAL",  # before the first write, so that the file can shrink in steps

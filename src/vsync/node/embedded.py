@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from vsync.errors import InputError
-from vsync.node import calls
+from vsync.node import calls, tunnel
 from vsync.node.events import NOT_OPEN, Refused
 from vsync.node.metrics import HTTP_CONNECTIONS_MAX, HttpResponder, http_response
 from vsync.node.network import CONNECTIONS_MAX, Network
@@ -32,6 +32,7 @@ class Embedded:
         self.settings = settings
         network = network or Network(settings.keys, CONNECTIONS_MAX + len(settings.cluster))
         self.supervisor = SiteSupervisor(settings, network, self.status)
+        self.supervisor.accept_tunnel = partial(tunnel.accept, self)
         self._reporter = StatusReporter(self.supervisor)
         self._opened = contextlib.ExitStack()
         self._closing: asyncio.Task[None] | None = None

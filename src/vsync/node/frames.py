@@ -248,6 +248,12 @@ class Nodes(_Frame, frozen=True):
     answer: NodesAnswer | None = None
 
 
+class Tunnel(_Frame, frozen=True):
+    """Bytes between a node and a process that an operator's command runs there."""
+
+    data: bytes
+
+
 class Status(_Frame, frozen=True):
     """Without ``fields``, a request for a node's status; with them, the answer."""
 
@@ -257,7 +263,7 @@ class Status(_Frame, frozen=True):
 LeaseFrame = LeaseRequest | LeaseGrant | LeaseReturn
 Frame = (
     Hello | Datagrams | Ping | Bulk | Block | Status | Summons | Testimony | ForceQuorum | LeaseFrame | Fetch
-    | StatePiece | Credit | Evict | RaiseWatermark | Nodes
+    | StatePiece | Credit | Evict | RaiseWatermark | Tunnel | Nodes
 )  # fmt: skip
 
 decoded: Final = decoder_of(Frame)

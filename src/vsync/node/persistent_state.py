@@ -8,6 +8,7 @@ Spec: SiteViews (Remembers, Stopped), MajorityRestart (disk).
 
 from __future__ import annotations
 
+import contextlib
 import time
 from pathlib import Path
 from typing import Final
@@ -80,14 +81,8 @@ class PersistentState:
         if not self._directory:
             return
         path = Path(self._directory) / FILE
-        self._database = Database(path, FORMAT, VERSION, "CREATE TABLE kept (one INTEGER PRIMARY KEY, data)")
-        with self._database.transaction() as sql:
-            row = sql.execute("SELECT data FROM kept").fetchone()
-        try:
-            stored = decoder_of(StoredState)(row[0]) if row else self.stored
-        except (ValueError, TypeError) as error:
-            raise StorageError(f"{path} is damaged ({error}): {DAMAGED}") from None
-        if row and (problem := self._restore_roster(stored)):
+        self._database = _open(path)
+        if problem := self._restore_roster(stored := _read(self._database)):
             raise StorageError(f"{path} {problem}; see docs/operations/change-nodes.md")
         self.stored = stored
         self.store_roster()
@@ -175,8 +170,37 @@ class PersistentState:
             votes = {
                 k: replace(v, known=trimmed(v.known), accepted=trimmed(v.accepted)) for k, v in stored.votes.items()
             }
-            with self._database.transaction() as sql:
-                sql.execute("REPLACE INTO kept VALUES (1, ?)", (encoded(replace(stored, votes=votes)),))
+            _write(self._database, replace(stored, votes=votes))
             self._latencies.observe(time.perf_counter() - began)
         if self._database or self._keeps_in_memory:
             self.stored = stored
+
+
+def watermarks_in(directory: Path) -> dict[str, int]:
+    """Return the watermarks in the data directory of any node that is stopped, or raise ``StorageError``."""
+    with contextlib.closing(_open(directory / FILE)) as database:
+        return _read(database).watermarks
+
+
+def store_restored(directory: Path, watermarks: dict[str, int]) -> None:
+    """Store watermarks in a new data directory, for whichever node opens it first. Raise ``StorageError``."""
+    with contextlib.closing(_open(directory / FILE)) as database:
+        _write(database, StoredState("", 0, watermarks=watermarks))
+
+
+def _open(path: Path) -> Database:
+    return Database(path, FORMAT, VERSION, "CREATE TABLE kept (one INTEGER PRIMARY KEY, data)")
+
+
+def _read(database: Database) -> StoredState:
+    with database.transaction() as sql:
+        row = sql.execute("SELECT data FROM kept").fetchone()
+    try:
+        return decoder_of(StoredState)(row[0]) if row else StoredState("", 0)
+    except (ValueError, TypeError) as error:
+        raise StorageError(f"{database.path} is damaged ({error}): {DAMAGED}") from None
+
+
+def _write(database: Database, stored: StoredState) -> None:
+    with database.transaction() as sql:
+        sql.execute("REPLACE INTO kept VALUES (1, ?)", (encoded(stored),))

@@ -40,6 +40,7 @@ from vsync.node.frames import (
     Status,
     Summons,
     Testimony,
+    Tunnel,
 )
 from vsync.node.log import Log
 from vsync.node.metrics import HISTOGRAMS, Histogram
@@ -86,6 +87,7 @@ class SiteSupervisor:
         self.driver: Driver | None = None
         self.services: SiteServices | None = None
         self.recovery: QuorumRecovery | None = None
+        self.accept_tunnel: Callable[[Connection, Tunnel], None] | None = None
         self.failure = ""  # why the node has shut itself down, if it has
         self._on_failure: Callable[[], None] = self.close
         self._on_removal: Callable[[], None] = self.close
@@ -326,6 +328,8 @@ class SiteSupervisor:
             self.services.fetched(connection, frame)
         elif isinstance(frame, Nodes):
             connection.send(replace(frame, answer=self.changes.answer(frame, self.driver)))
+        elif isinstance(frame, Tunnel) and self.accept_tunnel:
+            self.accept_tunnel(connection, frame)
         elif isinstance(frame, Evict):
             connection.send(replace(frame, refusal=self._evict(frame)))
         elif isinstance(frame, RaiseWatermark):

@@ -12,7 +12,7 @@ import pytest
 from msgspec.msgpack import decode, encode
 
 from support.node_clusters import Live, cluster_test, until
-from vsync.node import daemon, log, sockets, unix
+from vsync.node import client_connection, log, sockets, unix
 from vsync.node.frames import BYTES_MAX
 from vsync.node.keys import write_key
 from vsync.node.local import free_addresses
@@ -123,7 +123,7 @@ async def test_only_a_state_that_was_asked_for_may_be_a_long_frame(live: Live) -
 @cluster_test(1, worlds=DAEMON)
 async def test_a_process_that_asks_for_the_status_without_reading_is_excluded(live: Live) -> None:
     """One that reads its answers may ask as often as it likes, and they are not built again each time."""
-    live.patch.setattr(daemon, "ABOUT_BYTES_MAX", 10_000)
+    live.patch.setattr(client_connection, "ABOUT_BYTES_MAX", 10_000)
     await live.start_daemon(1)
     site, built = live.daemons[1].site, []
     client = await Client.open(live)
