@@ -24,6 +24,8 @@ GROUPS: Final = {
         "node": "run a node as a daemon for the processes of one host",
         "status": "show the state of a running node",
         "member": "list, add, remove or replace the nodes of a running cluster",
+        "backup": "write a backup of a running cluster",
+        "restore": "make a data directory from a backup, or from old directories",
         "evict": "remove a hung process from its groups",
         "force-quorum": "continue after the majority of nodes is permanently lost",
         "force-recovery": "restart a service from a log that may be out of date",

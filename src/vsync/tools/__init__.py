@@ -5,7 +5,7 @@ at every member before it joins:
 
 - ``Map``, ``Counter`` and ``Queue`` are ready-made linearizable structures, for members and clients.
 - ``Replicated``, ``Board``, ``Store`` and ``Configuration`` hold replicated data; ``Recovery`` makes all but the
-  last durable.
+  last durable. ``backup`` copies them from a running cluster, and ``restore`` starts a new one from that.
 - ``coordinated`` and ``external`` let one member act, with failover.
 - ``Semaphores`` are distributed locks with fencing tokens.
 - ``Clock``, ``Sensors``, ``Migration``, ``check_joins`` and ``check_senders`` add time, migration and access control.
@@ -16,6 +16,7 @@ The submodules are internal.
 
 from vsync.messages import Primitive
 from vsync.node.database import StorageError
+from vsync.tools.backups import Contents, backup
 from vsync.tools.boards import Board
 from vsync.tools.client import Client
 from vsync.tools.clocks import Clock, Reading, Sensors
@@ -38,6 +39,7 @@ from vsync.tools.replica import Snapshot
 from vsync.tools.replicated import Data, Item, ReadableData, Replicated
 from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
 from vsync.tools.request import Request
+from vsync.tools.restoring import restore
 from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
 from vsync.tools.service import Service
 from vsync.tools.transactions import Store, Transaction
@@ -53,6 +55,7 @@ __all__ = [
     "Clock",
     "Compacted",
     "Configuration",
+    "Contents",
     "Counter",
     "Data",
     "Deadlock",
@@ -88,11 +91,13 @@ __all__ = [
     "Transaction",
     "Unanswered",
     "Wants",
+    "backup",
     "check_joins",
     "check_senders",
     "coordinated",
     "external",
     "force_recovery",
     "launch",
+    "restore",
     "watching",
 ]

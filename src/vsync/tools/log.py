@@ -212,7 +212,7 @@ class LogFile:
         except StorageError:
             raise
         except UNREADABLE as error:
-            advice = "move the file away, and this node gets the state of the others"
+            advice = "keep the file under another name; this node then gets the state of the others"
             raise StorageError(f"{self._database.path}: the log is damaged ({error}): {advice}") from None
 
 

@@ -13,7 +13,7 @@ from urllib.parse import quote, unquote
 
 from vsync.node.atomic import replacing
 from vsync.node.client.state import paced
-from vsync.tools.log import Batch, LogFile, off_loop
+from vsync.tools.log import Batch, LogFile, Staging
 
 SUFFIX: Final = ".log.sqlite"
 
@@ -32,8 +32,9 @@ async def write_log(path: Path, content: Batch) -> None:
     """Make a log with this content, in place of any that is there: all of it, or nothing."""
     with replacing(path) as partial:
         with contextlib.closing(LogFile(partial)) as file:
-            async with file.rewriting() as write:
-                await write(content.mark, {item: paced(chunks) for item, chunks in (content.checkpoint or {}).items()})
-            await off_loop(lambda: file.append(content.mark, content.changes))
+            staging = Staging(file)
+            for item, chunks in (content.checkpoint or {}).items():
+                await staging.add_item(item, paced(chunks))
+            await staging.commit(content.mark, content.changes)
         if partial.with_name(partial.name + "-wal").exists():  # closing has failed to merge it into the file
             raise OSError("the log is incomplete")

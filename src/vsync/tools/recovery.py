@@ -21,6 +21,7 @@ from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.node.watermarks import MIXED, STARTS, VIEW, forced_start
 from vsync.tools import restart
+from vsync.tools.backup_source import BackupSource
 from vsync.tools.log import Batch, LogFile, Mark, off_loop
 from vsync.tools.log_copies import log_path, write_log
 from vsync.tools.log_writer import LogWriter
@@ -100,6 +101,7 @@ class Recovery:
         self.path = log_path(directory, service.name)
         self.has_restarted = False
         self._writer = LogWriter(service, log_bytes)
+        self._backups = BackupSource(self._writer, self.path.parent)
         self._raised = 0  # the watermark of the view, as far as this member has raised it
         service._member.enter, service._member.is_logged = self._serving, True
 
@@ -134,7 +136,8 @@ class Recovery:
                         await asyncio.sleep(RETRY_SECONDS)  # for other joiners to leave, too
                         continue
                     async with self._writer.writing(file, self._raise_watermark):
-                        yield
+                        with self._backups.serving():
+                            yield
                     return
 
     async def _wait_in_lobby(self, mark: Mark) -> _Start | None:

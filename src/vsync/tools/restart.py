@@ -35,6 +35,11 @@ def position(mark: Mark) -> int:
     return mark.starts << 32 | mark.view
 
 
+def starts_of(watermark: int) -> int:
+    """The start in a ``position``."""
+    return watermark >> 32
+
+
 def may_be_behind(marks: Mapping[str, Mark], nodes: Sequence[str], view: int, starts: int) -> str:
     """Why the farthest of these logs may lack acknowledged updates, given the watermarks; empty if it does not.
 

@@ -1,0 +1,58 @@
+"""`vsync backup ADDRESS FILE`: writes a backup of a running cluster.
+
+JSON: `services`, the number of updates of each logged service; `watermarks`.
+
+Spec: Recovery.
+"""
+
+import argparse
+import asyncio
+from pathlib import Path
+
+import attrs
+from rich.text import Text
+
+from vsync.cli import status
+from vsync.cli.outcome import Exit, Outcome
+from vsync.cli.terminal import Terminal
+from vsync.errors import InputError
+from vsync.tools.backups import Contents, backup_through
+
+DESCRIPTION = (
+    "Write a backup of all logged services of a running cluster, and of its watermarks. It has every update that was "
+    "acknowledged before the command began. ADDRESS can be any node of the cluster. FILE appears whole or not at all, "
+    "and replaces an earlier backup of that name."
+)
+EXIT_CODES = {0: "the backup is complete", 2: "no backup was made, and FILE is as it was"}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    status.add_arguments(parser)
+    parser.add_argument("file", metavar="FILE", type=Path, help="the file to write")
+    parser.add_argument(
+        "--without", action="append", default=[], metavar="SERVICE", help="leave out this service; may be repeated"
+    )
+    parser.add_argument(
+        "--credentials", metavar="FILE", type=Path, help="a file with the credentials for services that require them"
+    )
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the command."""
+    try:
+        credentials = arguments.credentials.read_text("utf-8-sig").rstrip("\r\n") if arguments.credentials else ""
+    except (OSError, UnicodeError) as error:
+        raise InputError(f"cannot read the credentials in {arguments.credentials} ({error}): check the file") from None
+    with status.network_of(arguments) as network:
+        work = backup_through(arguments.address, network, arguments.file, arguments.without, credentials)
+        contents = asyncio.run(work)
+    return report(f"Wrote {arguments.file}", contents, terminal)
+
+
+def report(headline: str, contents: Contents, terminal: Terminal) -> Outcome:
+    """Show what a backup or a restored directory holds."""
+    terminal.show(Text(f"{headline}:" if contents.services else f"{headline}, with watermarks but no logged service."))
+    for name, updates in contents.services.items():
+        terminal.show(Text(f"  {name}: {updates:,} update{'s' * (updates != 1)}"))
+    return Outcome(exit=Exit.HOLDS, fields=attrs.asdict(contents))

@@ -1,0 +1,42 @@
+"""`vsync restore SOURCE... DIRECTORY`: makes the data directory for a node of a new cluster.
+
+JSON: `services`, the number of updates of each logged service; `watermarks`.
+
+Spec: Recovery (the forced restart).
+"""
+
+import argparse
+import asyncio
+from pathlib import Path
+
+from vsync.cli.backup import report
+from vsync.cli.outcome import Outcome
+from vsync.cli.terminal import Terminal
+from vsync.tools.restoring import restore
+
+DESCRIPTION = (
+    "Make the data directory for a node of a new cluster, which may have any addresses. Each SOURCE is a backup, or "
+    "the data directory of a stopped node; the most advanced copy of each service is used. The sources keep their "
+    "data, and DIRECTORY appears whole or not at all. Stop the old cluster first."
+)
+EXIT_CODES = {0: "the directory is complete", 2: "nothing was restored"}
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the command."""
+    parser.add_argument("sources", metavar="SOURCE", type=Path, nargs="+", help="a backup, or a data directory")
+    parser.add_argument("directory", metavar="DIRECTORY", type=Path, help="the new data directory: absent or empty")
+    parser.add_argument(
+        "--accept-loss", action="store_true", help="use logs even if they are known to lack acknowledged updates"
+    )
+    parser.add_argument(
+        "--min-token", type=int, default=0, metavar="N", help="make all fencing tokens of the new cluster exceed N"
+    )
+
+
+def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
+    """Run the command."""
+    work = restore(
+        arguments.sources, arguments.directory, accept_loss=arguments.accept_loss, min_token=arguments.min_token
+    )
+    return report(f"Restored {arguments.directory}", asyncio.run(work), terminal)

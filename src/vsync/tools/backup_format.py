@@ -1,0 +1,143 @@
+"""The format of a backup: a line that names the format and its version, and then records.
+
+A record has a four-byte length, a four-byte CRC-32, and a MessagePack array. Each service is a ``Begin``, followed by
+the ``Chunk`` records of its items, and ``Complete``. Within it, each checksum continues the last, so that no record can
+be missing or out of place. The last record is ``End``, without which the file is incomplete.
+
+Spec: Recovery (logged).
+"""
+
+from __future__ import annotations
+
+import json
+import struct
+import zlib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO, Final
+
+import msgspec
+from msgspec import Struct
+
+from vsync.node.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.database import StorageError
+from vsync.tools.log import Batch, Mark
+
+FORMAT: Final = "vsync backup"
+VERSION: Final = 1
+HEADER: Final = json.dumps({"format": FORMAT, "version": VERSION}).encode() + b"\n"
+HEADER_BYTES_MAX: Final = 1024
+_PREFIX: Final = struct.Struct(">II")
+
+
+class Begin(Struct, frozen=True, array_like=True, tag="begin"):
+    """The next chunks are a checkpoint of this service, at this position."""
+
+    service: str
+    mark: Mark
+
+
+class Chunk(Struct, frozen=True, array_like=True, tag="chunk"):
+    """The next chunk of an item."""
+
+    item: str
+    data: bytes
+
+
+class Complete(Struct, frozen=True, array_like=True, tag="complete"):
+    """The service has no more chunks."""
+
+
+class End(Struct, frozen=True, array_like=True, tag="end"):
+    """The services of the backup, and the cluster's watermarks and wall clock (microseconds) when it was complete."""
+
+    services: list[str]
+    watermarks: dict[str, int]
+    clock: int
+
+
+Record = Begin | Chunk | Complete | End
+
+
+class _Header(Struct):
+    format: str
+    version: int
+
+
+class RecordWriter:
+    """Writes the records of one service, or the ``End``."""
+
+    def __init__(self, file: IO[bytes]) -> None:
+        self._file = file
+        self._checksum = 0
+
+    def write(self, record: Record) -> None:
+        """Append a record."""
+        data = encoded(record)
+        self._checksum = zlib.crc32(data, self._checksum)
+        self._file.write(_PREFIX.pack(len(data), self._checksum) + data)
+
+
+class BackupReader:
+    """Reads a backup. ``end`` exists once ``services`` has yielded them all."""
+
+    end: End
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+
+    def services(self) -> Iterator[tuple[str, Batch]]:
+        """Yield each service with its content. Raise ``StorageError`` if the file is not an intact backup."""
+        try:
+            with self.path.open("rb") as file:
+                self._check_header(file)
+                yield from self._services(self._records(file))
+        except StorageError:
+            raise
+        except OSError as error:
+            raise StorageError(f"cannot read {self.path} ({error.strerror}): check the path") from None
+        except UNREADABLE as error:
+            raise StorageError(f"{self.path} is damaged ({error}): use another copy of the backup") from None
+
+    def _check_header(self, file: IO[bytes]) -> None:
+        if (version := version_of(file)) is None:
+            raise StorageError(f"{self.path} is not a backup: name a file of `vsync backup`, or a data directory")
+        if version != VERSION:
+            raise StorageError(f"{self.path} has version {version}, but this release reads {VERSION}: upgrade vsync")
+
+    def _services(self, records: Iterator[Record]) -> Iterator[tuple[str, Batch]]:
+        names = []
+        while isinstance(first := next(records), Begin):
+            chunks: dict[str, list[bytes]] = {}
+            while isinstance(record := next(records), Chunk):
+                chunks.setdefault(record.item, []).append(record.data)
+            if not isinstance(record, Complete):
+                raise ValueError("a service is incomplete")
+            names.append(first.service)
+            yield first.service, Batch(first.mark, chunks)
+        if not isinstance(first, End) or first.services != names:
+            raise ValueError("a service is missing")
+        self.end = first
+
+    def _records(self, file: IO[bytes]) -> Iterator[Record]:
+        """Yield records until the file ends, which is an error."""
+        size, checksum = self.path.stat().st_size, 0
+        while len(prefix := file.read(_PREFIX.size)) == _PREFIX.size:
+            length, expected = _PREFIX.unpack(prefix)
+            if length > size - file.tell():
+                break
+            if (checksum := zlib.crc32(data := file.read(length), checksum)) != expected:
+                raise ValueError("a checksum is wrong")
+            if isinstance(record := decoder_of(Record)(data), Complete):
+                checksum = 0
+            yield record
+        raise ValueError("its end is missing")
+
+
+def version_of(file: IO[bytes]) -> int | None:
+    """Read the first line of a file, and return the version that it names; None if the file is no backup."""
+    try:
+        header = msgspec.json.decode(file.readline(HEADER_BYTES_MAX), type=_Header)
+    except UNREADABLE:
+        return None
+    return header.version if header.format == FORMAT else None

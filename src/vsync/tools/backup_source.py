@@ -1,0 +1,152 @@
+"""A member's part in a backup: it takes a checkpoint, and hands that out piece by piece.
+
+The checkpoint waits in a file without a name, so that a slow backup holds up neither the service nor its log, and a
+crash leaves nothing behind.
+
+Spec: Recovery (Write).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import tempfile
+from collections.abc import AsyncIterator, Callable, Iterator
+from pathlib import Path
+from typing import IO, Final
+
+from msgspec import Struct
+
+from vsync.node import Refused
+from vsync.tools.backup_format import Begin, Chunk, Complete, RecordWriter
+from vsync.tools.envelopes import OWN
+from vsync.tools.log_writer import LogWriter
+from vsync.tools.request import Request
+from vsync.types import Address
+
+BEGIN, FETCH = OWN + "begin backup", OWN + "fetch backup"
+PIECE_BYTES: Final = 1 << 18
+CHECKPOINTS_MAX: Final = 2
+"""How many checkpoints a member keeps for backups. Another one replaces the oldest, whose backup fails."""
+IDLE_SECONDS: Final = 30
+
+
+class Order(Struct, frozen=True):
+    """Asks one ``member`` for a checkpoint, with the credentials of its group; or for the piece at an ``offset``."""
+
+    member: Address
+    credentials: str = ""
+    offset: int = 0
+
+
+class Taken(Struct, frozen=True):
+    """A checkpoint has this many bytes, and includes this many updates."""
+
+    size: int
+    updates: int
+
+
+class BackupSource:
+    """Serves the backups of a logged service. Its checkpoints wait in this directory."""
+
+    def __init__(self, writer: LogWriter, directory: Path) -> None:
+        self._service = writer.service
+        self._writer = writer
+        self._directory = directory
+        self._is_serving = False
+        self._waiting: dict[Address, tuple[IO[bytes], asyncio.TimerHandle]] = {}  # by caller, least recently used first
+        self._service.entry(self._begin, name=BEGIN, seconds=None)
+        self._service.entry(self._fetch, name=FETCH)
+
+    @contextlib.contextmanager
+    def serving(self) -> Iterator[None]:
+        """Serve backups during the block, in which the member has the state of its group."""
+        self._is_serving = True
+        try:
+            yield
+        finally:
+            self._is_serving = False
+            for caller in list(self._waiting):
+                self._drop(caller)
+
+    async def _begin(self, request: Request[Order]) -> Taken | None:
+        if request.body.member != self._service.me:
+            return None
+        self._check(request)
+        await self._service._member.caught_up()
+        with contextlib.ExitStack() as opened:
+            file = opened.enter_context(tempfile.TemporaryFile(dir=self._directory))
+            updates = await self._write_checkpoint(RecordWriter(file))
+            opened.pop_all()
+        self._drop(request.sender)
+        self._keep(request.sender, file)
+        while len(self._waiting) > CHECKPOINTS_MAX:
+            self._drop(next(iter(self._waiting)))
+        return Taken(file.tell(), updates)
+
+    def _check(self, request: Request[Order]) -> None:
+        """A backup is given only to a process that could join the service, and whose requests it would accept."""
+        service = self._service
+        if not self._is_serving:
+            raise Refused("this member is still joining")
+        if service.credentials and request.body.credentials != service.credentials:
+            raise Refused("the service needs credentials, and these are missing or wrong")
+        if any(each(request) is False for each in service._member.entries.filters):
+            raise Refused("a filter of the service refused the request")
+
+    async def _write_checkpoint(self, records: RecordWriter) -> int:
+        """Write the replicas as they are between two events, and return the number of their updates.
+
+        The service gets no events while chunks are taken, unless they are those of a ``Snapshot``.
+        """
+        service, taken = self._service, []
+        snapshots: dict[str, AsyncIterator[bytes]] = {}
+
+        async def write(name: str, chunks: AsyncIterator[bytes], note_progress: Callable[[], None]) -> None:
+            async for chunk in chunks:
+                records.write(Chunk(name, chunk))
+                note_progress()
+
+        async def take(note_progress: Callable[[], None]) -> None:
+            taken.append((self._writer.mark, service._member.doubts.settlement()))
+            records.write(Begin(service.name, self._writer.mark))
+            for name, item in self._writer.items.items():
+                chunks, is_snapshot = await item.checkpoint()
+                if is_snapshot:
+                    snapshots[name] = chunks
+                else:
+                    await write(name, chunks, note_progress)
+
+        await service._member.process.between_events(service.name, take)
+        service._member.waiters.wake()
+        for name, chunks in snapshots.items():
+            await write(name, chunks, lambda: None)
+        records.write(Complete())
+        ((mark, settled),) = taken
+        await settled()
+        await service.group.flush()
+        return mark.updates
+
+    def _fetch(self, request: Request[Order]) -> bytes | None:
+        """Return a piece. The empty one at the end releases the checkpoint."""
+        if request.body.member != self._service.me:
+            return None
+        if request.sender not in self._waiting:
+            raise Refused("its checkpoint has expired, or other backups have replaced it")
+        file, timer = self._waiting.pop(request.sender)
+        timer.cancel()
+        self._keep(request.sender, file)
+        file.seek(request.body.offset)
+        if not (piece := file.read(PIECE_BYTES)):
+            self._drop(request.sender)
+        return piece
+
+    def _keep(self, caller: Address, file: IO[bytes]) -> None:
+        self._waiting[caller] = file, asyncio.get_running_loop().call_later(IDLE_SECONDS, self._drop, caller)
+
+    def _drop(self, caller: Address) -> None:
+        if caller in self._waiting:
+            file, timer = self._waiting.pop(caller)
+            timer.cancel()
+            with contextlib.suppress(OSError):
+                file.close()

@@ -1,0 +1,190 @@
+"""Backups of a running cluster: a process collects a checkpoint of each logged service, and then the watermarks.
+
+An update is acknowledged only when all members have applied it. So a checkpoint of any member that is taken after the
+backup began, under a lease, has every update that was acknowledged before.
+
+Spec: Recovery (AllLogged), Watermarks (CoveredInv).
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+from collections.abc import Collection, Sequence
+from pathlib import Path
+from typing import IO, Final
+
+from attrs import frozen
+
+from vsync.errors import InputError
+from vsync.node import Excluded, Node, Refused
+from vsync.node.atomic import replacing
+from vsync.node.client.attached import Attached
+from vsync.node.database import StorageError
+from vsync.node.events import T
+from vsync.node.network import Network
+from vsync.node.requests import status_of
+from vsync.node.settings import settings_of
+from vsync.node.tunnel import TunnelNetwork
+from vsync.node.watermarks import TOKENS, VIEW, logged_services
+from vsync.tools.background import RETRY_SECONDS, in_background
+from vsync.tools.backup_format import HEADER, End, RecordWriter, version_of
+from vsync.tools.backup_source import BEGIN, FETCH, Order, Taken
+from vsync.tools.caller import Caller
+from vsync.tools.log import off_loop
+from vsync.tools.protection import ADMIT
+from vsync.tools.replies import CallFailed, Unanswered
+from vsync.types import Address
+
+ATTEMPTS: Final = 5
+"""How often a backup asks a member of a service for its checkpoint; each time it asks the next one."""
+STALLED_SECONDS: Final = 10
+"""A backup fails when its node has had no majority for so long."""
+
+
+@frozen
+class Contents:
+    """What a backup or a restored data directory holds.
+
+    Attributes:
+        services: For each logged service, the number of updates that its state includes.
+        watermarks: The watermarks, by name. That of the fencing tokens is ``"tokens"``.
+    """
+
+    services: dict[str, int]
+    watermarks: dict[str, int]
+
+
+async def backup(
+    node: Node | str,
+    path: str | os.PathLike[str],
+    *,
+    without: Collection[str] = (),
+    credentials: str = "",
+    keys: Sequence[str] = (),
+) -> Contents:
+    """Write a backup of all logged services of a running cluster, and of its watermarks.
+
+    Each service is copied as it is between two of its updates, with every update that was acknowledged before the call.
+    The file appears whole or not at all, and only its owner can read it.
+
+    Args:
+        node: An open node, or the address of any node of the cluster.
+        path: The file. It may exist if it is a backup, and is then replaced.
+        without: The names of services to leave out, such as those that are no longer used.
+        credentials: The credentials for services that require them of a joiner.
+        keys: With an address, the files with the keys of the cluster.
+
+    Returns:
+        The contents of the backup.
+
+    Raises:
+        InputError: The node cannot be reached, or has no majority.
+        Refused: A logged service is not running, or refuses the backup.
+        StorageError: The file cannot be written, or is something other than a backup.
+    """
+    if isinstance(node, str):
+        return await backup_through(node, Network(keys), Path(path), without, credentials)
+    return await _backup(node.spawn(), Path(path), without, credentials)
+
+
+async def backup_through(
+    address: str, network: Network, path: Path, without: Collection[str] = (), credentials: str = ""
+) -> Contents:
+    """The same as ``backup``, with a process that runs at the node with this address."""
+    status = await status_of(address, network)
+    if "watermarks" not in status:
+        raise InputError(f"{address} runs an older release, which cannot make a backup: upgrade it")
+    if not status["sites"]:
+        raise InputError(f"{address} cannot make a backup, because it waits for {status['waits_for']}")
+    node = Node(settings_of({"socket": "tunnel"}, {}), Attached(address, TunnelNetwork(network)))
+    return await _backup(node, path, without, credentials)
+
+
+async def _backup(node: Node, path: Path, without: Collection[str], credentials: str) -> Contents:
+    _check_replaceable(path)
+    try:
+        with replacing(path) as partial, open(partial, "xb", opener=_private) as file:
+            async with node, in_background(lambda: _fail_when_stalled(node)):
+                contents = await _write(node, file, without, credentials)
+            file.flush()
+            await off_loop(lambda: os.fsync(file.fileno()))
+    except Excluded as error:
+        raise InputError(f"no backup was made, because its process has failed ({error}): try again") from None
+    return contents
+
+
+def _check_replaceable(path: Path) -> None:
+    with contextlib.suppress(OSError), path.open("rb") as file:
+        if version_of(file) is not None:
+            return
+    if path.exists():
+        raise StorageError(f"{path} exists, and is not a backup: name a new file")
+
+
+def _private(path: str, flags: int) -> int:
+    return os.open(path, flags, 0o600)
+
+
+async def _fail_when_stalled(node: Node) -> None:
+    seconds = 0
+    while seconds < STALLED_SECONDS:
+        await asyncio.sleep(1)
+        seconds = 0 if node.status()["has_majority"] else seconds + 1
+    raise InputError(f"no backup was made, because {node.address} waits for {node.status()['waits_for']}")
+
+
+async def _write(node: Node, file: IO[bytes], without: Collection[str], credentials: str) -> Contents:
+    process = await node._sending_process()
+    await process.confirm()
+    status = node.status()  # that of a daemon may be a little old, so it only supplies names
+    names = {TOKENS, *status["watermarks"], *(VIEW + group for group in status["groups"])}
+    known = [name for name in sorted(names) if (await process.raise_watermark(name, 0)).value]
+    if unknown := sorted(set(without).difference(logged_services(known))):
+        raise Refused(f"there is no logged service {unknown[0]!r} to leave out: check the name")
+    file.write(HEADER)
+    caller, wanted = Caller.of(process), [name for name in logged_services(known) if name not in without]
+    services = {name: await _copy_service(node, caller, name, credentials, file) for name in wanted}
+    await process.confirm()
+    answers = {name: await process.raise_watermark(name, 0) for name in sorted({*names, *node.status()["watermarks"]})}
+    watermarks = {name: answer.value for name, answer in answers.items() if answer.value}
+    RecordWriter(file).write(End(wanted, watermarks, answers[TOKENS].clock))
+    return Contents(services, watermarks)
+
+
+async def _copy_service(node: Node, caller: Caller, name: str, credentials: str, file: IO[bytes]) -> int:
+    """Append the checkpoint of one member, preferably of this node; return the number of its updates."""
+    start, reason = file.tell(), ""
+    for attempt in range(ATTEMPTS):
+        members = sorted(await node.lookup(name), key=lambda member: member.site != node.number)
+        try:
+            if not members:
+                raise Unanswered("it has no member")
+            return await _copy_from(caller, name, members[attempt % len(members)], credentials, file)
+        except CallFailed as error:
+            reason = next(iter(error.replies.errors.values()), str(error))
+        file.truncate(file.seek(start))
+        await asyncio.sleep(RETRY_SECONDS)
+    raise Refused(
+        f"no backup was made, because the logged service {name!r} cannot be copied: {reason}. "
+        "Try again when it works, or leave it out with --without (in Python, without=)"
+    )
+
+
+async def _copy_from(caller: Caller, name: str, member: Address, credentials: str, file: IO[bytes]) -> int:
+    watch = await caller.watch(name)
+    if credentials:
+        with contextlib.suppress(CallFailed):  # only a service with check_joins exchanges them for those of its group
+            credentials = (await caller.ask(watch, ADMIT, credentials, "cbcast", 1, str))[0].body
+
+    async def ask(entry: str, order: Order, returns: type[T]) -> T:
+        reply: T = (await caller.ask(watch, entry, order, "cbcast", 1, returns, among=[member]))[0].body
+        return reply
+
+    taken, offset = await ask(BEGIN, Order(member, credentials), Taken), 0
+    while piece := await ask(FETCH, Order(member, offset=offset), bytes):
+        offset += file.write(piece)
+    if offset != taken.size:
+        raise Unanswered(f"{member} has sent {offset} of {taken.size} bytes")
+    return taken.updates

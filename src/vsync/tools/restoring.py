@@ -1,0 +1,172 @@
+"""Restoring: the data directory for a node of a new cluster, from backups or from the directories of an old one.
+
+The new directory has the most advanced copy of each service, and the greatest value of each watermark. It has no votes
+and no addresses, so any node may use it. Its logs name no members, so a service waits for all its nodes, and then
+restarts from the best of their logs like after any total failure.
+
+Spec: Recovery (Force), Watermarks (Bootstrap).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import time
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Final
+
+from msgspec.structs import replace
+
+from vsync.node import Refused, persistent_state
+from vsync.node.atomic import replacing
+from vsync.node.database import StorageError
+from vsync.node.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
+from vsync.tools import restart
+from vsync.tools.backup_format import BackupReader
+from vsync.tools.backups import Contents
+from vsync.tools.log import Batch, LogFile, Mark, off_loop
+from vsync.tools.log_copies import log_path, logs_in, write_log
+
+UNTIMED_TOKENS: Final = 1 << 40
+"""How many fencing tokens are skipped if this host's clock is behind the source, and cannot tell how old that is."""
+
+
+class _Source:
+    """A backup or a data directory. ``watermarks`` and ``clock`` are known once ``services`` has yielded them all."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.is_directory = path.is_dir()
+        self.watermarks: dict[str, int] = {}
+        self.clock = 0
+
+    def services(self) -> Iterator[tuple[str, Batch]]:
+        if not self.is_directory:
+            yield from (reader := BackupReader(self.path)).services()
+            self.watermarks, self.clock = reader.end.watermarks, reader.end.clock
+            return
+        logs, state = logs_in(self.path), self.path / persistent_state.FILE
+        if state.exists():
+            self.clock = state.stat().st_mtime_ns // 1000
+            self.watermarks = persistent_state.watermarks_in(self.path)
+        elif not logs:
+            raise StorageError(f"{self.path} is not a data directory: it has no logs, and no {state.name}")
+        for name, path in logs.items():
+            with contextlib.closing(LogFile(path)) as file:
+                content = file.read()
+            if content.mark.starts:
+                yield name, content
+
+
+async def restore(
+    sources: str | os.PathLike[str] | Iterable[str | os.PathLike[str]],
+    directory: str | os.PathLike[str],
+    *,
+    accept_loss: bool = False,
+    min_token: int = 0,
+) -> Contents:
+    """Make the data directory for a node of a new cluster, which may have any addresses and any number of nodes.
+
+    The sources keep their data, and the directory appears whole or not at all. Restoring one node is enough, if it runs
+    all logged services. Stop the old cluster first.
+
+    Args:
+        sources: A backup or the data directory of a stopped node, or several. The best copy of each service is used.
+        directory: The new data directory. It must not exist, or be empty.
+        accept_loss: Use the logs of data directories even if their watermarks show that they are behind.
+        min_token: A value that all fencing tokens of the new cluster exceed. By default, they skip one token for each
+            microsecond since the source was written.
+
+    Returns:
+        The contents of the new directory.
+
+    Raises:
+        Refused: There is no source, ``min_token`` is out of range, or acknowledged updates may be missing.
+        StorageError: A source is damaged or in use, or the directory is not empty or cannot be written.
+    """
+    listed = [_Source(Path(each)) for each in ([sources] if isinstance(sources, str | os.PathLike) else sources)]
+    if not listed:
+        raise Refused("there is nothing to restore from: name a backup or a data directory")
+    if not 0 <= min_token < VALUE_MAX // 2:
+        raise Refused(f"the minimum token {min_token} is out of range: pass one from 0 to {VALUE_MAX // 2 - 1}")
+    with replacing(_new_directory(Path(directory))) as partial:
+        partial.mkdir(mode=0o700)
+        marks = await _copy_logs(listed, partial)
+        if not accept_loss:
+            _check_not_behind(marks, listed)
+        watermarks = _greatest(source.watermarks for source in listed)
+        watermarks[TOKENS] = max(min_token, *(_tokens_after(source) for source in listed))
+        for name, mark in marks.items():
+            watermarks |= _set_position(log_path(partial, name), name, mark, watermarks)
+        persistent_state.store_restored(partial, watermarks)
+        if any(partial.glob("*-wal")):  # closing a file has failed to merge this into it
+            raise OSError("a file is incomplete")
+    return Contents({name: mark.updates for name, mark in sorted(marks.items())}, watermarks)
+
+
+def _new_directory(directory: Path) -> Path:
+    """Return the path to which the finished directory can be renamed."""
+    try:
+        if (directory := directory.resolve()).exists() and (not directory.is_dir() or any(directory.iterdir())):
+            raise StorageError(f"{directory} exists and is not an empty directory: restore into a new one")
+        if os.path.ismount(directory):
+            raise StorageError(f"{directory} is a mount point: restore into a new directory inside it")
+        directory.parent.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise StorageError(f"cannot use {directory} ({error.strerror}): check the path and its permissions") from None
+    return directory
+
+
+async def _copy_logs(sources: list[_Source], directory: Path) -> dict[str, Mark]:
+    """Write the most advanced log of each service into the directory, and return their marks."""
+    marks: dict[str, Mark] = {}
+    for source in sources:
+        read_next = functools.partial(next, source.services(), None)
+        while found := await off_loop(read_next):
+            name, content = found
+            if name not in marks or content.mark.reach > marks[name].reach:
+                marks[name] = content.mark
+                await write_log(log_path(directory, name), content)
+    return marks
+
+
+def _greatest(watermarks: Iterable[dict[str, int]]) -> dict[str, int]:
+    greatest: dict[str, int] = {}
+    for each in watermarks:
+        greatest |= {name: max(value, greatest.get(name, 0)) for name, value in each.items()}
+    return greatest
+
+
+def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:
+    """The watermarks of a backup are left out: they were read after its checkpoints, and may be a view ahead."""
+    watermarks = _greatest(source.watermarks for source in sources if source.is_directory)
+    for name in logged_services(watermarks):
+        if restart.position(marks.get(name, Mark())) < watermarks[VIEW + name]:
+            raise Refused(
+                f"nothing was restored, because {name!r} has gone farther than any of these logs, so acknowledged "
+                "updates may be missing. Add the directory with its latest log to the sources. If that is lost, "
+                "pass --accept-loss (in Python, accept_loss=True)"
+            )
+
+
+def _tokens_after(source: _Source) -> int:
+    """Return a bound for the tokens that the old cluster can have issued by now.
+
+    A service that starts continues from the watermark or the wall clock, and issues less than a token per microsecond.
+    """
+    elapsed = time.time_ns() // 1000 - source.clock
+    return max(source.watermarks.get(TOKENS, 0), source.clock) + (elapsed if elapsed > 0 else UNTIMED_TOKENS)
+
+
+def _set_position(path: Path, name: str, mark: Mark, watermarks: dict[str, int]) -> dict[str, int]:
+    """Let a log reach the watermark of its service, by a start of its own if need be; return the new watermarks."""
+    view, starts = watermarks.get(VIEW + name, 0), max(watermarks.get(STARTS + name, 0), mark.starts)
+    if restart.position(mark) < view:
+        starts = max(starts, restart.starts_of(view)) + 1
+        mark = restart.restarted(mark, starts, "a restore")
+    with contextlib.closing(LogFile(path)) as file:
+        file.mark()
+        file.append(replace(mark, nodes=()), [])
+    return {VIEW + name: restart.position(mark), STARTS + name: starts}

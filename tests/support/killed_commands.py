@@ -1,0 +1,66 @@
+"""Runs `vsync backup` or `vsync restore` again and again, and kills it before another of its I/O calls.
+
+``python killed_commands.py ARGUMENTS``; the last argument is the target. After each kill, the target must be as it was
+or complete. The program prints the number of kills. It takes every fifth call, or with VSYNC_KILL_STRIDE=1 each.
+"""
+
+import contextlib
+import itertools
+import os
+import shutil
+import signal
+import sys
+import threading
+from pathlib import Path
+
+from vsync.cli import main
+from vsync.node.persistent_state import watermarks_in
+from vsync.tools.backup_format import BackupReader
+from vsync.tools.log import LogFile
+from vsync.tools.log_copies import logs_in
+
+CALLS = {"send", "write", "flush", "fsync", "replace", "rename", "mkdir", "rmdir", "execute", "executemany", "close"}
+STRIDE = int(os.environ.get("VSYNC_KILL_STRIDE", "5"))
+
+
+def is_killed_at(point: int, arguments: list[str]) -> bool:
+    def count(frame, event, function) -> None:
+        if event == "c_call" and function.__name__ in CALLS and next(calls) == point:
+            os.kill(os.getpid(), signal.SIGKILL)
+
+    if not (child := os.fork()):
+        calls = itertools.count()
+        os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+        threading.setprofile(count)
+        sys.setprofile(count)
+        os._exit(main(arguments))
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    assert code in (0, -signal.SIGKILL), code
+    return bool(code)
+
+
+def check_backup(path: Path) -> None:
+    """An earlier backup is there, so there is always a whole one."""
+    assert [name for name, _ in BackupReader(path).services()] == ["numbers"]
+
+
+def check_and_clear_directory(path: Path) -> None:
+    if path.exists():
+        with contextlib.closing(LogFile(logs_in(path)["numbers"])) as file:
+            assert (log := file.read()).checkpoint
+        assert watermarks_in(path)["view of numbers"] == log.mark.starts << 32 | log.mark.view
+        shutil.rmtree(path)
+
+
+if __name__ == "__main__":
+    arguments, target = sys.argv[1:], Path(sys.argv[-1])
+    check = check_backup if arguments[0] == "backup" else check_and_clear_directory
+    with contextlib.redirect_stdout(sys.stderr):
+        assert main(arguments) == 0  # the children then need to import nothing
+    check(target)
+    for point in range(0, 1000, STRIDE):
+        if not is_killed_at(point, arguments):
+            break
+        check(target)
+    assert not list(target.parent.glob(f".{target.name}.*")), "the last run has left the remains of the others"
+    print(point // STRIDE)
