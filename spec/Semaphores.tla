@@ -8,12 +8,14 @@
 (* abandoned until somebody frees it, and any task that would wait behind   *)
 (* it is notified.                                                          *)
 (*                                                                          *)
-(* A waiter is stuck if all holders that it waits for are stuck. Stuck      *)
-(* waiters that wait for themselves, through others, are in a deadlock:     *)
-(* they are notified, and stop waiting.                                     *)
+(* A claim that waits also blocks the tasks that await the task that made   *)
+(* it. A semaphore is stuck if each of its holders is blocked at a stuck    *)
+(* one. A claim for it that blocks one of the holders for which it waits,   *)
+(* directly or through others, is in a deadlock: its owner is notified, and *)
+(* stops waiting.                                                           *)
 (*                                                                          *)
 (* Source: Birman and Joseph 1987, sections 2.2 and 3.5.                    *)
-(* Python: src/vsync/tools/semaphores.py                                    *)
+(* Python: src/vsync/tools/claims.py, semaphores.py                         *)
 (****************************************************************************)
 EXTENDS Integers, Sequences, FiniteSets
 
@@ -31,8 +33,10 @@ vars == <<lines, failed, told>>
 Name == DOMAIN Permits
 
 Holders(L, s) == {L[s][i].owner : i \in {j \in DOMAIN L[s] : j <= Permits[s]}}
-Waiters(L, s) == {L[s][i].owner : i \in {j \in DOMAIN L[s] : j > Permits[s]}}
-WaitsFor(L, o) == UNION {Holders(L, s) : s \in {t \in Name : o \in Waiters(L, t)}}
+Waiting(L, s) == {L[s][i] : i \in {j \in DOMAIN L[s] : j > Permits[s]}}
+Waiters(L, s) == {c.owner : c \in Waiting(L, s)}
+Blocked(c)    == {c.owner} \cup c.blocks
+Awaited(L, o) == {s \in Name : \E c \in Waiting(L, s) : o \in Blocked(c)}
 
 (* The queues without the claims at these positions.                        *)
 Without(L, Goes(_, _)) ==
@@ -44,15 +48,25 @@ Without(L, Goes(_, _)) ==
 (* Decisions                                                                *)
 (****************************************************************************)
 
-(* All for whom o waits, directly or through others.                        *)
-Behind(L, o) ==
+Stuck(L) ==
+    UNION {S \in SUBSET {s \in Name : Waiting(L, s) # {}} :
+              \A s \in S : \A o \in Holders(L, s) : Awaited(L, o) \cap S # {}}
+
+(* The semaphores of S at which the holders of those of T are blocked.      *)
+Further(L, S, T) == {s \in S : \E t \in T : \E o \in Holders(L, t) : s \in Awaited(L, o)}
+
+(* s, and those of S for which its holders wait, directly or not.           *)
+Behind(L, S, s) ==
     LET Far[n \in Nat] ==
-            IF n = 0 THEN WaitsFor(L, o)
-            ELSE UNION {{q} \cup WaitsFor(L, q) : q \in Far[n - 1]}
-    IN  Far[Cardinality(Owner)]
+            IF n = 0 THEN {s} ELSE UNION {T \cup Further(L, S, T) : T \in {Far[n - 1]}}
+    IN  Far[Cardinality(S)]
+
+Closes(c, holders) == Blocked(c) \cap holders # {}
 
 Deadlocked(L) ==
-    {o \in Owner : o \in Behind(L, o) /\ \A q \in Behind(L, o) : WaitsFor(L, q) # {}}
+    UNION {UNION {{c.owner : c \in {d \in Waiting(L, s) :
+                      \E t \in Behind(L, S, s) : Closes(d, Holders(L, t))}} : s \in S} :
+           S \in {Stuck(L)}}
 
 Queued(line, claim) == Append(line, claim)
 EndsWith(s, i) == i > Permits[s] \/ lines[s][i].frees
@@ -69,9 +83,16 @@ Settle(L) ==
         /\ lines' = Without(M, LAMBDA s, i : i > Permits[s] /\ M[s][i].owner \in told')
 
 P(o, s, frees) ==
-    /\ o \notin failed \cup Holders(lines, s) /\ WaitsFor(lines, o) = {}
+    /\ o \notin failed \cup Holders(lines, s) /\ Awaited(lines, o) = {}
     /\ UNCHANGED failed
-    /\ Settle([lines EXCEPT ![s] = Queued(@, [owner |-> o, frees |-> frees])])
+    /\ Settle([lines EXCEPT ![s] = Queued(@, [owner |-> o, frees |-> frees, blocks |-> {}])])
+
+(* o waits, and from now on these other tasks await it.                     *)
+Await(o, Q) ==
+    /\ UNCHANGED failed
+    /\ \E s \in Name : \E i \in DOMAIN lines[s] :
+        /\ i > Permits[s] /\ lines[s][i].owner = o
+        /\ Settle([lines EXCEPT ![s][i].blocks = Q])
 
 (* o gives the semaphore back, or gives up waiting; or another frees it.    *)
 V(o, s) ==
@@ -104,5 +125,5 @@ KeptProp == [][KeptStep]_vars
 (* tasks that wait only for each other.                                     *)
 NoVainWaitInv ==
     \A Q \in SUBSET Owner \ {{}} :
-        \E o \in Q : WaitsFor(lines, o) = {} \/ ~ WaitsFor(lines, o) \subseteq Q \cup failed
+        \E o \in Q : \A s \in Awaited(lines, o) : ~ Holders(lines, s) \subseteq Q \cup failed
 =============================================================================

@@ -10,6 +10,10 @@
 (* once, after its one update of the table. Such transactions are           *)
 (* serializable.                                                            *)
 (*                                                                          *)
+(* A key is a sequence. A scan is a read lock on all keys with a prefix. A  *)
+(* transaction that is retried after a deadlock has an age, which it keeps  *)
+(* until it commits; a smaller one is older, and 0 is none.                 *)
+(*                                                                          *)
 (* Source: Birman and Joseph 1987, section 3.11; Moss 1981.                 *)
 (* Python: src/vsync/tools/locks.py, transactions.py                        *)
 (****************************************************************************)
@@ -21,7 +25,8 @@ VARIABLES
 
 vars == <<held, waiting>>
 
-Lock(t, key, writes) == [of |-> t, key |-> key, writes |-> writes]
+Lock(t, key, writes, scans, age) ==
+    [of |-> t, key |-> key, writes |-> writes, scans |-> scans, age |-> age]
 Within(t, a)   == Len(a) <= Len(t) /\ SubSeq(t, 1, Len(a)) = a
 Parent(t)      == SubSeq(t, 1, Len(t) - 1)
 Without(W, i)  == SubSeq(W, 1, i - 1) \o SubSeq(W, i + 1, Len(W))
@@ -30,14 +35,20 @@ Without(W, i)  == SubSeq(W, 1, i - 1) \o SubSeq(W, i + 1, Len(W))
 (* Decisions                                                                *)
 (****************************************************************************)
 Conflict(x, y) == x.writes \/ y.writes
+Same(x, y)     == x.key = y.key /\ x.scans = y.scans
+Covers(x, y)   == x.scans /\ ~ y.scans /\ Within(y.key, x.key)
+Overlap(x, y)  == Same(x, y) \/ Covers(x, y) \/ Covers(y, x)
 
-(* What a request waits for: locks; and earlier requests, unless its family *)
-(* has the key already.                                                     *)
+(* x goes before the earlier request y, which may be waiting for a lock of  *)
+(* the family of x.                                                         *)
+Passes(H, x, y) ==
+    \E z \in H : z.of[1] = x.of[1] /\ (Same(z, y) \/ Covers(z, y) \/ (Covers(y, z) /\ z.writes))
+
+(* What a request waits for: locks, and earlier requests.                   *)
 InTheWay(H, W, i) ==
     LET x == W[i]
-        earlier == IF \E y \in H : y.key = x.key /\ y.of[1] = x.of[1]
-                   THEN {} ELSE {W[j] : j \in 1..(i - 1)}
-    IN  {y \in H \cup earlier : y.key = x.key /\ Conflict(x, y) /\ ~ Within(x.of, y.of)}
+        earlier == {y \in {W[j] : j \in 1..(i - 1)} : ~ Passes(H, x, y)}
+    IN  {y \in H \cup earlier : Overlap(x, y) /\ Conflict(x, y) /\ ~ Within(x.of, y.of)}
 
 (* The transaction that has to end before a lock of u ends, or passes to an *)
 (* ancestor of t.                                                           *)
@@ -54,13 +65,19 @@ Deadlocked(H, W) ==
                 ELSE UNION {{j} \cup WaitsFor(H, W, j) : j \in Far[n - 1]}
         IN  i \in Far[Len(W)]}
 
+(* Request i is refused rather than j: it has no age or a greater one, or   *)
+(* else it came later.                                                      *)
+Yields(W, i, j) ==
+    IF W[i].age = W[j].age THEN j <= i
+    ELSE W[i].age = 0 \/ (W[j].age # 0 /\ W[j].age < W[i].age)
+
 (* The oldest free request is granted; if there is none, the youngest one   *)
 (* in a deadlock is refused; and so on.                                     *)
 RECURSIVE Settled(_, _)
 Settled(H, W) ==
     LET free   == {i \in DOMAIN W : InTheWay(H, W, i) = {}}
         first  == CHOOSE i \in free : \A j \in free : i <= j
-        victim == CHOOSE i \in Deadlocked(H, W) : \A j \in Deadlocked(H, W) : j <= i
+        victim == CHOOSE i \in Deadlocked(H, W) : \A j \in Deadlocked(H, W) : Yields(W, i, j)
         next   == IF free # {} THEN <<H \cup {W[first]}, Without(W, first)>>
                   ELSE <<H, Without(W, victim)>>
     IN  IF free = {} /\ Deadlocked(H, W) = {} THEN <<H, W>>
@@ -93,13 +110,22 @@ Fail(names) == Keep(held, LAMBDA x : x.of[1] \notin names)
 (* Isolation. Whoever may write a key shares it only with its ancestors and *)
 (* descendants.                                                             *)
 IsolationInv ==
-    \A x, y \in held : x.key = y.key /\ x.writes => Within(x.of, y.of) \/ Within(y.of, x.of)
+    \A x, y \in held :
+        (x.key = y.key \/ (y.scans /\ Within(x.key, y.key))) /\ x.writes =>
+            Within(x.of, y.of) \/ Within(y.of, x.of)
 
 (* Two Phases. A family loses no lock by the commit of a subtransaction.    *)
 KeepsLocks(t) ==
     Len(t) > 1 =>
         \A x \in held : x.of = t =>
             \E y \in held' : y.of[1] = t[1] /\ y.key = x.key /\ y.writes = x.writes
+
+(* No Starvation. Of these requests, the one with the oldest age is not     *)
+(* refused. So a transaction that is retried commits at last.               *)
+KeepsOldest(H, W) ==
+    \A s \in {Settled(H, W)} : \A i \in DOMAIN W :
+        (W[i].age > 0 /\ \A j \in DOMAIN W \ {i} : W[j].age = 0 \/ W[j].age > W[i].age) =>
+            W[i] \in s[1] \/ \E j \in DOMAIN s[2] : s[2][j] = W[i]
 
 (* No Deadlock. While somebody waits, some holder can end.                  *)
 NoDeadlockInv ==

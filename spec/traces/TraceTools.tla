@@ -27,7 +27,9 @@ Set(s) == {s[i] : i \in DOMAIN s}
 
 S(a) == INSTANCE Semaphores WITH
     Owner <- Set(a.owners), Permits <- a.permits,
-    lines <- state.lines, failed <- Set(state.failed), told <- Set(state.told)
+    lines <- [s \in DOMAIN state.lines |-> [i \in DOMAIN state.lines[s] |->
+                [state.lines[s][i] EXCEPT !.blocks = Set(@)]]],
+    failed <- Set(state.failed), told <- Set(state.told)
 T == INSTANCE Transactions WITH held <- Set(state.held), waiting <- state.waiting
 M == INSTANCE Migration WITH
     view <- state.view, places <- state.places, successors <- Set(state.successors)

@@ -6,7 +6,10 @@
 EXTENDS MCSemaphores
 
 (* Only deadlocks of two are found.                                         *)
-SeesPairsOnly(L, o) == UNION {{q} \cup WaitsFor(L, q) : q \in WaitsFor(L, o)}
+SeesPairsOnly(L, S, s) == {s} \cup Further(L, S, {s})
+
+(* A claim is taken to block only the task that has made it.                *)
+IgnoresAwaiting(c, holders) == c.owner \in holders
 
 (* A new claim goes first.                                                  *)
 PushesIn(line, claim) == <<claim>> \o line

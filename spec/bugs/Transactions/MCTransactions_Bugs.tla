@@ -11,6 +11,12 @@ InheritsNothing(t) == {}
 (* A reader does not wait for a writer.                                     *)
 ReadersPass(x, y) == x.writes
 
+(* A write does not wait for a scan.                                        *)
+AllowsPhantoms(x, y) == Same(x, y) \/ Covers(x, y)
+
+(* The latest request in a deadlock is refused, whatever its age.           *)
+IgnoresAge(W, i, j) == j <= i
+
 (* No request is ever refused.                                              *)
 FindsNoDeadlock(H, W) == {}
 =============================================================================

@@ -7,6 +7,7 @@ EXTENDS Semaphores, TLC
 
 Single == <<1, 1, 1>>
 Counting == <<2, 1>>
+Pair == <<1, 1>>
 
 Next ==
     \/ \E o \in Owner, s \in Name : P(o, s, TRUE) \/ V(o, s)
@@ -14,6 +15,14 @@ Next ==
 
 Spec == SemaphoresInit /\ [][Next]_vars
 
+(* The first owner may await each of the others. Nobody fails.              *)
+NextAwaiting ==
+    \/ \E o \in Owner, s \in Name : P(o, s, TRUE) \/ V(o, s)
+    \/ \E o \in Owner \ {1} : (\A s \in Name : 1 \notin Waiters(lines, s)) /\ Await(o, {1})
+
+SpecAwaiting == SemaphoresInit /\ [][NextAwaiting]_vars
+
+SometimesBlockedTwiceInv == Cardinality(Awaited(lines, 1)) < 2
 SometimesAllToldInv == told # Owner
 SometimesAbandonedInv == Holders(lines, 1) \cap failed = {}
 =============================================================================

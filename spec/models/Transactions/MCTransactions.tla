@@ -8,15 +8,23 @@ EXTENDS Transactions, TLC
 Askers == {<<1, 1>>, <<1, 2>>, <<2>>}
 All    == Askers \cup {<<1>>}
 Idle(t) == \A i \in DOMAIN waiting : ~ Within(waiting[i].of, t)
-OneKey == {<<"x", FALSE>>, <<"x", TRUE>>}
-Modes  == OneKey \cup {<<"y", TRUE>>}
+OneKey == {<<<<"x">>, FALSE>>, <<<<"x">>, TRUE>>}
+Modes  == OneKey \cup {<<<<"y">>, TRUE>>}
+Age(t) == 0
+Asked(t, m) == Lock(t, m[1], m[2], m[1] = <<>>, Age(t))
+
+(* Instead three transactions without children, which also scan all keys.   *)
+(* Two of them are retried.                                                 *)
+Flat      == {<<1>>, <<2>>, <<3>>}
+WithScans == {<<<<"x">>, TRUE>>, <<<<"y">>, TRUE>>, <<<<>>, FALSE>>}
+Retried(t) == t[1] - 1
 
 VARIABLE committed      \* the transaction that the last step has committed
 
 Next ==
     \/ \E t \in All : Idle(t) /\ Commit(t) /\ committed' = t
     \/ /\ committed' = <<>>
-       /\ \/ \E t \in Askers, m \in Modes : Idle(t) /\ Ask(Lock(t, m[1], m[2]))
+       /\ \/ \E t \in Askers, m \in Modes : Idle(t) /\ Ask(Asked(t, m))
           \/ \E t \in Askers : Abort(t)
           \/ Fail({1})
 
@@ -24,6 +32,10 @@ Spec == TransactionsInit /\ committed = <<>> /\ [][Next]_<<vars, committed>>
 
 TwoPhasesProp == [][KeepsLocks(committed')]_vars
 
+NoStarvationInv ==
+    \A t \in Askers, m \in Modes : Idle(t) => KeepsOldest(held, Append(waiting, Asked(t, m)))
+
+SometimesScanWaitsInv == \A i \in DOMAIN waiting : ~ waiting[i].scans
 SometimesTwoWaitInv   == Len(waiting) < 2
 SometimesInheritedInv == \A x \in held : x.of # <<1>>
 =============================================================================

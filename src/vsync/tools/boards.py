@@ -52,7 +52,7 @@ def replicated_table(service: Service, name: str, decode: Callable[[bytes], Any]
     def check(request: Request) -> None:
         for key, data in request.body.items() if request.entry == f"update {name}" else ():
             if data is not None:
-                _check(key, data, decode)
+                check_value(key, data, decode)
 
     return Replicated(service, name, Table)
 
@@ -63,11 +63,12 @@ def stored(key: str, value: object, decode: Callable[[bytes], Any]) -> bytes | N
         raise Refused(f"the key {key!r} is not a str")
     if value is None:
         return None
-    _check(key, data := bytes(raw(value)), decode)
+    check_value(key, data := bytes(raw(value)), decode)
     return data
 
 
-def _check(key: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
+def check_value(key: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
+    """Raise ``Refused`` if the readers of a table could not decode this value."""
     try:
         decode(data)
     except UNREADABLE as error:

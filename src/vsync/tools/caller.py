@@ -15,7 +15,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 from collections import defaultdict
-from collections.abc import Collection, Coroutine
+from collections.abc import Callable, Collection, Coroutine
 from itertools import count
 from typing import Any, Final
 
@@ -57,6 +57,8 @@ class Caller:
         self.presence: asyncio.Task[None] | None = None  # joins the group that ends with this process
         self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)  # for groups that tasks join in turn
         self.tickets = count(1)  # for what tools have to tell apart within the process
+        self.sessions: dict[str, Any] = {}  # as a client of locks, by service
+        self.listeners: dict[int, Callable[[Any], object]] = {}  # for the outcomes of posted requests, by number
         self._detached: dict[asyncio.Task[None], None] = {}
         self._loop = asyncio.get_running_loop()
         self._watches: dict[str, Watch] = {}
@@ -183,6 +185,8 @@ class Caller:
                 call.answered(sender, envelope)
             if call.is_over:
                 done.set()
+        elif type(envelope) is Answer and (listener := self.listeners.get(envelope.number)):
+            listener(decoder_of(Any)(envelope.body))
         return True
 
     def notify(self, notice: calls.Notice) -> None:

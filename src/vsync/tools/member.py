@@ -16,7 +16,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from vsync.messages import Primitive
 from vsync.node import Excluded, Group, Message, Refused, Unreadable, View
@@ -39,6 +39,8 @@ from vsync.types import Address
 
 if TYPE_CHECKING:
     from vsync.tools.service import Service
+
+P = TypeVar("P")
 
 
 class Member:
@@ -63,10 +65,13 @@ class Member:
         self.expendable: set[str] = set()  # the states that mean nothing once all members have left
         self.transient: dict[str, TransientState] = {}  # further states, which a joiner gets unless they are empty
         self.is_logged = False
+        self.predecessor: Address | None = None  # the member that it replaces, if it migrates
+        self.shared: dict[type, Any] = {}  # what several tools use together
         self.background: list[Work] = []  # runs as long as it is a member
         self.warm_ups: list[Work] = []  # a successor waits for these before it takes its rank
         self.on_create: list[Work] = []  # runs before the first event, if no member gave it a state
         self.on_copies: list[Callable[[Answer, Address], object]] = []
+        self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
         self.on_views: list[Callable[[View], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
         self.enter: Callable[[], AbstractAsyncContextManager[object]] = self.serving
@@ -93,6 +98,13 @@ class Member:
     def process(self) -> Process:
         """The process as which it joined."""
         return self.caller.process
+
+    def share(self, kind: type[P]) -> P:
+        """Return the one part of this kind; the first call makes it."""
+        if kind not in self.shared:
+            self.shared[kind] = kind(self)  # type: ignore[call-arg]
+        part: P = self.shared[kind]
+        return part
 
     # -- Entries --------------------------------------------------------------------------------
 
@@ -190,6 +202,8 @@ class Member:
                 self.is_open = False
                 self.process.end_turns(self.name)
                 self.doubts.close()
+                for notify in self.on_close:
+                    notify()
                 self.waiters.wake()
                 await self.entries.cancel()
 

@@ -92,7 +92,7 @@ class Migration:
             Excluded: This process has failed.
         """
         await self.service.ask("migrate", old)
-        self._old = old
+        self._old = self.service._member.predecessor = old
         async with self.service as service:
             if self._has_lost_the_state():
                 raise StateLost(f"all members with the state of {service.name!r} have failed: start the service again")

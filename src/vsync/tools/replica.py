@@ -10,11 +10,13 @@ import contextlib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from typing import Any
 
+from msgspec import Raw
+
 from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, Transferable, feed_chunks, paced, resolved, run_synchronously
 from vsync.tools.entries import synchronous, type_of_first
-from vsync.tools.envelopes import raw
+from vsync.tools.envelopes import NOTHING, raw
 from vsync.tools.member import Member
 from vsync.tools.request import Request
 
@@ -67,19 +69,22 @@ class Replica(Transferable):
 
     def update(self, request: Request) -> None:
         """The entry that applies a change. With a log, the reply waits until the change is written."""
-        change = encoded(request.body) if self.on_update or self._changes is not None else b""
-        outcome = RAISED
+        result = self.apply(request.body, request)
+        request._is_deferred = True
+        if request.wants_replies:
+            self._member.replies.add(request, result)
+
+    def apply(self, change: Any, request: Request) -> Raw:
+        """Apply a change that a request makes, keep it for the log, and return the result if the caller wants it."""
+        data, outcome = encoded(change) if self.on_update or self._changes is not None else b"", RAISED
         try:
-            result, outcome = self.data.update(request.body), APPLIED
-            result = raw(result) if request.wants_replies else None
+            result, outcome = self.data.update(change), APPLIED
+            return raw(result) if request.wants_replies else NOTHING
         finally:
             if self._changes is not None:
-                self._changes.append(outcome + change)
+                self._changes.append(outcome + data)
             if self.on_update:
-                self.on_update(self.name, outcome + change, request)
-        request._is_deferred = True
-        if result is not None:
-            self._member.replies.add(request, result)
+                self.on_update(self.name, outcome + data, request)
 
     # -- Saving and loading ---------------------------------------------------------------------
 

@@ -174,26 +174,7 @@ class Item(Generic[D]):
         """
         caller, watch, kind = await self.client._resolve(entry := f"update {self.name}")
         await caller.process.wait_for_capacity((watch.address,))
-        batch = caller.ask_all(watch, entry, change, kind)
-        await batch.waiting[index := len(batch.waiting) - 1]
-        if batch.results:
-            try:
-                return decoder_of(returns)(batch.results[index])
-            except UNREADABLE:
-                pass  # reported below
-        if not batch.is_over:
-            raise Excluded(caller.process.ended)
-        replies = batch.single(index, returns).result(f"{entry!r} of {watch.name!r}")
-        if replies.failed and LOGGED in watch.entries:  # else a failed member could restart the group without it
-            await _caught_up_everywhere(caller, watch)
-        if not replies:
-            raise Unanswered(f"{entry!r} was applied, but the members failed before they sent its result", replies)
-        if kind != "cbcast" and _differ(replies):
-            results = {str(sender): repr(body)[:200] for body, sender in replies}
-            Log(self.client.node.address).warning("the replicas give different results", item=self.name, of=results)
-            if report := ON_DIFFERENT_RESULTS.get():
-                report(self.name, change, replies)
-        return replies[0].body
+        return await update_everywhere(caller, watch, entry, change, kind, returns)
 
     async def send(self: Item[Data[A, object]], change: A) -> None:
         """Apply a change at all members, without waiting. If this process fails, the change may be lost.
@@ -326,6 +307,33 @@ class Replicated(Item[Own]):
         result = decoder_of(returns)(raw(self._replica.read(raw(query))))
         await self._member.doubts.settled()
         return result
+
+
+async def update_everywhere(
+    caller: Caller, watch: Watch, entry: str, change: object, kind: Primitive, returns: Any
+) -> Any:
+    """Send an update at once, wait until all members have applied and logged it, and return its result."""
+    batch = caller.ask_all(watch, entry, change, kind)
+    await batch.waiting[index := len(batch.waiting) - 1]
+    if batch.results:
+        try:
+            return decoder_of(returns)(batch.results[index])
+        except UNREADABLE:
+            pass  # reported below
+    if not batch.is_over:
+        raise Excluded(caller.process.ended)
+    replies = batch.single(index, returns).result(f"{entry!r} of {watch.name!r}")
+    if replies.failed and LOGGED in watch.entries:  # else a failed member could restart the group without it
+        await _caught_up_everywhere(caller, watch)
+    if not replies:
+        raise Unanswered(f"{entry!r} was applied, but the members failed before they sent its result", replies)
+    if kind != "cbcast" and _differ(replies):
+        name = entry.removeprefix("update ")
+        results = {str(sender): repr(body)[:200] for body, sender in replies}
+        Log(caller.process.settings.address).warning("the replicas give different results", item=name, of=results)
+        if report := ON_DIFFERENT_RESULTS.get():
+            report(name, change, replies)
+    return replies[0].body
 
 
 async def _caught_up_everywhere(caller: Caller, watch: Watch) -> None:

@@ -1,38 +1,44 @@
 """Semaphores: replicated, first come first served, with detection of deadlocks and of failed holders.
 
-Whoever uses them is a member, and applies each P and V in the order of all. So a P needs no replies. It is uniform: no
-member believes in a claim that the survivors do not know.
+Each member applies each P and V in the order of all (``claims``), so its own P needs no replies. A P is uniform: nobody
+believes in a claim that the survivors do not know.
 
 Tokens are fencing tokens. One is handed out only when a watermark covers it, and a service that begins without a state
 continues from that watermark, or from the wall clock if that is later. So tokens increase across restarts.
 
 Spec: Semaphores, Watermarks.
-Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
+Paper: Birman and Joseph 1987, sections 2.2, 3.5 and 3.8.
 """
 
 from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterable, Mapping
-from itertools import count
-from typing import Final, TypeVar
+from collections.abc import AsyncIterator
+from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from msgspec import Struct, field
-
+from vsync.errors import VsyncError
 from vsync.node import Excluded, Refused
+from vsync.node.log import Log
 from vsync.node.watermarks import TOKENS
 from vsync.tools.background import in_background
+from vsync.tools.claims import RELEASED, Claim, Outcomes, SemaphoresMachine
+from vsync.tools.client import Client
 from vsync.tools.departure import LockLost
+from vsync.tools.envelopes import OWN
+from vsync.tools.member import Member
+from vsync.tools.replies import ALL, Unanswered
 from vsync.tools.request import Request
 from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
+from vsync.tools.sessions import Attachments, Session
+from vsync.tools.wait_graph import tasks_awaiting
 from vsync.types import Address
 
 TOKENS_AT_ONCE: Final = 1 << 16
-
-H = TypeVar("H", bound=Hashable)
+FIRST_LOOK_SECONDS: Final = 0.05
+"""After this long, a P looks for holders that await its task; and again whenever it has waited twice as long."""
+P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED = (OWN + each for each in ("P", "V", "revoke", "block", "bequeath", "succeed"))
 
 
 class Deadlock(Refused):
@@ -43,129 +49,170 @@ class Abandoned(Refused):
     """A holder failed that had passed ``free_on_failure=False``. The semaphore stays taken until ``free`` is called."""
 
 
-class Claim(Struct, array_like=True):
-    """One P: the request with this ``number`` of a ``process``. ``token`` is its position among all requests."""
-
-    process: Address
-    number: int
-    task: int
-    permits: int
-    frees: bool
-    token: int = 0
-    holds: bool = False
-    is_abandoned: bool = False
-
-    @property
-    def owner(self) -> tuple[Address, int]:
-        """The task that holds or waits."""
-        return self.process, self.task
+_ERRORS: Final[dict[str, type[Refused]]] = {"deadlock": Deadlock, "abandoned": Abandoned}
 
 
-Outcomes = list[tuple[Claim, Refused | None]]
+class _Permit:
+    """One P of this process, from its request until its V. Its ``task`` is None if it is detached."""
+
+    def __init__(self, name: str, task: asyncio.Task[Any] | None, owner: int, *, is_scoped: bool) -> None:
+        self.name, self.task, self.owner, self.is_scoped = name, task, owner, is_scoped
+        self.number = self.token = 0
+        self.refusal: Refused | None = None
+        self.is_revoked = False
+        self.changed = asyncio.Event()
 
 
-def behind(waits_for: Mapping[H, Iterable[H]], one: H) -> set[H]:
-    """All for whom one waits, directly or through others.  Spec: Semaphores!Behind."""
-    found, new = set[H](), {one}
-    while new := {other for each in new for other in waits_for.get(each, ())} - found:
-        found |= new
-    return found
+class _Holder:
+    """What one session holds."""
+
+    def __init__(self, session: Session) -> None:
+        self.session = session
+        self.permits: dict[str, dict[int, list[_Permit]]] = {}  # by semaphore and owner
+        self.heir: Address | None = None
+        self.given_back: set[int] = set()  # the tokens of inherited permits whose release is in flight
+        self._counts: dict[int, int] = {}  # by owner
+        self._owners: WeakKeyDictionary[asyncio.Task[Any], int] = WeakKeyDictionary()
+
+    @classmethod
+    def of(cls, session: Session) -> _Holder:
+        holder: _Holder = session.shared.get(cls) or session.shared.setdefault(cls, cls(session))
+        return holder
+
+    def owner(self, task: asyncio.Task[Any] | None) -> int:
+        """The number of a task; a new one for None."""
+        number = next(self.session.caller.tickets)
+        return self._owners.setdefault(task, number) if task else number
+
+    async def wait(self, permit: _Permit) -> None:
+        """Wait for the outcome, and tell the members which holders in this process wait with it."""
+        task, seconds, told = asyncio.current_task(), FIRST_LOOK_SECONDS, list[int]()
+        assert task is not None
+        while not permit.changed.is_set():
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await permit.changed.wait()
+                    return
+            owners = (self._owners.get(each, 0) for each in (task, *tasks_awaiting(task)))
+            blocked = sorted(each for each in owners if each in self._counts and each != permit.owner)
+            if blocked != told and await self.session.try_to_attach():
+                self.session.post(BLOCK, (permit.number, told := blocked))
+            seconds *= 2
+
+    def told(self, permit: _Permit, outcome: Any) -> None:
+        """Take a token or a refusal. A client gets each from all members."""
+        if isinstance(outcome, int):
+            if permit.token:
+                return
+            permit.token = outcome
+        elif outcome[0] == RELEASED[0]:
+            permit.is_revoked = True
+            self.remove(permit)
+        else:
+            permit.refusal = _ERRORS.get(outcome[0], Refused)(outcome[1])
+        permit.changed.set()
+
+    def add(self, permit: _Permit) -> None:
+        self.permits.setdefault(permit.name, {}).setdefault(permit.owner, []).append(permit)
+        self._counts[permit.owner] = self._counts.get(permit.owner, 0) + 1
+        if self.heir and not permit.is_scoped:
+            self.session.post(BEQUEATH, ([permit.number], self.heir))
+
+    def remove(self, permit: _Permit) -> None:
+        self.session.caller.listeners.pop(permit.number, None)
+        if permit in (own := (owners := self.permits.get(permit.name, {})).get(permit.owner, [])):
+            own.remove(permit)
+            if count := self._counts.pop(permit.owner) - 1:
+                self._counts[permit.owner] = count
+            if not own:
+                del owners[permit.owner]
+            if not owners:
+                del self.permits[permit.name]
+
+    def release(self, permit: _Permit) -> None:
+        self.remove(permit)
+        self.session.post(V, (permit.name, permit.number))
+
+    def all(self) -> list[_Permit]:
+        return [permit for owners in self.permits.values() for own in owners.values() for permit in own]
 
 
-class SemaphoresMachine(Struct):
-    """The queue (``line``) of each semaphore. Each input returns the claims that it grants or refuses."""
+class _Replica:
+    """The entries of the semaphores at one member."""
 
-    lines: dict[str, list[Claim]] = field(default_factory=dict)
-    tokens: int = 0
+    def __init__(self, member: Member) -> None:
+        self.machine = SemaphoresMachine()
+        self._member = member
+        self._attachments = attachments = member.share(Attachments)
+        attachments.add_entry(P, self._p, "uniform")
+        for name, handler in ((V, self._v), (REVOKE, self._revoke), (BLOCK, self._block), (BEQUEATH, self._bequeath)):
+            attachments.add_entry(name, handler)
+        member.add_member_entry(SUCCEED.removeprefix(OWN), self._succeed, "cbcast")
+        attachments.on_departures.append(lambda remaining: self._tell(self.machine.fail(remaining)))
+        member.warm_ups.append(self._inherit)
+        member.expendable.add("semaphores")
+        member.service.states["semaphores"] = self.machine
+        member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED)
 
-    def p(self, name: str, claim: Claim) -> Outcomes:
-        """Spec: Semaphores!P."""
-        line = self.lines.setdefault(name, [])
-        if line and line[0].permits != claim.permits:
-            return [(claim, Refused(f"{name!r} is in use with permits={line[0].permits}, not {claim.permits}"))]
-        claim.token = self.tokens = self.tokens + 1
-        line.append(claim)
-        return self._settle([name])
+    def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
+        name, task, permits, frees = request.body
+        if permits < 1:
+            raise Refused("a semaphore has at least 1 permit")
+        self._tell(self.machine.p(name, Claim(request.sender, request._ask.number, task, permits, frees)))
 
-    def v(self, name: str, process: Address, number: int) -> Outcomes:
-        """Spec: Semaphores!V."""
-        self._drop(name, lambda claim: claim.number == number and claim.process == process)
-        return self._settle([name])
+    def _v(self, request: Request[tuple[str, int | None]]) -> None:
+        name, number = request.body
+        self._tell(self.machine.free(name) if number is None else self.machine.v(name, request.sender, number))
 
-    def free(self, name: str) -> Outcomes:
-        """End the abandoned claims.  Spec: Semaphores!V."""
-        self._drop(name, lambda claim: claim.is_abandoned)
-        return self._settle([name])
+    def _revoke(self, request: Request[tuple[str, int]]) -> bool:
+        self._tell(outcomes := self.machine.v_by_token(*request.body))
+        request.rank = 0  # a successor that has no rank yet knows that, too
+        return bool(outcomes)
 
-    def fail(self, members: Collection[Address]) -> Outcomes:
-        """Handle the failure of all but these members.  Spec: Semaphores!Fail."""
-        for name, line in list(self.lines.items()):
-            for claim in line:
-                claim.is_abandoned |= claim.process not in members
-            self._drop(name, lambda claim: claim.is_abandoned and (claim.frees or not claim.holds))
-        return self._settle(list(self.lines))
+    def _block(self, request: Request[tuple[int, tuple[int, ...]]]) -> None:
+        self._tell(self.machine.block(request.sender, *request.body))
 
-    def deadlocked(self) -> set[tuple[Address, int]]:
-        """Spec: Semaphores!Deadlocked."""
-        holders = {name: {claim.owner for claim in line[: line[0].permits]} for name, line in self.lines.items()}
-        waits = {claim.owner: holders[name] for name, line in self.lines.items() for claim in line[line[0].permits :]}
-        far = {owner: behind(waits, owner) for each in holders.values() for owner in each if owner in waits}
-        return {owner for owner, others in far.items() if owner in others and others <= waits.keys()}
+    def _bequeath(self, request: Request[tuple[list[int], Address]]) -> None:
+        self.machine.bequeath(request.sender, *request.body)
 
-    def _settle(self, names: list[str]) -> Outcomes:
-        """Spec: Semaphores!Settle."""
-        outcomes: Outcomes = []
-        for name in [name for name in names if name in self.lines]:
-            holders = self.lines[name][: self.lines[name][0].permits]
-            outcomes += [(claim, None) for claim in holders if not claim.holds]
-            for claim in holders:
-                claim.holds = True
-            for claim in holders:
-                if claim.is_abandoned:
-                    reason = f"{claim.process} failed while it held {name!r}: repair what it left, then call free()"
-                    outcomes += [(each, Abandoned(reason)) for each in self._drop(name, lambda each: not each.holds)]
-        if stuck := self.deadlocked():
-            among = ", ".join(sorted({str(process) for process, _ in stuck}))
-            for name in list(self.lines):
-                reason = f"waiting for {name!r} would deadlock {among}: release what you hold, and retry"
-                dropped = self._drop(name, lambda claim: not claim.holds and claim.owner in stuck)
-                outcomes += [(claim, Deadlock(reason)) for claim in dropped]
-        return outcomes
+    def _succeed(self, request: Request[Address]) -> None:
+        """The member that is being replaced names its successor as its heir, before it answers."""
+        if request.body == self._member.group.me:
+            holder = _Holder.of(Session.of_member(self._member))
+            holder.heir = request.sender
+            holder.session.post(BEQUEATH, ([each.number for each in holder.all() if not each.is_scoped], holder.heir))
 
-    def _drop(self, name: str, is_dropped: Callable[[Claim], bool]) -> list[Claim]:
-        line = self.lines.pop(name, [])
-        if staying := [claim for claim in line if not is_dropped(claim)]:
-            self.lines[name] = staying
-        return list(filter(is_dropped, line))
+    async def _inherit(self) -> None:
+        member = self._member
+        if SUCCEED not in member.rollout.withheld and await Session.of_member(member).try_to_attach():
+            await member.caller.ask(member.watch, SUCCEED, member.predecessor, "cbcast", ALL)
+
+    def _tell(self, outcomes: Outcomes) -> None:
+        for claim, refusal in outcomes:
+            self._attachments.tell(claim.process, claim.number, refusal or claim.token)
 
 
 class Semaphores:
-    """Distributed locks and counting semaphores, by name, for the members of a service.
+    """Distributed locks and counting semaphores, by name, for the members and the clients of a service.
 
     A semaphore is held by a task, and granted first come, first served. Each grant has a fencing token, greater than
     those of all earlier grants, even across restarts. Deadlocks among the semaphores of one service are detected.
 
     Args:
-        service: The service, which must not have joined yet.
+        service: A ``Service`` that has not joined yet, which then has the semaphores; or a ``Client`` of such a one.
 
     Raises:
         Refused: The service has joined, or already has semaphores.
     """
 
-    def __init__(self, service: Service) -> None:
-        self.service = service
-        self._machine = SemaphoresMachine()
-        self._outcomes: dict[int, Refused | int | None] = {}  # of this member's claims that wait
-        self._held: dict[tuple[int, str], list[int]] = {}  # the numbers of claims, by task and semaphore
-        self._tasks: WeakKeyDictionary[asyncio.Task[object] | None, int] = WeakKeyDictionary()
-        self._numbers = count()
+    def __init__(self, service: Client) -> None:
+        self.service: Any = service
+        self._replica = _Replica(service._member) if isinstance(service, Service) else None
+        self._session: Session | None = None  # the latest one of a client
+        self._freeing: asyncio.Task[None] | None = None
         self._covered = 0  # the greatest token that the watermark is known to cover
-        service._member.on_create.append(self._resume_from_watermark)
-        self._send_p = service._member.add_member_entry("P", self._p, "uniform")
-        self._send_v = service._member.add_member_entry("V", self._v)
-        service._member.expendable.add("semaphores")
-        service.states["semaphores"] = AttributeState(self, "_machine", SemaphoresMachine)
-        service.on_view(lambda view: self._record_outcomes(self._machine.fail(service.group.view.members)))
+        if isinstance(service, Service):
+            service._member.on_create.append(self._resume_from_watermark)
 
     @contextlib.asynccontextmanager
     async def hold(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> AsyncIterator[int]:
@@ -176,47 +223,54 @@ class Semaphores:
         Args:
             name: The name of the semaphore.
             permits: How many tasks may hold it at once. All its users must pass the same number.
-            free_on_failure: Release it if this member fails. If False, those who wait get ``Abandoned`` instead.
+            free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
 
         Yields:
             The fencing token. Pass it to the protected resource, which should reject smaller ones afterwards.
 
         Raises:
-            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another member can
-                get the semaphore.
+            LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another process
+                can get the semaphore. It also follows ``revoke``, and for a client the failure of all members.
             Deadlock: Waiting would deadlock.
             Abandoned: A failed holder left it taken.
-            Excluded: This member has failed.
+            CallFailed: The service has no members, or refuses this client.
+            Excluded: This process has failed.
         """
-        service = self.service
-        service._member.check_open()
-        process, is_in_doubt = service._member.process, False
+        holder = await self._holder()
+        session, process, task = holder.session, holder.session.caller.process, asyncio.current_task()
+        permit, cause = _Permit(name, task, holder.owner(task), is_scoped=True), ""
 
         def majority_changed() -> None:
-            nonlocal is_in_doubt
-            is_in_doubt |= bool(process.ended) or not process.has_majority
-            service._member.waiters.wake()
+            nonlocal cause
+            if is_held and (process.ended or not process.has_majority):
+                cause = process.ended or "its node has lost the majority"
+                permit.changed.set()
 
         async def interrupt() -> None:
-            with contextlib.suppress(Refused, Excluded):
-                await service.until(lambda: is_in_doubt)
-            cause = process.ended or ("its node has lost the majority" if is_in_doubt else "its service has ended")
-            raise LockLost(f"this task may no longer hold {name!r}: {cause}")
+            await permit.changed.wait()
+            raise lost()
 
-        with process.watching_majority(majority_changed):
-            token = await self.acquire(name, permits=permits, free_on_failure=free_on_failure)
-            is_in_doubt = False
+        def lost() -> LockLost:
+            return LockLost(f"this task may no longer hold {name!r}: {cause or session.ended or RELEASED[1]}")
+
+        is_held = False
+        with process.watching_majority(majority_changed), session.watching_end(lambda: permit.changed.set()):
+            await self._take(holder, permit, permits, free_on_failure)
+            is_held = True
             try:
                 async with in_background(interrupt):
-                    yield token
-                service._member.check_open()
+                    yield permit.token
+                if permit.is_revoked or (session.ended and not session.member):
+                    raise lost()
+                session.check()
             finally:
-                with contextlib.suppress(Excluded):
-                    if service.is_open:
-                        self.release(name)
+                with contextlib.suppress(Refused, Excluded, Unanswered):
+                    holder.release(permit)
         await process.confirm()
 
-    async def acquire(self, name: str, *, permits: int = 1, free_on_failure: bool = True) -> int:
+    async def acquire(
+        self, name: str, *, permits: int = 1, free_on_failure: bool = True, detached: bool = False
+    ) -> int:
         """Wait for a permit of a semaphore (P). If this is cancelled, nothing is held.
 
         Unlike ``hold``, this does not report the loss of the semaphore: see ``Node.monitor_majority``.
@@ -224,7 +278,9 @@ class Semaphores:
         Args:
             name: The name of the semaphore.
             permits: How many tasks may hold it at once. All its users must pass the same number.
-            free_on_failure: Release it if this member fails. If False, those who wait get ``Abandoned`` instead.
+            free_on_failure: Release it if this process fails. If False, those who wait get ``Abandoned`` instead.
+            detached: The permit belongs to the process, not to this task. Any task may release it, so waiting for it
+                is never a deadlock.
 
         Returns:
             The fencing token, which is greater than those of all earlier holders.
@@ -233,47 +289,74 @@ class Semaphores:
             Deadlock: Waiting would deadlock.
             Abandoned: A failed holder left it taken.
             Refused: The arguments are invalid, or the service is not a member.
-            Excluded: This member has failed.
+            CallFailed: The service has no members, or refuses this client.
+            Excluded: This process has failed.
         """
-        if not isinstance(name, str) or type(permits) is not int or permits < 1:
-            raise Refused(f"invalid semaphore {name!r} with permits={permits!r}: pass a str, and at least 1 permit")
-        number = self._send_p((name, self._task(), permits, bool(free_on_failure)))
-        self._outcomes[number] = None
-        try:
-            await self.service.until(lambda: self._outcomes[number])
-            if isinstance(token := self._outcomes[number], int):
-                await self._cover(token)
-        except asyncio.CancelledError:
-            with contextlib.suppress(Refused, Excluded):
-                self._send_v((name, number))
-            raise
-        finally:
-            outcome = self._outcomes.pop(number)
-        if isinstance(outcome, Refused):
-            raise outcome
-        assert outcome is not None
-        self._held.setdefault((self._task(), name), []).append(number)
-        return outcome
+        holder, task = await self._holder(), None if detached else asyncio.current_task()
+        permit = _Permit(name, task, holder.owner(task), is_scoped=False)
+        with holder.session.watching_end(lambda: permit.changed.set()):
+            await self._take(holder, permit, permits, free_on_failure)
+        return permit.token
 
     def release(self, name: str) -> None:
-        """Release a permit (V), without waiting. Any task of the member may release that of a task that has ended.
+        """Release a permit (V), without waiting.
+
+        That is one of this task; or else one of this process that is detached, inherited, or of a task that has ended.
 
         Args:
             name: The name of the semaphore.
 
         Raises:
-            Refused: Neither this task holds the semaphore, nor one that has ended.
-            Excluded: This member has failed.
+            Refused: There is no such permit.
+            Unanswered: All members have failed, so this client has lost its permits.
+            Excluded: This process has failed.
         """
-        self.service._member.check_not_excluded()
-        if (key := (self._task(), name)) not in self._held:
-            running = {number for task, number in self._tasks.items() if task and not task.done()}
-            key = next((each for each in self._held if each[1] == name and each[0] not in running), key)
-        if not (numbers := self._held.pop(key, None)):
-            raise Refused(f"this task has not acquired {name!r}, so it cannot release it")
-        if numbers[1:]:
-            self._held[key] = numbers[1:]
-        self._send_v((name, numbers[0]))
+        if holder := self._current_holder():
+            owners = holder.permits.get(name, {})
+            free = (own for own in owners.values() if not own[0].task or own[0].task.done())
+            if own := owners.get(holder.owner(asyncio.current_task())) or next(free, None):
+                return holder.release(own[0])
+            if token := next(iter(self._inherited(holder, name)), 0):
+                holder.given_back.add(token)
+                holder.session.post(REVOKE, (name, token))
+                return None
+        raise Refused(f"this task has not acquired {name!r}, so it cannot release it")
+
+    async def revoke(self, name: str, token: int) -> bool:
+        """Release the permit with this token (V), whichever task or process holds it.
+
+        A block of ``hold`` that has it is interrupted with ``LockLost``, but only afterwards.
+
+        Args:
+            name: The name of the semaphore.
+            token: What ``acquire`` has returned.
+
+        Returns:
+            Whether the permit was still held.
+
+        Raises:
+            CallFailed: The service has no members, or refuses this process.
+            Excluded: This process has failed.
+        """
+        session = (await self._holder()).session
+        await session.attach()
+        was_held: bool = (await session.caller.ask(session.watch, REVOKE, (name, token), "abcast", 1, bool))[0].body
+        return was_held
+
+    def held(self) -> dict[str, list[int]]:
+        """Return the tokens of the permits that this process holds, by semaphore; also those inherited by migration.
+
+        Raises:
+            Excluded: This process has failed.
+        """
+        tokens: dict[str, list[int]] = {}
+        if holder := self._current_holder():
+            for permit in holder.all():
+                tokens.setdefault(permit.name, []).append(permit.token)
+            for name in self._replica.machine.lines if self._replica else ():
+                for token in self._inherited(holder, name):
+                    tokens.setdefault(name, []).append(token)
+        return tokens
 
     def free(self, name: str) -> None:
         """Release the permits that failed holders have left taken, without waiting.
@@ -283,38 +366,71 @@ class Semaphores:
 
         Raises:
             Refused: The service is not a member.
-            Excluded: This member has failed.
+            Excluded: This process has failed.
         """
-        self._send_v((name, None))
+
+        async def attach_and_free(before: asyncio.Task[None] | None) -> None:
+            try:
+                await asyncio.gather(*[before] if before else [])
+                (await Session.of(self.service, V)).post(V, (name, None))
+            except VsyncError as error:
+                Log(self.service.node.address).warning("cannot free a semaphore", name=name, reason=str(error))
+
+        if self._replica:
+            Session.of_member(self.service._member).post(V, (name, None))
+        else:
+            self._freeing = asyncio.create_task(attach_and_free(self._freeing))
+
+    async def _holder(self) -> _Holder:
+        if self._freeing and not self._freeing.done():
+            await asyncio.wait([self._freeing])
+        self._session = await Session.of(self.service, P)
+        return _Holder.of(self._session)
+
+    def _current_holder(self) -> _Holder | None:
+        if session := Session.of_member(self.service._member) if self._replica else self._session:
+            session.check()
+        return _Holder.of(session) if session else None
+
+    def _inherited(self, holder: _Holder, name: str) -> list[int]:
+        claims = self._replica.machine.holders(name) if self._replica else ()
+        me = holder.session.caller.process.address
+        return [claim.token for claim in claims if claim.heir == me and claim.token not in holder.given_back]
+
+    async def _take(self, holder: _Holder, permit: _Permit, permits: int, frees: bool) -> None:
+        session, name = holder.session, permit.name
+        if not isinstance(name, str) or type(permits) is not int or permits < 1:
+            raise Refused(f"invalid semaphore {name!r} with permits={permits!r}: pass a str, and at least 1 permit")
+        permit.number = session.post(P, (name, permit.owner, permits, bool(frees)), "uniform")
+        session.caller.listeners[permit.number] = lambda outcome: holder.told(permit, outcome)
+        try:
+            await holder.wait(permit)
+            session.check()
+            if permit.refusal:
+                raise permit.refusal
+            await self._cover(permit.token)
+            session.check()
+        except BaseException:
+            holder.remove(permit)
+            with contextlib.suppress(Refused, Excluded, Unanswered):
+                if not permit.refusal:
+                    holder.release(permit)
+            raise
+        if not permit.is_revoked:
+            permit.changed.clear()
+            holder.add(permit)
 
     async def _resume_from_watermark(self) -> None:
+        assert self._replica is not None
         watermark = await self.service._member.process.raise_watermark(TOKENS, 0)
-        self._machine.tokens = max(self._machine.tokens, watermark.value, watermark.clock)
+        self._replica.machine.tokens = max(self._replica.machine.tokens, watermark.value, watermark.clock)
 
     async def _cover(self, token: int) -> None:
         """Wait until no later start of the service can give a smaller token, and the node holds a lease."""
-        process = self.service._member.process
+        assert self._session is not None
+        process = self._session.caller.process
         if token > self._covered:
             covered = (token // TOKENS_AT_ONCE + 1) * TOKENS_AT_ONCE
             await process.raise_watermark(TOKENS, covered)
             self._covered = max(self._covered, covered)
         await process.confirm()
-        self.service._member.check_open()
-
-    def _task(self) -> int:
-        return self._tasks.setdefault(asyncio.current_task(), next(self._numbers))
-
-    def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
-        name, task, permits, frees = request.body
-        self._record_outcomes(self._machine.p(name, Claim(request.sender, request._ask.number, task, permits, frees)))
-
-    def _v(self, request: Request[tuple[str, int | None]]) -> None:
-        name, number = request.body
-        self._record_outcomes(
-            self._machine.free(name) if number is None else self._machine.v(name, request.sender, number)
-        )
-
-    def _record_outcomes(self, outcomes: Outcomes) -> None:
-        for claim, refusal in outcomes:
-            if claim.process == self.service.me and claim.number in self._outcomes:
-                self._outcomes[claim.number] = refusal or claim.token

@@ -1,6 +1,7 @@
-"""Transactions: nested, with two-phase locking, on a replicated table that ``Recovery`` makes durable.
+"""Transactions: nested, with two-phase locking, on replicated tables that ``Recovery`` makes durable.
 
-A transaction buffers its writes. Its commit is one update of the table; its locks are released after that.
+A transaction buffers its writes. Its commit is one update; its locks are released after that. ``stores`` has the
+members' side.
 
 Spec: Transactions.
 Paper: Birman and Joseph 1987, section 3.11.
@@ -11,35 +12,67 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections import ChainMap
-from collections.abc import AsyncIterator, Callable
-from itertools import count
-from typing import TYPE_CHECKING, Generic
+from collections.abc import AsyncIterator, Callable, Mapping
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from weakref import WeakKeyDictionary
 
 from vsync.compat import keep_old_names
 from vsync.node import Excluded, Refused
 from vsync.node.bodies import decoder_of
 from vsync.node.events import T
-from vsync.tools.boards import replicated_table, stored
-from vsync.tools.client import ANY
-from vsync.tools.locks import Lock, LocksMachine, Outcomes, Path
-from vsync.tools.replicated import LOGGED
-from vsync.tools.request import Request
+from vsync.tools.boards import stored
+from vsync.tools.client import ANY, Client
+from vsync.tools.locks import Path
+from vsync.tools.replicated import LOGGED, update_everywhere
+from vsync.tools.replies import Unanswered
 from vsync.tools.semaphores import Deadlock
 from vsync.tools.service import Service
-from vsync.tools.states import AttributeState
+from vsync.tools.sessions import Session
+from vsync.tools.stores import COMMIT, GRANTED, LOCK, READ, LockRequest, Stores, end_entry, lock_entry, with_prefix
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
+U = TypeVar("U")
+
+
+class _Family:
+    """What an outermost transaction shares with its descendants. ``home`` is the store in which it has begun."""
+
+    def __init__(self, session: Session, home: str, age: int) -> None:
+        self.session, self.home, self.age = session, home, age
+        self.waiting: dict[asyncio.Future[int | None], _Work] = {}
+
+    def wake_the_ended(self) -> None:
+        for outcome, work in self.waiting.items():
+            if not outcome.done() and (self.session.ended or not work.is_active):
+                outcome.set_result(None)
+
+
+class _Work:
+    """One transaction, in all its stores."""
+
+    def __init__(self, family: _Family, parent: _Work | None) -> None:
+        self.family, self.parent = family, parent
+        self.path: Path = (*(parent.path if parent else ()), next(family.session.caller.tickets))
+        self.writes: ChainMap[tuple[str, str], bytes | None] = parent.writes.new_child() if parent else ChainMap()
+        self.locks: dict[tuple[str, str, bool], bool] = {}  # by store, key and whether that is a prefix: if it writes
+        self.children = 0
+        self.has_ended = False
+
+    @property
+    def is_active(self) -> bool:
+        return not self.has_ended and (self.parent is None or self.parent.is_active)
+
 
 class Store(Generic[T]):
-    """A replicated key-value store with nested transactions, for the members of a service.
+    """A replicated key-value store with nested transactions, for the members and the clients of a service.
 
     Committed transactions are strictly serializable, by two-phase locking, and durable if the service has
-    ``Recovery``. A transaction covers one store, and so does deadlock detection.
+    ``Recovery``. A transaction may cover several stores of one service.
 
     Args:
-        service: The service, which must not have joined yet.
+        service: A ``Service`` that has not joined yet, which then has the store; or a ``Client`` of such a one.
         name: The name of the store, unique within the service.
         values: The type ``T`` of the values. Every member checks it.
 
@@ -47,27 +80,20 @@ class Store(Generic[T]):
         Refused: The name is taken, or the service has joined.
     """
 
-    def __init__(self, service: Service, name: str, values: TypeForm[T] = ANY) -> None:
-        self.service = service
+    def __init__(self, service: Client, name: str, values: TypeForm[T] = ANY) -> None:
+        self.service: Any = service
+        self._name = name
         self._decode: Callable[[bytes], T] = decoder_of(values)
-        self._table = replicated_table(service, name, self._decode)
-        self._locks = LocksMachine()
-        self._granted: dict[int, bool | None] = {}
-        self._running: dict[Transaction[T], object] = {}  # of this member, with their tasks
-        service.filter(
-            lambda request: request.entry != f"update {name}" or request.sender in service.group.view.members
-        )
-        self._numbers = count(1)
-        self._send_lock = service._member.add_member_entry(f"lock {name}", self._lock_requested)
-        self._send_end = service._member.add_member_entry(f"end {name}", self._end_requested)
-        service.states[f"locks {name}"] = AttributeState(self, "_locks", LocksMachine)
-        service.on_view(lambda view: self._record_outcomes(self._locks.fail(service.group.view.members)))
+        self._table = service._member.share(Stores).add(name, self._decode) if isinstance(service, Service) else None
+        self._tasks: set[object] = set()  # those that are in an outermost transaction
+        self._ages: WeakKeyDictionary[asyncio.Task[Any], int] = WeakKeyDictionary()  # of those that have to retry
 
     @contextlib.asynccontextmanager
     async def transaction(self, parent: Transaction[T] | None = None) -> AsyncIterator[Transaction[T]]:
         """Run a transaction in an ``async with`` block. It commits at the end, and aborts if the block raises.
 
-        Several may run at once in different tasks. If a commit is cancelled or raises, its outcome is unknown.
+        Several may run at once in different tasks. If a commit is cancelled or raises, its outcome is unknown. After
+        ``Deadlock``, the task's next transaction goes before younger ones, so a task that retries does not starve.
 
         Args:
             parent: The transaction of which this is a child; the same as ``parent.nested()``.
@@ -77,71 +103,131 @@ class Store(Generic[T]):
 
         Raises:
             Refused: The service is not a member, the parent is not active, or this task already has a transaction.
-            Excluded: This member has failed, and can no longer commit.
+            CallFailed: The service refuses this client, or all its members have failed.
+            Excluded: This process has failed, and can no longer commit.
         """
-        self.service._member.check_open()
-        if parent and parent not in self._running:
-            raise Refused("the parent is not an active transaction of this store")
-        if parent is None and asyncio.current_task() in self._running.values():
-            raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
-        path = (*parent._path, next(self._numbers)) if parent else (next(self._numbers),)
-        transaction, commits = Transaction(self, path, parent), False
-        self._running[transaction] = asyncio.current_task()
+        task = asyncio.current_task()
+        assert task is not None
+        if parent:
+            (family := parent._work.family).session.check()
+            if parent._store is not self or not parent.is_active:
+                raise Refused("the parent is not an active transaction of this store")
+            parent._work.children += 1
+        else:
+            session = await Session.of(self.service, end_entry(self._name))
+            if task in self._tasks:
+                raise Refused(
+                    "this task already has a transaction, and a second one could deadlock with it: use nested()"
+                )
+            family = _Family(session, self._name, self._ages.pop(task, 0))
+        work, commits, is_owner = _Work(family, parent._work if parent else None), False, task not in self._tasks
+        self._tasks.add(task)
         try:
-            yield transaction
+            yield (transaction := Transaction(self, work))
             transaction._check_usable()
-            transaction._has_ended, writes = True, transaction._writes.maps[0]
-            if parent:
-                parent._writes.update(writes)
-            elif writes or LOGGED in self.service._member.entries.required:  # what it has read may not be logged yet
-                await self.service._member.process.wait_for_capacity((self.service.group.address,))
-                self.service._member.check_open()  # else its locks are gone
-                await self._table.update(dict(writes))
+            work.has_ended = True
+            family.wake_the_ended()
+            if work.parent:
+                work.parent.writes.update(work.writes.maps[0])
+            else:
+                await _commit(work)
             commits = True
         finally:
-            transaction._has_ended = True
-            del self._running[transaction]
-            with contextlib.suppress(Refused, Excluded):
-                self._send_end((path, commits))
+            work.has_ended = True
+            family.wake_the_ended()
+            if is_owner:
+                self._tasks.remove(task)
+            if work.parent:
+                work.parent.children -= 1
+            elif family.age and not commits:
+                self._ages[task] = family.age
+            with contextlib.suppress(Refused, Excluded, Unanswered):
+                family.session.post(end_entry(family.home), (work.path, commits))
 
     async def snapshot(self) -> dict[str, T]:
-        """Read all committed values from this member's replica, without locks or multicasts.
+        """Read all committed values, with each transaction entirely or not at all.
 
-        The read is sequentially consistent, and has each transaction entirely or not at all.
+        A member reads its replica, without locks or multicasts; that is sequentially consistent. A client runs a
+        transaction that scans all keys.
 
         Returns:
             The values by key.
 
         Raises:
             Refused: The service is not a member.
-            Excluded: This member has failed.
+            CallFailed: The service refuses this client, or all its members have failed.
+            Excluded: This process has failed.
         """
-        return {key: self._decode(data) for key, data in (await self._table.current()).values.items()}
+        if self._table:
+            return {key: self._decode(data) for key, data in (await self._table.current()).values.items()}
+        async with self.transaction() as transaction:
+            return await transaction.scan()
 
-    async def _lock(self, transaction: Transaction[T], key: str, *, writes: bool) -> None:
+    async def _lock(self, transaction: Transaction[T], key: str, *, writes: bool, is_prefix: bool = False) -> None:
         """Wait for a lock, or raise ``Deadlock``."""
         transaction._check_usable()
-        number = self._send_lock((transaction._path, key, writes))
-        self._granted[number] = None
-        try:
-            await self.service.until(lambda: self._granted[number] is not None or not transaction.is_active)
-        finally:
-            is_granted = self._granted.pop(number)
-        await self.service._member.doubts.settled()
-        transaction._check_usable()
-        if not is_granted:
-            raise Deadlock(f"waiting for {key!r} would deadlock: let the transaction abort, and retry it")
+        work, id = transaction._work, (self._name, key, is_prefix)
+        family, session = work.family, work.family.session
+        if id not in work.locks or writes > work.locks[id]:
+            if is_prefix or self._name != family.home:
+                await Session.of(self.service, end_entry(self._name))
+                await session.attach()
+            is_plain = (
+                self._name == family.home and not is_prefix and not (family.age and await session.try_to_attach())
+            )
+            transaction._check_usable()
+            if is_plain:
+                number = session.post(lock_entry(self._name), (work.path, key, writes))
+            else:
+                request = LockRequest(work.path, key, writes, self._name, family.home, is_prefix, family.age)
+                number = session.post(LOCK, request)
+            outcome = await _outcome(work, number)
+            transaction._check_usable()
+            if outcome != GRANTED:
+                family.age = family.age or outcome or 0
+                raise Deadlock(f"waiting for {key!r} would deadlock: let the transaction abort, and retry it")
+            work.locks[id] = writes or work.locks.get(id, False)
+        if session.member:
+            await session.member.doubts.settled()
+            transaction._check_usable()
 
-    def _lock_requested(self, request: Request[tuple[Path, str, bool]]) -> None:
-        self._record_outcomes(self._locks.ask(Lock(request.sender, *request.body, request._ask.number)))
+    async def _committed(self, session: Session, key: str, *, is_prefix: bool) -> Mapping[str, bytes]:
+        """Return committed values that include those of this key or prefix, which is locked."""
+        if self._table:
+            return self._table.data.values
+        values: dict[str, bytes] = {}
+        has_more = True
+        while has_more:
+            body = self._name, key, is_prefix, next(reversed(values), None)
+            replies = await session.caller.ask(session.watch, READ, body, "cbcast", 1, tuple[dict[str, bytes], bool])
+            page, has_more = replies[0].body
+            values |= page
+        return values
 
-    def _end_requested(self, request: Request[tuple[Path, bool]]) -> None:
-        self._record_outcomes(self._locks.end(request.sender, request.body[0], commits=request.body[1]))
 
-    def _record_outcomes(self, outcomes: Outcomes) -> None:
-        for lock, is_granted in outcomes:
-            if lock.process == self.service.me and lock.number in self._granted:
-                self._granted[lock.number] = is_granted
+async def _outcome(work: _Work, number: int) -> int | None:
+    """Wait for the outcome of a request; None if its transaction or session ends first."""
+    family, listeners = work.family, work.family.session.caller.listeners
+    outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
+    family.waiting[outcome], listeners[number] = work, lambda told: outcome.done() or outcome.set_result(told)
+    try:
+        with family.session.watching_end(lambda: family.wake_the_ended()):
+            return await outcome
+    finally:
+        del family.waiting[outcome], listeners[number]
+
+
+async def _commit(work: _Work) -> None:
+    session, home = work.family.session, work.family.home
+    if not work.writes and LOGGED not in session.watch.entries:  # with a log, what it has read may not be logged yet
+        return
+    changes: dict[str, dict[str, bytes | None]] = {home: {}}
+    for (store, key), data in work.writes.items():
+        changes.setdefault(store, {})[key] = data
+    await session.caller.process.wait_for_capacity((session.watch.address,))
+    session.check()  # else its locks are gone
+    entry, body = (f"update {home}", changes[home]) if session.member and len(changes) == 1 else (COMMIT, changes)
+    await update_everywhere(session.caller, session.watch, entry, body, "abcast", ANY)
 
 
 class Transaction(Generic[T]):
@@ -150,23 +236,20 @@ class Transaction(Generic[T]):
     ``Store.transaction`` and ``nested`` make transactions.
     """
 
-    def __init__(self, store: Store[T], path: Path, parent: Transaction[T] | None) -> None:
-        self._path = path
-        self._writes: ChainMap[str, bytes | None] = parent._writes.new_child() if parent else ChainMap()
-        self._has_ended = False
-        self._store, self._parent = store, parent
+    def __init__(self, store: Store[T], work: _Work) -> None:
+        self._store, self._work = store, work
 
     @property
     def is_active(self) -> bool:
         """Whether neither its block has ended, nor that of an ancestor."""
-        return not self._has_ended and (self._parent is None or self._parent.is_active)
+        return self._work.is_active
 
     def _check_usable(self) -> None:
-        """Raise ``Refused`` unless it is active and no child is; ``Excluded`` if its service is excluded."""
-        self._store.service._member.check_open()
+        """Raise ``Refused`` unless it is active and no child is; or the error with which its session has ended."""
+        self._work.family.session.check()
         if not self.is_active:
             raise Refused("the transaction is not active: its block has ended, or that of its parent")
-        if any(each._path[:-1] == self._path for each in self._store._running):
+        if self._work.children:
             raise Refused("the transaction has an active child: use the child, or wait for its end")
 
     def nested(self) -> contextlib.AbstractAsyncContextManager[Transaction[T]]:
@@ -176,6 +259,22 @@ class Transaction(Generic[T]):
             A context manager, as from ``Store.transaction``. On commit, the parent inherits its writes and locks.
         """
         return self._store.transaction(self)
+
+    def on(self, store: Store[U]) -> Transaction[U]:
+        """Return this transaction for another store. It commits in all its stores, or in none.
+
+        Args:
+            store: A store that was made with the same ``Service`` or ``Client``.
+
+        Returns:
+            The same transaction, whose ``get``, ``put`` and ``scan`` use that store.
+
+        Raises:
+            Refused: The store belongs to another service.
+        """
+        if store.service is not self._store.service:
+            raise Refused("a transaction covers the stores of one service: make both with the same Service or Client")
+        return Transaction(store, self._work)
 
     async def get(self, key: str, *, for_update: bool = False) -> T | None:
         """Lock a key and read its value.
@@ -191,12 +290,43 @@ class Transaction(Generic[T]):
         Raises:
             Deadlock: Waiting for the lock would deadlock. Let the outermost block end, and retry.
             Refused: The transaction has ended or has an active child.
-            Excluded: This member has failed.
+            CallFailed: All members have failed.
+            Excluded: This process has failed.
         """
-        stored(key, None, self._store._decode)
-        await self._store._lock(self, key, writes=bool(for_update))
-        data = self._writes.get(key, self._store._table.data.values.get(key))
-        return None if data is None else self._store._decode(data)
+        store, work = self._store, self._work
+        stored(key, None, store._decode)
+        await store._lock(self, key, writes=bool(for_update))
+        if (store._name, key) in work.writes:
+            data = work.writes[store._name, key]
+        else:
+            data = (await store._committed(work.family.session, key, is_prefix=False)).get(key)
+            self._check_usable()
+        return None if data is None else store._decode(data)
+
+    async def scan(self, prefix: str = "") -> dict[str, T]:
+        """Lock all keys with a prefix for reading, and read their values. Nobody else can add such a key meanwhile.
+
+        This takes time in proportion to the number of keys in the store.
+
+        Args:
+            prefix: What the keys begin with.
+
+        Returns:
+            The values, in the order of their keys.
+
+        Raises:
+            Deadlock: Waiting for the lock would deadlock. Let the outermost block end, and retry.
+            Refused: The transaction has ended or has an active child.
+            CallFailed: All members have failed, or some are of release a663a14.
+            Excluded: This process has failed.
+        """
+        store, work = self._store, self._work
+        stored(prefix, None, store._decode)
+        await store._lock(self, prefix, writes=False, is_prefix=True)
+        committed = with_prefix(await store._committed(work.family.session, prefix, is_prefix=True), prefix)
+        self._check_usable()
+        own = {key: data for (name, key), data in work.writes.items() if name == store._name and key.startswith(prefix)}
+        return {key: store._decode(data) for key, data in sorted((committed | own).items()) if data is not None}
 
     async def put(self, key: str, value: T | None) -> None:
         """Lock a key and write its value. Others see it after the outermost transaction has committed.
@@ -208,11 +338,12 @@ class Transaction(Generic[T]):
         Raises:
             Deadlock: Waiting for the lock would deadlock. Let the outermost block end, and retry.
             Refused: The transaction has ended or has an active child, or the value has another type.
-            Excluded: This member has failed.
+            CallFailed: All members have failed.
+            Excluded: This process has failed.
         """
         data = stored(key, value, self._store._decode)
         await self._store._lock(self, key, writes=True)
-        self._writes[key] = data
+        self._work.writes[self._store._name, key] = data
 
 
 keep_old_names(__name__)

@@ -16,7 +16,7 @@ from support.node_clusters import Live, cluster_test, until
 from support.services import VIRTUAL, services, serving
 from vsync import tools
 from vsync.tools import Service
-from vsync.tools.semaphores import Claim, Deadlock, SemaphoresMachine
+from vsync.tools.claims import Claim, SemaphoresMachine
 from vsync.types import Address
 
 PERMITS = {"a": 1, "b": 1, "c": 2}
@@ -115,7 +115,7 @@ class SemaphoresSearch(RuleBasedStateMachine):
             if refusal is None:
                 assert claim is next(each for its_name, each in self.waiting if its_name == name), "FifoProp"
                 self.holding.append((name, claim))
-            elif isinstance(refusal, Deadlock):
+            elif refusal[0] == "deadlock":
                 assert claim.process in stuck
             else:
                 assert any(its_name == name and each.process not in self.members for its_name, each in self.holding)

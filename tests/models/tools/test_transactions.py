@@ -106,7 +106,7 @@ class LocksSearch(RuleBasedStateMachine):
     def teardown(self) -> None:
         while self.can_end():
             self.end(0, True)
-        assert (self.running, self.machine) == ([()], LocksMachine())
+        assert (self.running, self.machine.held, self.machine.waiting) == ([()], [], [])
 
 
 TestLocks = pytest.mark.slow(LocksSearch.TestCase)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 from vsync.learn.mutants.planting import Mutant, Planting, mutant
-from vsync.tools import cohorts, locks, migration, recovery, replies, semaphores, states
+from vsync.tools import claims, cohorts, locks, migration, recovery, replies
 from vsync.tools.log import Batch, LogFile
 
 MUTANTS: dict[str, Mutant] = {}
@@ -37,20 +37,21 @@ def gives_up_at_the_first_failure(plant: Planting) -> None:
 @_mutant("Semaphores", "semaphores", "came first")
 def last_come_first_served(plant: Planting) -> None:
     """A claim goes before those that wait."""
-    p = semaphores.SemaphoresMachine.p
+    p = claims.SemaphoresMachine.p
 
-    def pushing(self: Any, name: str, claim: semaphores.Claim) -> semaphores.Outcomes:
-        outcomes, line = p(self, name, claim), self.lines[name]
-        line.insert(claim.permits, line.pop())
+    def pushing(self: Any, name: str, claim: claims.Claim) -> claims.Outcomes:
+        outcomes = p(self, name, claim)
+        if claim.token in (waiting := self._lines[name].waiting):
+            waiting.move_to_end(claim.token, last=False)
         return outcomes
 
-    plant.setattr(semaphores.SemaphoresMachine, "p", pushing)
+    plant.setattr(claims.SemaphoresMachine, "p", pushing)
 
 
 @_mutant("Semaphores", "semaphores", "hold")
 def joiners_know_of_no_holder(plant: Planting) -> None:
     """The wait queues are not part of the state."""
-    plant.setattr(states.AttributeState, "load", lambda self, data: None)
+    plant.setattr(claims.SemaphoresMachine, "load", lambda self, data: None)
 
 
 @_mutant("Recovery", "bank", "the replicas have")
@@ -72,7 +73,7 @@ def a_child_frees_its_locks(plant: Planting) -> None:
     """The parent inherits nothing."""
     end = locks.LocksMachine.end
     plant.setattr(
-        locks.LocksMachine, "end", lambda self, process, path, commits: end(self, process, path, commits=False)
+        locks.LocksMachine, "end", lambda self, *given, commits, home: end(self, *given, commits=False, home=home)
     )
 
 

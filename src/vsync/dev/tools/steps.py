@@ -18,11 +18,11 @@ from typing import Any
 
 from vsync.learn.mutants.planting import Planting
 from vsync.tools import restart
+from vsync.tools.claims import Claim, SemaphoresMachine
 from vsync.tools.cohorts import CohortMachine
 from vsync.tools.locks import Lock, LocksMachine
 from vsync.tools.migration import Roster
 from vsync.tools.replies import CallMachine
-from vsync.tools.semaphores import Deadlock, SemaphoresMachine
 
 Step = tuple[str, dict[str, Any], dict[str, Any], dict[str, Any]]
 """An action, its arguments, and the variables before and after it."""
@@ -66,8 +66,11 @@ def _semaphores(
     names, claims = list(lines), [claim for line in before.lines.values() for claim in line]
     failed = [owners[claim.owner] for claim in claims if claim.is_abandoned]
 
+    def record(claim: Claim) -> dict[str, Any]:
+        return {"owner": owners[claim.owner], "frees": claim.frees, "blocks": [owners[o] for o in claim.blocked[1:]]}
+
     def state(machine: SemaphoresMachine, failing: list[int], told: list[int]) -> dict[str, Any]:
-        own = [[{"owner": owners[c.owner], "frees": c.frees} for c in machine.lines.get(name, ())] for name in names]
+        own = [[record(c) for c in machine.lines.get(name, ())] for name in names]
         return {"lines": own, "failed": failed + failing, "told": told}
 
     first, arguments = state(before, [], []), dict[str, Any]()
@@ -79,18 +82,27 @@ def _semaphores(
         ):
             arguments = {"o": owners[claim.owner], "s": names.index(given[0]) + 1, "frees": claim.frees}
     if arguments:
-        told = [owners[claim.owner] for claim, refusal in outcomes if isinstance(refusal, Deadlock)]
+        told = [owners[claim.owner] for claim, refusal in outcomes if refusal and refusal[0] == "deadlock"]
         arguments |= {"owners": [*owners.values()], "permits": [line[0].permits for line in lines.values()]}
         yield f"Semaphores!{method.title()}", arguments, first, state(after, arguments.get("Q", []), told)
 
 
 def _locks(
-    method: str, before: LocksMachine, after: LocksMachine, _: object, *given: Any, commits: bool = False
+    method: str,
+    before: LocksMachine,
+    after: LocksMachine,
+    _: object,
+    *given: Any,
+    commits: bool = False,
+    home: str = "",
 ) -> Iterator[Step]:
     numbers = _numbers()
+    ages = sorted({0, *(x.age for x in (*before.held, *before.waiting, *given) if isinstance(x, Lock))})
 
     def lock(x: Lock) -> dict[str, Any]:
-        return {"of": [numbers[x.process, each] for each in x.path], "key": numbers[x.key], "writes": x.writes}
+        key = [numbers[each] for each in (("store", x.store), *x.key)]
+        of = [numbers[x.process, each] for each in x.path]
+        return {"of": of, "key": key, "writes": x.writes, "scans": x.is_prefix, "age": ages.index(x.age)}
 
     first, last = ({"held": [*map(lock, of.held)], "waiting": [*map(lock, of.waiting)]} for of in (before, after))
     if method == "ask":

@@ -1,0 +1,269 @@
+"""The queues of the semaphores of one service, as each member computes them. This does no I/O.
+
+An input looks only at the semaphores that it changes. No deadlock outlasts an input, so a new one includes such a
+semaphore, and the search for it ends at the first holder that is not waiting.
+
+Spec: Semaphores.
+Paper: Birman and Joseph 1987, sections 2.2 and 3.5.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Collection, Hashable, Iterable
+from typing import Final, Literal, TypeVar
+
+from msgspec import Struct
+
+from vsync.node.bodies import decoder_of, encoded
+from vsync.tools.wait_graph import behind
+from vsync.types import Address
+
+Owner = tuple[Address, int]
+K = TypeVar("K", bound=Hashable)
+
+
+class Claim(Struct, array_like=True, gc=False):
+    """One P: the request with this ``number`` of a ``process``. ``token`` is its position among all requests.
+
+    While it waits, it also ``blocks`` the tasks that await its own. When its process leaves, it passes to its ``heir``.
+    """
+
+    process: Address
+    number: int
+    task: int
+    permits: int
+    frees: bool
+    token: int = 0
+    holds: bool = False
+    is_abandoned: bool = False
+    blocks: tuple[int, ...] = ()
+    heir: Address | None = None
+
+    @property
+    def owner(self) -> Owner:
+        """The task that holds or waits."""
+        return self.process, self.task
+
+    @property
+    def blocked(self) -> list[Owner]:
+        """The tasks that cannot continue while it waits."""
+        return [(self.process, task) for task in (self.task, *self.blocks)]
+
+
+Refusal = tuple[Literal["invalid", "deadlock", "abandoned", "released"], str]
+Outcomes = list[tuple[Claim, Refusal | None]]
+RELEASED: Final[Refusal] = "released", "another task has released it by its token"
+
+
+class _Saved(Struct):
+    lines: dict[str, list[Claim]] = {}
+    tokens: int = 0
+
+
+class _Line:
+    """The claims of one semaphore, by token."""
+
+    __slots__ = ("abandoned", "holders", "permits", "waiting")
+
+    def __init__(self, permits: int) -> None:
+        self.permits = permits
+        self.holders, self.waiting = OrderedDict[int, Claim](), OrderedDict[int, Claim]()
+        self.abandoned: dict[int, Claim] = {}
+
+
+class SemaphoresMachine:
+    """The queue (``line``) of each semaphore. Each input returns the claims that it grants, refuses or takes away."""
+
+    def __init__(self) -> None:
+        self._reset(_Saved())
+
+    @property
+    def lines(self) -> dict[str, list[Claim]]:
+        """The claims of each semaphore, oldest first."""
+        return {name: [*line.holders.values(), *line.waiting.values()] for name, line in self._lines.items()}
+
+    def holders(self, name: str) -> Iterable[Claim]:
+        """The claims that hold a semaphore, oldest first."""
+        return self._lines[name].holders.values() if name in self._lines else ()
+
+    def save(self) -> bytes:
+        """Return the state, without the indexes."""
+        return encoded(_Saved(self.lines, self.tokens))
+
+    def load(self, data: bytes) -> None:
+        """Replace the state."""
+        self._reset(decoder_of(_Saved)(data))
+
+    # -- Inputs ---------------------------------------------------------------------------------
+
+    def p(self, name: str, claim: Claim) -> Outcomes:
+        """Spec: Semaphores!P."""
+        if (line := self._lines.get(name)) and line.permits != claim.permits:
+            return [(claim, ("invalid", f"{name!r} is in use with permits={line.permits}, not {claim.permits}"))]
+        claim.token = self.tokens = self.tokens + 1
+        self._add(name, claim)
+        return self._settle([name], claim)
+
+    def v(self, name: str, process: Address, number: int) -> Outcomes:
+        """Spec: Semaphores!V."""
+        if found := self._of_process.get(process, {}).get(number):
+            self._remove(*found)
+        return self._settle([found[0]] if found else [])
+
+    def v_by_token(self, name: str, token: int) -> Outcomes:
+        """End the claim that holds with this token, whoever made it.  Spec: Semaphores!V."""
+        if not (line := self._lines.get(name)) or not (claim := line.holders.get(token)):
+            return []
+        self._remove(name, claim)
+        return [(claim, RELEASED), *self._settle([name])]
+
+    def free(self, name: str) -> Outcomes:
+        """End the abandoned claims.  Spec: Semaphores!V."""
+        for claim in list(self._lines[name].abandoned.values()) if name in self._lines else ():
+            self._remove(name, claim)
+        return self._settle([name])
+
+    def block(self, process: Address, number: int, tasks: tuple[int, ...]) -> Outcomes:
+        """Note which other tasks a waiting claim blocks.  Spec: Semaphores!Await."""
+        if not (found := self._of_process.get(process, {}).get(number)) or found[1].holds:
+            return []
+        name, claim = found
+        self._count_waits(name, claim, -1)
+        claim.blocks = tasks
+        self._count_waits(name, claim, 1)
+        return self._settle([name], claim)
+
+    def bequeath(self, process: Address, numbers: Iterable[int], heir: Address) -> None:
+        """Name the heir of these claims, as far as they hold."""
+        for number in numbers:
+            if (found := self._of_process.get(process, {}).get(number)) and found[1].holds:
+                found[1].heir = heir
+
+    def fail(self, members: Collection[Address]) -> Outcomes:
+        """Handle the failure of all but these processes.  Spec: Semaphores!Fail."""
+        failed = [each for of, claims in self._of_process.items() if of not in members for each in claims.values()]
+        for name, claim in failed:
+            if claim.holds and claim.heir is not None and claim.heir in members and not claim.is_abandoned:
+                self._index(name, claim, -1)
+                claim.process, claim.number, claim.task = claim.heir, -claim.token, -claim.token
+                self._index(name, claim, 1)
+            elif claim.holds and not claim.frees:
+                claim.is_abandoned = True
+                self._lines[name].abandoned[claim.token] = claim
+            else:
+                self._remove(name, claim)
+        return self._settle(dict.fromkeys(name for name, _ in failed))
+
+    # -- Decisions ------------------------------------------------------------------------------
+
+    def _settle(self, names: Collection[str], newcomer: Claim | None = None) -> Outcomes:
+        """Spec: Semaphores!Settle. Only a ``newcomer`` for which somebody waits can complete a deadlock."""
+        outcomes: Outcomes = []
+        for name, line in [(name, self._lines[name]) for name in names if name in self._lines]:
+            while line.waiting and len(line.holders) < line.permits:
+                _, claim = line.waiting.popitem(last=False)
+                self._index(name, claim, -1)
+                claim.holds, line.holders[claim.token] = True, claim
+                self._index(name, claim, 1)
+                outcomes.append((claim, None))
+            if line.abandoned and line.waiting:
+                holder = line.abandoned[min(line.abandoned)].process
+                reason = f"{holder} failed while it held {name!r}: repair what it left, then call free()"
+                outcomes += [(self._remove(name, each), ("abandoned", reason)) for each in list(line.waiting.values())]
+        names = [name for name in names if name in self._lines and self._lines[name].waiting]
+        if names and (not newcomer or self._is_waited_for(newcomer)) and self._stuck(names):
+            deadlocked = self._deadlocked()
+            among = ", ".join(sorted({str(claim.process) for _, claim in deadlocked}))
+            for name, claim in deadlocked:
+                reason = f"waiting for {name!r} would deadlock {among}: release what you hold, and retry"
+                outcomes.append((self._remove(name, claim), ("deadlock", reason)))
+        return outcomes
+
+    def _is_waited_for(self, claim: Claim) -> bool:
+        return any(self._lines[name].waiting for owner in claim.blocked for name in self._holds.get(owner, ()))
+
+    def _stuck(self, names: Iterable[str]) -> dict[str, set[str]]:
+        """Those of these semaphores and the ones behind them that no holder can release.  Spec: Semaphores!Stuck.
+
+        Each comes with the stuck semaphores for which its holders wait.
+        """
+        waits: dict[str, list[set[str]]] = {}  # for each holder
+        new, seen = list(names), set(names)
+        while new:
+            holders = self._lines[name := new.pop()].holders.values()
+            if all(claim.owner in self._waits for claim in holders):
+                waits[name] = [set(self._waits[claim.owner]) for claim in holders]
+                new += (further := set().union(*waits[name]) - seen)
+                seen |= further
+        needed_by: dict[str, list[tuple[str, set[str]]]] = {}
+        for name, of_holders in waits.items():
+            for awaited in of_holders:
+                for other in awaited:
+                    needed_by.setdefault(other, []).append((name, awaited))
+        free = list(seen - waits.keys())
+        while free:
+            for name, awaited in needed_by.get(other := free.pop(), ()):
+                awaited.remove(other)
+                if not awaited and waits.pop(name, None):
+                    free.append(name)
+        return {name: set().union(*of_holders) for name, of_holders in waits.items()}
+
+    def _deadlocked(self) -> list[tuple[str, Claim]]:
+        """The waiting claims that block a holder for which they wait.  Spec: Semaphores!Deadlocked."""
+        stuck, found = self._stuck({name for names in self._waits.values() for name in names}), []
+        for name in sorted(stuck):
+            far = {claim.owner for each in {name, *behind(stuck.__getitem__, name)} for claim in self.holders(each)}
+            found += [(name, claim) for claim in self._lines[name].waiting.values() if far.intersection(claim.blocked)]
+        return found
+
+    # -- Indexes --------------------------------------------------------------------------------
+
+    def _reset(self, saved: _Saved) -> None:
+        self.tokens = saved.tokens
+        self._lines: dict[str, _Line] = {}
+        self._of_process: dict[Address, dict[int, tuple[str, Claim]]] = {}  # by number
+        self._holds: dict[Owner, dict[str, int]] = {}  # how many claims of each semaphore
+        self._waits: dict[Owner, dict[str, int]] = {}
+        for name, claims in saved.lines.items():
+            for claim in claims:
+                self._add(name, claim)
+
+    def _add(self, name: str, claim: Claim) -> None:
+        line = self._lines.get(name) or self._lines.setdefault(name, _Line(claim.permits))
+        (line.holders if claim.holds else line.waiting)[claim.token] = claim
+        if claim.is_abandoned:
+            line.abandoned[claim.token] = claim
+        self._index(name, claim, 1)
+
+    def _remove(self, name: str, claim: Claim) -> Claim:
+        line = self._lines[name]
+        del (line.holders if claim.holds else line.waiting)[claim.token]
+        line.abandoned.pop(claim.token, None)
+        if not (line.holders or line.waiting):
+            del self._lines[name]
+        self._index(name, claim, -1)
+        return claim
+
+    def _index(self, name: str, claim: Claim, change: int) -> None:
+        own = self._of_process.setdefault(claim.process, {})
+        if change > 0:
+            own[claim.number] = name, claim
+        elif own.pop(claim.number) and not own:
+            del self._of_process[claim.process]
+        if claim.holds:
+            _count(self._holds, claim.owner, name, change)
+        else:
+            self._count_waits(name, claim, change)
+
+    def _count_waits(self, name: str, claim: Claim, change: int) -> None:
+        for owner in claim.blocked:
+            _count(self._waits, owner, name, change)
+
+
+def _count(index: dict[K, dict[str, int]], key: K, name: str, change: int) -> None:
+    counts = index.setdefault(key, {})
+    if count := counts.pop(name, 0) + change:
+        counts[name] = count
+    elif not counts:
+        del index[key]

@@ -1,0 +1,241 @@
+"""Sessions: how a process uses the semaphores and stores of a service, as a member or as a client.
+
+Both send the same ordered requests. A member finds the outcomes in its own replica. A client first *attaches*: each
+member then sends it its outcomes, and the oldest detaches it when its process has ended (see ``presence``).
+
+A member attaches too, before it sends a request that release a663a14 does not know. A member of that release answers
+an attachment with an error, and cannot join while anybody is attached. So all members compute the same locks.
+
+Spec: Ownership (Fail, Reap).
+Paper: Birman and Joseph 1987, sections 3.5 and 3.11.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Iterator
+from typing import Any, Final
+
+from vsync.messages import Primitive
+from vsync.node import Refused
+from vsync.node.bodies import decoder_of, encoded
+from vsync.tools.caller import Caller, Watch
+from vsync.tools.client import Client
+from vsync.tools.entries import Entry, Handler, body_of
+from vsync.tools.envelopes import OWN, Answer, raw
+from vsync.tools.member import Member
+from vsync.tools.presence import presence_of, until_gone
+from vsync.tools.replies import ALL, CallFailed, EntryFailed, Unanswered
+from vsync.tools.request import Request
+from vsync.tools.service import Service
+from vsync.types import Address
+
+ATTACH: Final = "use locks"
+"""The entry that attaches a process. It passes the filters of the service; the requests that follow do not."""
+ATTACHED, DETACH = OWN + "attached", OWN + "detach"
+
+
+class Attachments:
+    """The attached processes of a service, each with the name of its presence; that of a member is empty."""
+
+    def __init__(self, member: Member) -> None:
+        self.on_departures: list[Callable[[set[Address]], None]] = []  # called with the processes that remain
+        self._member = member
+        self._presences: dict[Address, str] = {}
+        self._watched: set[str] = set()
+        member.transient["attachments"] = self
+        member.on_views.append(lambda view: self._view_changed())
+        member.add_entry(ATTACH, Entry(handler=self._attach, body=str), "abcast")
+        member.add_entry(ATTACHED, Entry(handler=self._is_attached, body=None), None)
+        self.add_entry(DETACH, self._detach)
+
+    def add_entry(self, name: str, routine: Handler, kind: Primitive | None = "abcast", updates: bool = False) -> None:
+        """Add an entry that only members and attached clients may call."""
+
+        def checked(request: Request) -> Any:
+            if request.sender not in self._member.group.view.members and request.sender not in self._presences:
+                raise Refused(f"{request.sender} is neither a member nor attached, so it holds no locks")
+            return routine(request)
+
+        self._member.add_entry(name, Entry(handler=checked, body=body_of(routine), updates=updates), kind)
+
+    def tell(self, process: Address, number: int, outcome: object) -> None:
+        """Pass an outcome of a request to the process that has made it, unless that has another replica."""
+        member = self._member
+        if process == member.group.me:
+            if listener := member.caller.listeners.get(number):
+                listener(outcome)
+        elif self._presences.get(process):
+            member.doubts.post(((process,), "cbcast"), Answer(process, number, "reply", raw(outcome)))
+
+    def __bool__(self) -> bool:
+        return bool(self._presences)
+
+    def clear(self) -> None:
+        self._presences = {}
+
+    def save(self) -> bytes:
+        return encoded(self._presences)
+
+    def load(self, data: bytes) -> None:
+        self._presences = decoder_of(dict[Address, str])(data)
+
+    def _attach(self, request: Request[str]) -> None:
+        self._presences[request.sender] = "" if request.sender in self._member.group.view.members else request.body
+        self._watch(request.sender)
+
+    def _is_attached(self, request: Request[None]) -> bool:
+        request.rank = 0  # a successor that has no rank yet knows that, too
+        return request.sender in self._presences
+
+    def _detach(self, request: Request[Address]) -> None:
+        if request.sender == request.body or request.sender in self._member.group.view.members:
+            self._presences.pop(request.body, None)
+            self._note_departures()
+
+    def _view_changed(self) -> None:
+        """A process that leaves the group loses its locks, even those that it took as a client."""
+        members = self._member.group.view.members
+        self._presences = {
+            process: "" if process in members else presence
+            for process, presence in self._presences.items()
+            if presence or process in members
+        }
+        for process in self._presences:
+            self._watch(process)
+        self._note_departures()
+
+    def _note_departures(self) -> None:
+        remaining = {*self._member.group.view.members, *self._presences}
+        for notify in self.on_departures:
+            notify(remaining)
+
+    def _watch(self, process: Address) -> None:
+        member, presence = self._member, self._presences[process]
+
+        async def detach_when_gone() -> None:
+            await until_gone(member.process, presence)
+            self._watched.remove(presence)
+            if member.is_open:
+                member.caller.post(member.watch, DETACH, process, "abcast")
+
+        if presence and presence not in self._watched and member.group.view.rank == 0:
+            self._watched.add(presence)
+            member.caller.detach(detach_when_gone())
+
+
+class Session:
+    """One process's use of one service. It ends when the process may have lost its locks; ``ended`` then says why."""
+
+    def __init__(self, caller: Caller, watch: Watch, member: Member | None) -> None:
+        self.caller, self.watch, self.member = caller, watch, member
+        self.ended = ""
+        self.shared: dict[type, Any] = {}  # what the handles of each tool keep together
+        self._on_end: dict[Callable[[], object], None] = {}
+        self._attaching: asyncio.Task[None] | None = None
+        self._refusal: CallFailed | None = None
+
+    @classmethod
+    async def of(cls, client: Client, entry: str) -> Session:
+        """Return the session of a member, or attach a client. Raises ``Refused`` if the service lacks the entry."""
+        if isinstance(client, Service):
+            client._member.check_open()
+            await client._member.rollout.usable(entry)
+            return cls.of_member(client._member)
+        try:
+            caller, watch, _ = await client._resolve(entry)
+        except Refused as error:
+            raise Refused(f"{client.name!r} has no such semaphores or store: add the tool to its members") from error
+        if not (session := caller.sessions.get(client.name)) or session.ended or session.watch is not watch:
+            session = caller.sessions[client.name] = cls(caller, watch, None)
+        await session.attach()
+        return session
+
+    @classmethod
+    def of_member(cls, member: Member) -> Session:
+        """Return the session of a member. Raises ``Refused`` or ``Excluded`` unless it is one now."""
+        member.check_open()
+        if (session := member.shared.get(cls)) is None:
+            session = member.shared[cls] = cls(member.caller, member.watch, member)
+            member.on_close.append(lambda: session.end("its service has ended"))
+        return session
+
+    def check(self) -> None:
+        """Raise ``Excluded``, ``Refused`` for a member or ``Unanswered`` for a client, if the session has ended."""
+        if self.member:
+            self.member.check_open()
+        self.caller.process.raise_if_ended()
+        if self.ended:
+            raise Unanswered(f"this client has lost its locks at {self.watch.name!r}: {self.ended}")
+
+    def post(self, entry: str, body: object, kind: Primitive = "abcast") -> int:
+        """Send a request without waiting, and return its number. Raises as ``check`` does."""
+        self.check()
+        return self.caller.post(self.watch, entry, body, kind)
+
+    async def attach(self) -> None:
+        """Attach this process, unless it is attached. Raises ``EntryFailed`` if a member refuses."""
+        if not (attaching := self._attaching):
+            attaching = self._attaching = self.caller.detach(self._attach())
+        if not attaching.done():
+            await asyncio.wait([attaching])
+        self.check()
+        attaching.result()
+        if self._attaching is not attaching:
+            assert self._refusal is not None
+            raise type(self._refusal)(str(self._refusal), self._refusal.replies)
+
+    async def try_to_attach(self) -> bool:
+        """Attach this process if the members allow it, and return whether they do."""
+        try:
+            await self.attach()
+        except EntryFailed:
+            return False
+        return True
+
+    @contextlib.contextmanager
+    def watching_end(self, on_end: Callable[[], object]) -> Iterator[None]:
+        """During the block, call a function when the session ends."""
+        self._on_end[on_end] = None
+        try:
+            yield
+        finally:
+            del self._on_end[on_end]
+
+    def end(self, reason: str) -> None:
+        """Note that the locks are lost, and wake those who hold or await one."""
+        self.ended = self.ended or reason
+        for on_end in list(self._on_end):
+            on_end()
+
+    async def _attach(self) -> None:
+        caller, watch = self.caller, self.watch
+        try:
+            presence = "" if self.member else await presence_of(caller.process)
+            members = set(watch.members)
+            await caller.ask(watch, ATTACH, presence, "abcast", ALL)
+        except (CallFailed, Refused) as error:
+            if isinstance(error, EntryFailed) and error.replies.skipped:
+                with contextlib.suppress(CallFailed):
+                    await caller.ask(watch, DETACH, caller.process.address, "abcast", ALL)
+                error = EntryFailed(f"not all members support this yet, so finish their upgrade ({error})")
+            self._attaching = None
+            self._refusal = error if isinstance(error, CallFailed) else EntryFailed(str(error))
+        else:
+            if not self.member:
+                caller.detach(self._stay_attached(members))
+
+    async def _stay_attached(self, members: set[Address]) -> None:
+        """After each departure, ask whether the members know this client: a joiner may be left without a state."""
+        caller, watch, reason = self.caller, self.watch, "its process has ended"
+        try:
+            while True:
+                await caller.process.until(lambda known=members: known != set(watch.members))  # type: ignore[misc]
+                has_left, members = members.difference(watch.members), set(watch.members)
+                if has_left and not (await caller.ask(watch, ATTACHED, None, "cbcast", 1, bool))[0].body:
+                    raise Unanswered("")
+        except CallFailed:
+            reason = "all members that knew of them have failed or left"
+        finally:
+            self.end(reason)

@@ -1,0 +1,155 @@
+"""The stores of a service at one member: their tables, and the entries that lock, read and commit for transactions.
+
+All stores share one lock table, so a deadlock across them is found. Each store saves its own part of it, and has its
+own entries for a lock of a single key and for an end, as in release a663a14. The other entries need an attachment.
+
+Spec: Transactions.
+Paper: Birman and Joseph 1987, section 3.11.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from msgspec import Struct
+
+from vsync.node import Refused
+from vsync.node.bodies import decoder_of, encoded
+from vsync.tools.boards import Table, check_value, replicated_table
+from vsync.tools.envelopes import NOTHING, OWN
+from vsync.tools.locks import Lock, LocksMachine, Outcomes, Path
+from vsync.tools.member import Member
+from vsync.tools.replicated import Replicated
+from vsync.tools.request import Request
+from vsync.tools.sessions import Attachments
+
+LOCK, READ, COMMIT = OWN + "lock", OWN + "read", OWN + "commit"
+GRANTED: Final = 0
+"""The outcome of a request that is granted. That of a refused one is its ``order``."""
+PAGE_BYTES: Final = 1 << 18
+
+
+class LockRequest(Struct, array_like=True):
+    """The body of ``LOCK``; see ``Lock``."""
+
+    path: Path
+    key: str
+    writes: bool
+    store: str
+    home: str
+    is_prefix: bool
+    age: int
+
+
+class _SavedLocks(Struct):
+    held: list[Lock] = []
+    waiting: list[Lock] = []
+    requests: int = 0
+
+
+class _LocksOfStore:
+    """The ``State`` that is one store's part of the lock table."""
+
+    def __init__(self, machine: LocksMachine, name: str) -> None:
+        self._machine, self._name = machine, name
+
+    def save(self) -> bytes:
+        held, waiting = ([x for x in of if x.store == self._name] for of in (self._machine.held, self._machine.waiting))
+        return encoded(_SavedLocks(held, waiting, self._machine.requests))
+
+    def load(self, data: bytes) -> None:
+        saved = decoder_of(_SavedLocks)(data)
+        self._machine.load(self._name, saved.held, saved.waiting, saved.requests)
+
+
+def lock_entry(store: str) -> str:
+    """The entry that locks one key of a store, for a transaction that has begun there and has no age."""
+    return f"{OWN}lock {store}"
+
+
+def end_entry(store: str) -> str:
+    """The entry that ends a transaction that has begun in a store."""
+    return f"{OWN}end {store}"
+
+
+def with_prefix(values: Mapping[str, bytes], prefix: str) -> dict[str, bytes]:
+    """The part of a table whose keys begin with a prefix."""
+    return {key: data for key, data in values.items() if key.startswith(prefix)}
+
+
+class Stores:
+    """The stores of one member."""
+
+    def __init__(self, member: Member) -> None:
+        self._member = member
+        self._locks = LocksMachine()
+        self._tables: dict[str, tuple[Replicated[Table], Callable[[bytes], Any]]] = {}
+        self._attachments = attachments = member.share(Attachments)
+        attachments.add_entry(LOCK, self._lock)
+        attachments.add_entry(READ, self._read, None)
+        attachments.add_entry(COMMIT, self._commit, updates=True)
+        attachments.on_departures.append(lambda remaining: self._tell(self._locks.fail(remaining)))
+
+    def add(self, name: str, decode: Callable[[bytes], Any]) -> Replicated[Table]:
+        """Add a store, and return its table."""
+
+        def lock(request: Request[tuple[Path, str, bool]]) -> None:
+            self._ask(request, LockRequest(*request.body, name, name, False, 0))
+
+        def end(request: Request[tuple[Path, bool]]) -> None:
+            self._tell(self._locks.end(request.sender, request.body[0], commits=request.body[1], home=name))
+
+        service, update = self._member.service, f"update {name}"
+        self._tables[name] = (table := replicated_table(service, name, decode)), decode
+        service.filter(lambda request: request.entry != update or request.sender in service.group.view.members)
+        self._attachments.add_entry(lock_entry(name), lock)
+        self._attachments.add_entry(end_entry(name), end)
+        service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)
+        self._member.rollout.guard(f"locks {name}", lock_entry(name), end_entry(name))
+        return table
+
+    def _table(self, name: str) -> Replicated[Table]:
+        if lock_entry(name) not in self._member.entries.required:
+            raise Refused(f"{self._member.name!r} has no store {name!r}")
+        return self._tables[name][0]
+
+    def _lock(self, request: Request[LockRequest]) -> None:
+        self._table(request.body.store)
+        self._ask(request, request.body)
+
+    def _ask(self, request: Request, x: LockRequest) -> None:
+        if not x.path or (x.is_prefix and x.writes):
+            raise Refused("this request for a lock is malformed")
+        lock = Lock(request.sender, x.path, x.key, x.writes, request._ask.number, x.store, x.home, x.is_prefix, x.age)
+        self._tell(self._locks.ask(lock))
+
+    def _read(self, request: Request[tuple[str, str, bool, str | None]]) -> tuple[dict[str, bytes], bool]:
+        """Reply with the value of a key, or a page of those with a prefix; and with whether more follow."""
+        name, key, is_prefix, after = request.body
+        values, request.rank = self._table(name).data.values, 0  # a successor that has no rank yet has them, too
+        if not is_prefix:
+            return {key: values[key]} if key in values else {}, False
+        page: dict[str, bytes] = {}
+        size = 0
+        for each in sorted(each for each in values if each.startswith(key) and (after is None or each > after)):
+            if (size := size + len(each) + len(values[each])) > PAGE_BYTES and page:
+                return page, True
+            page[each] = values[each]
+        return page, False
+
+    def _commit(self, request: Request[dict[str, dict[str, bytes | None]]]) -> None:
+        """Update several tables in one event. So a log or a checkpoint has all of these updates, or none."""
+        for name, change in request.body.items():
+            self._table(name)
+            for key, data in change.items():
+                if data is not None:
+                    check_value(key, data, self._tables[name][1])
+        for name, change in request.body.items():
+            self._table(name)._replica.apply(change, request)
+        request.defer()
+        self._member.replies.add(request, NOTHING)
+
+    def _tell(self, outcomes: Outcomes) -> None:
+        for lock, is_granted in outcomes:
+            self._attachments.tell(lock.process, lock.number, GRANTED if is_granted else lock.order)

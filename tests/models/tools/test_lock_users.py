@@ -1,0 +1,297 @@
+"""Semaphores and transactions for clients, for child tasks and for successors; several stores; scans; no starvation."""
+
+import asyncio
+import contextlib
+
+import pytest
+
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import VIRTUAL, logged_services, services, serving
+from vsync import tools
+from vsync.tools import stores
+from vsync.tools.sessions import ATTACH
+
+ONE_WORLD = ("virtual",)
+
+
+async def client_at(node: vsync.Node) -> tools.Client:
+    return tools.Client(await node.spawn().__aenter__(), "s")
+
+
+async def is_waiting(work) -> asyncio.Task:
+    task = asyncio.ensure_future(work)
+    await asyncio.sleep(0.5)
+    assert not task.done()
+    return task
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_client_holds_a_semaphore_until_it_fails(live: Live) -> None:
+    """It keeps its permit and its place while all members are replaced, one by one."""
+    (a,), _ = await services(live, tools.Semaphores, 1)
+    first, second = [tools.Semaphores(await client_at(live.nodes[number])) for number in (2, 3)]
+    token = await first.acquire("door")
+    await first.acquire("kept", free_on_failure=False)
+    waiting = await is_waiting(second.acquire("door"))
+    b = serving(await live.nodes[3].spawn().__aenter__(), tools.Semaphores)
+    await until(lambda: b.is_open)
+    a.node.abort()
+    behind = await is_waiting(b.tool.acquire("door"))
+    assert not waiting.done()
+    first.service.node.abort()
+    assert await waiting > token
+    second.release("door")
+    await behind
+    with pytest.raises(tools.Abandoned):
+        await second.acquire("kept")
+    other = tools.Semaphores(await client_at(live.nodes[1]))
+    other.free("kept")
+    assert await other.acquire("kept") in other.held()["kept"]
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_client_learns_that_it_has_lost_a_lock(live: Live) -> None:
+    """When it is partitioned, before another gets it; and when all members have failed."""
+    (a,), client = await services(live, tools.Semaphores, 1)
+
+    async def hold(doors: tools.Semaphores) -> None:
+        async with doors.hold("door"):
+            await asyncio.Event().wait()
+
+    holding = await is_waiting(hold(tools.Semaphores(client)))
+    live.cut(3)
+    await a.tool.acquire("door")
+    assert isinstance(holding.exception(), tools.LockLost)
+    a.tool.release("door")
+    doors = tools.Semaphores(await client_at(live.nodes[2]))
+    holding, waiting = await is_waiting(hold(doors)), await is_waiting(doors.acquire("door"))
+    a.node.abort()
+    outcomes = await asyncio.gather(holding, waiting, return_exceptions=True)
+    assert list(map(type, outcomes)) == [tools.LockLost, tools.Unanswered]
+    b = serving(live.nodes[1], tools.Semaphores)
+    await until(lambda: b.is_open)
+    await doors.acquire("door")
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_another_task_or_process_releases_a_permit(live: Live) -> None:
+    """A task that waits for such a V is in no deadlock. A block whose permit is revoked is interrupted."""
+    (a, b), client = await services(live, tools.Semaphores, 2)
+
+    async def produce() -> int:
+        await a.tool.acquire("slot", detached=True)
+        return await a.tool.acquire("slot", detached=True)
+
+    producer = await is_waiting(produce())
+    a.tool.release("slot")
+    token = await producer
+    assert [await tools.Semaphores(client).revoke("slot", token) for _ in range(2)] == [True, False]
+    assert a.tool.held() == {}
+    with pytest.raises(tools.LockLost, match="by its token"):
+        async with b.tool.hold("slot") as token:
+            await asyncio.gather(a.tool.revoke("slot", token), asyncio.Event().wait())
+
+
+async def in_a_group(work) -> None:
+    try:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(work)
+    except ExceptionGroup as errors:
+        raise errors.exceptions[0] from None
+
+
+async def awaited_later(work) -> None:
+    task = asyncio.create_task(work)
+    await asyncio.sleep(1)
+    await task
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_deadlock_through_a_child_task_is_found(live: Live) -> None:
+    """But a child that the holder does not await, or need not, just waits."""
+    (a,), _ = await services(live, tools.Semaphores, 1)
+
+    async def enter() -> None:
+        async with a.tool.hold("door"):
+            pass
+
+    async with a.tool.hold("door"):
+        for start in (
+            asyncio.create_task,
+            asyncio.gather,
+            asyncio.shield,
+            in_a_group,
+            awaited_later,
+            lambda work: asyncio.wait_for(asyncio.gather(in_a_group(work)), 10),
+        ):
+            with pytest.raises(tools.Deadlock):
+                async with asyncio.timeout(10):
+                    await start(enter())
+        child = await is_waiting(enter())
+        await asyncio.wait([child, asyncio.create_task(asyncio.sleep(2))], return_when=asyncio.FIRST_COMPLETED)
+    await child
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_held_semaphores_migrate(live: Live) -> None:
+    """Those of `acquire` are never free in between. A block of `hold` ends at the old member, here by its failure."""
+
+    def build(service: tools.Service) -> tools.Migration:
+        service.doors = tools.Semaphores(service)
+        return tools.Migration(service)
+
+    (old, other), client = await services(live, build, 2)
+    tokens = {name: [await old.doors.acquire(name)] for name in ("early", "late")}
+    waiting = {name: await is_waiting(other.doors.acquire(name)) for name in tokens}
+
+    async def finish() -> None:
+        async with old.doors.hold("block"):
+            await until(lambda: old.rank == 2)
+            tokens["meanwhile"] = [await old.doors.acquire("meanwhile")]
+            await asyncio.Event().wait()
+
+    old._member.entries.tasks[await is_waiting(finish())] = None  # so that it stays
+    async with build(tools.Service(client.node, "s")).replacing(old.me) as new:
+        new.doors.release("early")
+        del tokens["early"]
+        await waiting["early"]
+        await until(lambda: "meanwhile" in new.doors.held())
+        old.node.abort()
+        await other.doors.acquire("block")
+        assert (new.doors.held(), waiting["late"].done()) == (tokens, False)
+        new.doors.release("late")
+        await waiting["late"]
+        with pytest.raises(vsync.Refused, match="has not acquired"):
+            new.doors.release("late")
+    await other.doors.acquire("meanwhile")
+
+
+def two_stores(service: tools.Client) -> tuple[tools.Store, tools.Store]:
+    return tools.Store(service, "x", int), tools.Store(service, "y", str)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_transaction_of_a_client_covers_two_stores(live: Live) -> None:
+    """It commits in both or in neither, also in the logs; a deadlock across them is found; its failure aborts it."""
+    members, _ = await logged_services(live, two_stores)
+    (x, y), (own_x, own_y) = two_stores(await client_at(live.nodes[3])), members[0].tool
+    async with x.transaction() as outer:
+        await outer.put("k", 1)
+        async with outer.on(y).nested() as child:
+            await child.put("k", "one")
+        assert await outer.on(y).get("k") == "one"
+        with pytest.raises(vsync.Refused, match="one service"):
+            outer.on(own_y)
+    both = asyncio.Barrier(2)
+
+    async def cross(first: tools.Store, second: tools.Store) -> None:
+        async with first.transaction() as transaction:
+            await transaction.put("k", await transaction.get("k", for_update=True) * 2)
+            await both.wait()
+            await transaction.on(second).put("k", await transaction.on(second).get("k", for_update=True) * 2)
+
+    outcomes = await asyncio.gather(cross(x, y), cross(own_y, own_x), return_exceptions=True)
+    assert set(map(type, outcomes)) == {type(None), tools.Deadlock}
+    with contextlib.suppress(vsync.Excluded):
+        async with x.transaction() as transaction:
+            await transaction.put("k", 0)
+            (await x.service.node._sending_process()).line.fail("killed")
+    async with own_x.transaction() as transaction:
+        assert await transaction.get("k") == 2
+    for each in members:
+        each.node.abort()
+    await asyncio.wait([each.task for each in members])
+    members = [serving(node, lambda s: (tools.Recovery(s), two_stores(s))) for node in live.nodes.values()]
+    await until(lambda: all(len(each.members) == 3 for each in members))
+    x, y = two_stores(await client_at(live.nodes[2]))
+    assert (await x.snapshot(), await y.snapshot()) == ({"k": 2}, {"k": "oneone"})
+    with pytest.raises(vsync.Refused, match="no such semaphores or store"):
+        await tools.Store(x.service, "z").snapshot()
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_client_does_not_commit_at_the_next_group(live: Live) -> None:
+    """Its locks have gone with the members."""
+    (a,), client = await services(live, two_stores, 1)
+    x, y = two_stores(client)
+    with pytest.raises(tools.Unanswered, match="lost its locks"):
+        async with x.transaction() as transaction:
+            await transaction.put("k", 1)
+            a.node.abort()
+            await asyncio.sleep(1)
+            b = serving(live.nodes[2], two_stores)
+            await until(lambda: b.is_open)
+            await y.snapshot()
+    assert await x.snapshot() == {}
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_a_scan_sees_own_writes_and_admits_no_phantom(live: Live) -> None:
+    """A client gets it in pages."""
+    (a,), client = await services(live, lambda service: tools.Store(service, "x", int), 1)
+
+    async def put(**values: int) -> None:
+        async with a.tool.transaction() as transaction:
+            for key, value in values.items():
+                await transaction.put(key, value)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(stores, "PAGE_BYTES", 4)
+        for store in (a.tool, tools.Store(client, "x", int)):
+            await put(a3=3, a1=1, a2=2, a0=None, a4=None, b=0)
+            async with store.transaction() as transaction:
+                assert list((await transaction.scan("a")).items()) == [("a1", 1), ("a2", 2), ("a3", 3)]
+                await asyncio.create_task(put(b=1))
+                phantom = await is_waiting(put(a4=4))
+                await transaction.put("a0", 0)
+                await transaction.put("a1", None)
+                assert await transaction.scan("a") == {"a0": 0, "a2": 2, "a3": 3}
+            await phantom
+
+
+@pytest.mark.slow
+@cluster_test(1, worlds=ONE_WORLD)
+async def test_a_reader_of_ten_keys_does_not_starve_among_writers(live: Live) -> None:
+    """Each writer holds a later key and waits for an earlier one, so the reader's request completes each deadlock."""
+    (a,), _ = await services(live, lambda service: tools.Store(service, "x", int), 1)
+
+    async def write(key: int) -> None:
+        while True:
+            with contextlib.suppress(tools.Deadlock):
+                async with a.tool.transaction() as transaction:
+                    await transaction.put(f"{key}", 0)
+                    await asyncio.sleep(0.01)
+                    await transaction.put(f"{key - 1}", 0)
+
+    writers = [asyncio.create_task(write(key)) for key in (1, 5, 9)]
+    for attempts in range(1, 10):  # noqa: B007
+        with contextlib.suppress(tools.Deadlock):
+            async with a.tool.transaction() as transaction:
+                for key in range(10):
+                    await transaction.get(f"{key}")
+                    await asyncio.sleep(0.02)
+            break
+    for writer in writers:
+        writer.cancel()
+    assert attempts == 2
+
+
+@cluster_test(worlds=ONE_WORLD)
+async def test_nobody_attaches_unless_all_members_agree(live: Live) -> None:
+    """One member lacks the entry, as one of a663a14 does. Then a filter refuses the client."""
+    (a, b), client = await services(live, lambda s: (tools.Semaphores(s), tools.Store(s, "x")), 2)
+    kind = b._member.entries.required.pop(ATTACH)
+    for call in (tools.Semaphores(client).acquire("door"), tools.Store(client, "x").snapshot()):
+        with pytest.raises(tools.EntryFailed, match="finish their upgrade"):
+            await call
+    async with a.tool[1].transaction() as transaction:
+        with pytest.raises(tools.EntryFailed, match="finish their upgrade"):
+            await transaction.scan()
+    assert not a._member.transient["attachments"]
+    b._member.entries.required[ATTACH] = kind
+    for member in (a, b):
+        member.filter(lambda request: request.sender in request.members)
+    with pytest.raises(tools.EntryFailed, match="filter"):
+        await tools.Semaphores(client).acquire("door")
+    assert not await b.tool[0].revoke("door", 1)
