@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final
 from msgspec import Raw
 
 from vsync.node.events import Excluded
-from vsync.tools.envelopes import Answer, Answers
+from vsync.tools.envelopes import Answer, Answers, Ask
 from vsync.tools.replies import ALL, CallMachine
 from vsync.tools.request import Request
 from vsync.types import Address
@@ -105,16 +105,24 @@ class ReplyBatch:
 
     def add(self, request: Request, result: Raw) -> None:
         """Hold the reply to a request."""
-        ask, answers, size = request._ask, self._open, len(result)
-        if not ask.takes_batches or size > ANSWERS_BYTES_MAX or request.rank == len(request.members):
+        is_ranked = request.rank < len(request.members)
+        if not (request._ask.takes_batches and is_ranked and self.add_all(request.sender, [request._ask], [result])):
             self.add_single(request, result)
-            return
-        follows = ask.number == self._next and self._size < ANSWERS_BYTES_MAX
-        if not (answers and follows and request.sender == answers.caller):
-            self._open, self._size = (answers := Answers(request.sender, ask.number, [])), 0
+
+    def add_all(self, caller: Address, asks: list[Ask], results: list[Raw]) -> bool:
+        """Hold the replies to requests that take batches; or return False if they do not fit into one ``Answers``."""
+        size = sum(map(len, results))
+        if not asks or size > ANSWERS_BYTES_MAX or asks[-1].number - asks[0].number != len(asks) - 1:
+            return False
+        answers = self._open
+        if not (
+            answers and answers.caller == caller and asks[0].number == self._next and self._size < ANSWERS_BYTES_MAX
+        ):
+            self._open, self._size = (answers := Answers(caller, asks[0].number, [])), 0
             self._hold(answers)
-        answers.bodies.append(result)
-        self._next, self._size = ask.number + 1, self._size + size
+        answers.bodies.extend(results)
+        self._next, self._size = asks[-1].number + 1, self._size + size
+        return True
 
     def add_single(self, request: Request, result: object) -> None:
         """Hold a reply that is a message of its own."""

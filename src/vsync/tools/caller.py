@@ -65,6 +65,7 @@ class Caller:
         self._monitors: dict[int, Watch] = {}
         self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
         self._batched: dict[int, BatchCall] = {}  # by the number of each of its requests
+        self._own_copies = 0  # how many more requests of a batch are being delivered; they need no decoding
         # Addresses repeat when the cluster restarts. The ids of requests do not, because their numbers start elsewhere.
         run = hashlib.blake2b(process.system.encode(), digest_size=7).digest() if process.system else b""
         self._number = int.from_bytes(run)
@@ -165,6 +166,9 @@ class Caller:
 
     def intercept(self, sender: Address, body: bytes) -> bool:
         """Consume a message for this process if it is its own request or an answer to one; return whether it was."""
+        if self._own_copies and is_envelope(body):
+            self._own_copies -= 1
+            return True
         try:
             envelope = _decode(body) if is_envelope(body) else None
         except UNREADABLE:
@@ -175,6 +179,7 @@ class Caller:
             if type(envelope) is not Ask:
                 self._answered(sender, envelope)
             elif envelope.number == batch.first:
+                self._own_copies = len(batch.waiting) - 1
                 batch.delivered(batch.watch.members)
                 self._finish_if_over(batch)
         elif envelope.number in self._calls:

@@ -84,9 +84,13 @@ class Doubts:
                 doubt.witnesses.intersection_update(view.members)
             self._member.caller.narrow()
 
+    def advance(self, updates: int) -> None:
+        """Count so many updates.  Spec: Replicas!Apply."""
+        self._position = self._position[0], self._position[1] + updates
+
     def updated(self, request: Request, has_raised: bool) -> None:
         """Note an update; if it has raised, ask the others.  Spec: Replicas!Apply."""
-        self._position = self._position[0], self._position[1] + 1
+        self.advance(1)
         member = self._member
         if has_raised and (others := set(member.group.view.members) - {member.group.me}):
             self._raised[request.id] = set(others)

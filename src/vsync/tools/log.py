@@ -19,6 +19,7 @@ import zlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from concurrent.futures import Executor, ThreadPoolExecutor
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Final, TypeVar
 
@@ -126,9 +127,9 @@ class LogFile:
     def append(self, mark: Mark, changes: list[Change]) -> None:
         """Add changes, each with its item, and set the mark: all of it, or nothing."""
         count = self._records + len(changes)
-        rows = [_head(mark, count), *_rows(self._records, [("change", *each) for each in changes])]
-        with self._database.statement() if len(rows) <= ROWS_MAX else self._database.transaction() as sql:
-            _put(sql, "records", rows)
+        values = _head(mark, count) + _rows(self._records, [("change", item, change) for item, change in changes])
+        with self._database.statement() if len(changes) < ROWS_MAX else self._database.transaction() as sql:
+            _put(sql, "records", values)
         self._records = count
 
     @contextlib.asynccontextmanager
@@ -169,7 +170,7 @@ class LogFile:
             _put(sql, "staged", _rows(before, records))
             if mark is None:
                 return
-            _put(sql, "staged", [_head(mark, before + len(records))])
+            _put(sql, "staged", _head(mark, before + len(records)))
             is_small = _count(sql, "page_count") <= SPARE_PAGES
             sql.execute("DROP TABLE records" if is_small else "ALTER TABLE records RENAME TO retired")
             sql.execute("ALTER TABLE staged RENAME TO records")
@@ -275,20 +276,20 @@ async def off_loop(work: Callable[[], T], thread: Executor | None = None) -> T:
                 await asyncio.wait([running])
 
 
-def _rows(before: int, records: list[Record]) -> list[tuple[int, bytes]]:
-    """Encode and number the records that follow the first ``before`` ones."""
-    return list(enumerate(map(encoded, records), before + 1))
+def _rows(before: int, records: list[Record]) -> list[object]:
+    """The number, data and checksum of each record, in one flat list. They follow the first ``before`` ones."""
+    numbers, data = range(before + 1, before + 1 + len(records)), list(map(encoded, records))
+    return list(chain.from_iterable(zip(numbers, data, map(zlib.crc32, data, numbers), strict=True)))
 
 
-def _head(mark: Mark, count: int) -> tuple[int, bytes]:
-    return 0, encoded((mark, count))
+def _head(mark: Mark, count: int) -> list[object]:
+    return [0, data := encoded((mark, count)), zlib.crc32(data)]
 
 
-def _put(sql: sqlite3.Connection, table: str, rows: list[tuple[int, bytes]]) -> None:
-    for start in range(0, len(rows), ROWS_MAX):
-        some = rows[start : start + ROWS_MAX]
-        values = [value for number, data in some for value in (number, data, zlib.crc32(data, number))]
-        sql.execute(f"REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * len(some))}", values)
+def _put(sql: sqlite3.Connection, table: str, values: list[object]) -> None:
+    for start in range(0, len(values), 3 * ROWS_MAX):
+        some = values[start : start + 3 * ROWS_MAX]
+        sql.execute(f"REPLACE INTO {table} VALUES {', '.join(['(?, ?, ?)'] * (len(some) // 3))}", some)
 
 
 def _count(sql: sqlite3.Connection, pragma: str) -> int:

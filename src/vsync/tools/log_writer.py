@@ -23,12 +23,14 @@ from msgspec.structs import replace
 from vsync.node import View
 from vsync.node.client.joining import LEAVE_SECONDS
 from vsync.tools.background import in_background
+from vsync.tools.envelopes import Ask
 from vsync.tools.log import Change, LogFile, Mark, Staging
 from vsync.tools.replica import Replica
 from vsync.tools.replicated import LOGGED
 from vsync.tools.request import Request
 from vsync.tools.service import Service
 from vsync.tools.states import AttributeState
+from vsync.types import Address
 
 CHANGE_BYTES: Final = 32
 """What an update counts towards the size of the log besides its own bytes."""
@@ -98,16 +100,14 @@ class LogWriter:
         self._mark, self._needs_flush = replace(self._mark, view=view.number, nodes=nodes), True
         self._has_work.set()
 
-    def _updated(self, item: str, change: bytes, request: Request) -> None:
-        if not self._changes:
-            self._has_work.set()
-        self._changes.append((item, change))
+    def _updated(self, item: str, changes: list[bytes], ask: Ask, sender: Address) -> None:
+        self._changes += (added := [(item, change) for change in changes])
         if self._tail is not None:
-            self._tail.append((item, change))
-        self._updates += 1
-        self._logged_bytes += CHANGE_BYTES + len(change)
-        if request._ask.kind not in UNIFORM and request.sender == self._member.group.me:
-            self._needs_flush = True
+            self._tail += added
+        self._updates += len(changes)
+        self._logged_bytes += CHANGE_BYTES * len(changes) + sum(map(len, changes))
+        self._needs_flush |= ask.kind not in UNIFORM and sender == self._member.group.me
+        self._has_work.set()
 
     def _logged(self, request: Request[str | None]) -> None:
         members = self.service.group.view.members

@@ -14,9 +14,11 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, Any, TypeVar
+
+from msgspec import Raw
 
 from vsync.messages import Primitive
 from vsync.node import Excluded, Group, Message, Refused, Unreadable, View
@@ -71,6 +73,7 @@ class Member:
         self.warm_ups: list[Work] = []  # a successor waits for these before it takes its rank
         self.on_create: list[Work] = []  # runs before the first event, if no member gave it a state
         self.on_copies: list[Callable[[Answer, Address], object]] = []
+        self.runs: dict[str, Callable[[Message[Any], Iterator[Any]], Any]] = {}  # serve many requests to an entry
         self.on_close: list[Callable[[], object]] = []  # runs when it is no longer a member
         self.on_views: list[Callable[[View], object]] = []
         self.ranked: Callable[[tuple[Address, ...]], tuple[Address, ...]] = tuple
@@ -241,15 +244,35 @@ class Member:
                 await asyncio.sleep(0)
 
     def _dispatch(self, event: Event) -> None:
+        if type(event) is Message and type(ask := event.body) is Ask and self._may_run(ask):
+            event = self.runs[ask.entry](event, self.group._membership.at_hand())
         if type(event) is Message and type(ask := event.body) is Ask:  # faster than a pattern, and most events are such
-            if event.sender == self.group.me and ask.number > self._last_own_request:
-                self._last_own_request = ask.number
-            request: Request = Request(ask, event.sender, self.members, self.caller.process)
-            request._post = self.doubts.post
-            self.entries.dispatch(request)
+            self.entries.dispatch(self._request(ask, event.sender))
         else:
             self._dispatch_other(event)
         self.waiters.wake()
+
+    def _may_run(self, ask: Ask) -> bool:
+        is_plain = ask.takes_batches and ask.entry in self.runs and not self.entries.filters
+        return is_plain and self.entries.required.get(ask.entry) == ask.kind and self.group.me in self.members
+
+    def _request(self, ask: Ask, sender: Address) -> Request:
+        if sender == self.group.me and ask.number > self._last_own_request:
+            self._last_own_request = ask.number
+        request: Request = Request(ask, sender, self.members, self.caller.process)
+        request._post = self.doubts.post
+        return request
+
+    def served(self, asks: list[Ask], sender: Address, results: list[Raw], failure: Exception | None) -> None:
+        """Answer a run of updates. If there is a ``failure``, it is that of the last, which has no result."""
+        self.doubts.advance(len(results))
+        if not self.replies.add_all(sender, asks[: len(results)], results):
+            for ask, result in zip(asks, results, strict=False):
+                self.replies.add(self._request(ask, sender), result)
+        last = self._request(asks[-1], sender)
+        if failure:
+            last._is_update = True
+            self.entries._failed(last, failure)
 
     def _dispatch_other(self, event: Event) -> None:
         match event:

@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from itertools import chain
 from typing import Any
 
 from msgspec import Raw
 
-from vsync.node import Refused
-from vsync.node.bodies import decoder_of, encoded
+from vsync.node import Message, Refused
+from vsync.node.bodies import UNREADABLE, decoder_of, encoded
 from vsync.node.client.state import Chunks, Transferable, feed_chunks, paced, resolved, run_synchronously
 from vsync.tools.entries import synchronous, type_of_first
-from vsync.tools.envelopes import NOTHING, raw
+from vsync.tools.envelopes import NOTHING, Ask, raw
 from vsync.tools.member import Member
 from vsync.tools.request import Request
+from vsync.types import Address
 
 CHECKPOINT, CHANGES = b"checkpoint", b"changes"
 """The first chunk of a saved replica, which says what the others are."""
@@ -53,7 +55,7 @@ class Replica(Transferable):
         self.has_chunks = True
         self.name = name
         self.data = new()
-        self.on_update: Callable[[str, bytes, Request], None] | None = None  # the log
+        self.on_update: Callable[[str, list[bytes], Ask, Address], None] | None = None  # the log
         if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
             raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
         self.change_type = type_of_first(synchronous(self.data.update))
@@ -81,10 +83,48 @@ class Replica(Transferable):
             result, outcome = self.data.update(change), APPLIED
             return raw(result) if request.wants_replies else NOTHING
         finally:
-            if self._changes is not None:
-                self._changes.append(outcome + data)
-            if self.on_update:
-                self.on_update(self.name, outcome + data, request)
+            self._keep([outcome + data], request._ask, request.sender)
+
+    def update_run(self, event: Message[Any], more: Iterator[Any]) -> Any:
+        """Serve a request as ``update`` does, and those like it that follow; return the next other event, if any.
+
+        This is for batched calls that no filter has to see. It makes no ``Request`` unless an update raises.
+        """
+        first, sender, update, decode = event.body, event.sender, self.data.update, decoder_of(self.change_type)
+        asks: list[Ask] = []
+        results: list[Raw] = []
+        failure, outcome, other = None, APPLIED, None
+        for other in chain([event], more):
+            ask = other.body if type(other) is Message else None
+            if type(ask) is not Ask or ask.entry != first.entry or ask.kind != first.kind or not ask.takes_batches:
+                break
+            try:
+                change = decode(ask.body)
+            except UNREADABLE:
+                break
+            other, outcome = None, RAISED
+            asks.append(ask)
+            try:
+                result, outcome = update(change), APPLIED
+                results.append(raw(result))
+            except Exception as error:
+                failure = error
+                break
+        if asks:
+            changes = (
+                [b"".join((APPLIED, each.body)) for each in asks[:-1]]
+                if self.on_update or self._changes is not None
+                else []
+            )
+            self._keep([*changes, b"".join((outcome, asks[-1].body))], first, sender)
+            self._member.served(asks, sender, results, failure)
+        return other
+
+    def _keep(self, changes: list[bytes], ask: Ask, sender: Address) -> None:
+        if self._changes is not None:
+            self._changes += changes
+        if self.on_update:
+            self.on_update(self.name, changes, ask, sender)
 
     # -- Saving and loading ---------------------------------------------------------------------
 

@@ -135,6 +135,8 @@ class Item(Generic[D]):
     def __init__(self, client: Client, name: str) -> None:
         self.client = client
         self.name = name
+        self._entry = f"update {name}"
+        self._resolved: tuple[Caller, Watch, Primitive] | None = None
 
     @overload
     async def update(self: Item[_UpdatesToScalar[A, R]], change: A) -> R: ...
@@ -172,9 +174,14 @@ class Item(Generic[D]):
             Unanswered: The service has no members, or all failed before they replied.
             Excluded: This process has failed.
         """
-        caller, watch, kind = await self.client._resolve(entry := f"update {self.name}")
+        if not self._resolved or self._resolved[1].ended.is_set() or self._is_excluded():
+            self._resolved = await self.client._resolve(self._entry)
+        caller, watch, kind = self._resolved
         await caller.process.wait_for_capacity((watch.address,))
-        return await update_everywhere(caller, watch, entry, change, kind, returns)
+        return await update_everywhere(caller, watch, self._entry, change, kind, returns)
+
+    def _is_excluded(self) -> bool:
+        return isinstance(self.client, Service) and bool(self.client._member._exclusion)
 
     async def send(self: Item[Data[A, object]], change: A) -> None:
         """Apply a change at all members, without waiting. If this process fails, the change may be lost.
@@ -275,6 +282,7 @@ class Replicated(Item[Own]):
         if replica.is_readable:
             coordinated(service, name=f"read {name}", requires=reads)(lambda request: replica.read(request._ask.body))
         service.states[ITEM + name] = replica
+        self._member.runs[f"update {name}"] = replica.update_run
         self._member.rollout.guard(ITEM + name, f"update {name}", *[f"read {name}"] * replica.is_readable)
 
     @property

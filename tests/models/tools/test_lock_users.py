@@ -215,7 +215,8 @@ async def test_a_client_does_not_commit_at_the_next_group(live: Live) -> None:
     """Its locks have gone with the members."""
     (a,), client = await services(live, two_stores, 1)
     x, y = two_stores(client)
-    with pytest.raises(tools.Unanswered, match="lost its locks"):
+
+    async def outlast_the_group() -> None:
         async with x.transaction() as transaction:
             await transaction.put("k", 1)
             a.node.abort()
@@ -223,6 +224,9 @@ async def test_a_client_does_not_commit_at_the_next_group(live: Live) -> None:
             b = serving(live.nodes[2], two_stores)
             await until(lambda: b.is_open)
             await y.snapshot()
+
+    with pytest.raises(tools.Unanswered, match="lost its locks"):
+        await outlast_the_group()
     assert await x.snapshot() == {}
 
 

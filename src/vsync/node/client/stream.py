@@ -10,7 +10,7 @@ import asyncio
 import math
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from itertools import repeat
 from operator import attrgetter
 from typing import Any, Final, Generic, Self, TypeVar
@@ -141,6 +141,11 @@ class Stream(Generic[E]):
             await self._fill()
         event: E = self._decoded.pop()
         return event
+
+    def at_hand(self) -> Iterator[E]:
+        """Take the further events of the current batch, until the reader has to yield to the event loop."""
+        while self._decoded and self._time() <= self._yield_at:
+            yield self._decoded.pop()
 
     async def _fill(self) -> None:
         """Wait until an event is decoded, and yield to the event loop if the reader has run for too long."""
