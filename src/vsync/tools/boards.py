@@ -15,7 +15,6 @@ from vsync.tools.client import ANY
 from vsync.tools.envelopes import raw
 from vsync.tools.replica import Snapshot
 from vsync.tools.replicated import Replicated
-from vsync.tools.request import Request
 from vsync.tools.service import Service
 
 if TYPE_CHECKING:
@@ -48,13 +47,14 @@ class Table:
 def replicated_table(service: Service, name: str, decode: Callable[[bytes], Any]) -> Replicated[Table]:
     """A table of a service. Each member refuses an update with a value that its readers could not decode."""
 
-    @service.filter
-    def check(request: Request) -> None:
-        for key, data in request.body.items() if request.entry == f"update {name}" else ():
+    def check(change: dict[str, bytes | None], sender: object) -> None:
+        for key, data in change.items():
             if data is not None:
                 check_value(key, data, decode)
 
-    return Replicated(service, name, Table)
+    table = Replicated(service, name, Table)
+    table._replica.checks.append(check)
+    return table
 
 
 def stored(key: str, value: object, decode: Callable[[bytes], Any]) -> bytes | None:

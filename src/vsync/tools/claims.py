@@ -75,6 +75,8 @@ class _Line:
 class SemaphoresMachine:
     """The queue (``line``) of each semaphore. Each input returns the claims that it grants, refuses or takes away."""
 
+    tokens: int
+
     def __init__(self) -> None:
         self._reset(_Saved())
 
@@ -205,7 +207,8 @@ class SemaphoresMachine:
         while free:
             for name, awaited in needed_by.get(other := free.pop(), ()):
                 awaited.remove(other)
-                if not awaited and waits.pop(name, None):
+                if not awaited and name in waits:
+                    del waits[name]
                     free.append(name)
         return {name: set().union(*of_holders) for name, of_holders in waits.items()}
 

@@ -23,8 +23,9 @@ from itertools import count
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from vsync.node import Excluded
-from vsync.node.client.outbox import Route
-from vsync.tools.envelopes import OWN, raw
+from vsync.node.bodies import BODY_BYTES_MAX
+from vsync.node.client.outbox import Route, encode_body, too_large
+from vsync.tools.envelopes import OWN
 from vsync.tools.replies import CallFailed
 from vsync.tools.request import Request
 from vsync.types import Address
@@ -116,7 +117,8 @@ class Doubts:
         """Send an answer, when the doubts so far are settled."""
         if self._open:
             self._member.check_not_excluded()
-            raw(answer)  # what cannot be sent is refused now
+            if len(data := encode_body(answer)) > BODY_BYTES_MAX:  # what cannot be sent is refused now
+                raise too_large(data)
             self._held.append((self._latest, route, answer))
         else:
             self._member.process.post(route, answer)

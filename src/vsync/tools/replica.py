@@ -14,7 +14,7 @@ from typing import Any
 from msgspec import Raw
 
 from vsync.node import Message, Refused
-from vsync.node.bodies import UNREADABLE, decoder_of, encoded
+from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, Transferable, feed_chunks, paced, resolved, run_synchronously
 from vsync.tools.entries import synchronous, type_of_first
 from vsync.tools.envelopes import NOTHING, Ask, raw
@@ -56,6 +56,7 @@ class Replica(Transferable):
         self.name = name
         self.data = new()
         self.on_update: Callable[[str, list[bytes], Ask, Address], None] | None = None  # the log
+        self.checks: list[Callable[[Any, Address], object]] = []  # each gets a change and its sender, and may raise
         if hasattr(self.data, "checkpoint") != hasattr(self.data, "restore"):
             raise Refused(f"the data of {name!r} has only one of checkpoint() and restore(chunks): give it both")
         self.change_type = type_of_first(synchronous(self.data.update))
@@ -71,6 +72,8 @@ class Replica(Transferable):
 
     def update(self, request: Request) -> None:
         """The entry that applies a change. With a log, the reply waits until the change is written."""
+        for check in self.checks:
+            check(request.body, request.sender)
         result = self.apply(request.body, request)
         request._is_deferred = True
         if request.wants_replies:
@@ -100,7 +103,9 @@ class Replica(Transferable):
                 break
             try:
                 change = decode(ask.body)
-            except UNREADABLE:
+                for check in self.checks:
+                    check(change, sender)
+            except Exception:  # nothing has changed, so the usual path can refuse it
                 break
             other, outcome = None, RAISED
             asks.append(ask)

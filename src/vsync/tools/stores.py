@@ -23,6 +23,7 @@ from vsync.tools.member import Member
 from vsync.tools.replicated import Replicated
 from vsync.tools.request import Request
 from vsync.tools.sessions import Attachments
+from vsync.types import Address
 
 LOCK, READ, COMMIT = OWN + "lock", OWN + "read", OWN + "commit"
 GRANTED: Final = 0
@@ -100,9 +101,13 @@ class Stores:
         def end(request: Request[tuple[Path, bool]]) -> None:
             self._tell(self._locks.end(request.sender, request.body[0], commits=request.body[1], home=name))
 
-        service, update = self._member.service, f"update {name}"
+        def check_sender(change: object, sender: Address) -> None:
+            if sender not in service.group.view.members:
+                raise Refused(f"{name!r} is a store: change it in a transaction")
+
+        service = self._member.service
         self._tables[name] = (table := replicated_table(service, name, decode)), decode
-        service.filter(lambda request: request.entry != update or request.sender in service.group.view.members)
+        table._replica.checks.append(check_sender)
         self._attachments.add_entry(lock_entry(name), lock)
         self._attachments.add_entry(end_entry(name), end)
         service.states[f"locks {name}"] = _LocksOfStore(self._locks, name)

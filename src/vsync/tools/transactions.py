@@ -209,7 +209,8 @@ async def _outcome(work: _Work, number: int) -> int | None:
     """Wait for the outcome of a request; None if its transaction or session ends first."""
     family, listeners = work.family, work.family.session.caller.listeners
     outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
-    family.waiting[outcome], listeners[number] = work, lambda told: outcome.done() or outcome.set_result(told)
+    family.waiting[outcome] = work
+    listeners[number] = lambda told: None if outcome.done() else outcome.set_result(told)
     try:
         with family.session.watching_end(lambda: family.wake_the_ended()):
             return await outcome

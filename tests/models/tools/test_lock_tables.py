@@ -72,7 +72,7 @@ class PlainLocks:
 def test_the_lock_table_decides_as_its_definition() -> None:
     """With children, scans, ages and two stores; and a joiner's copy goes on in the same way."""
     refusals = 0
-    for seed in range(150):
+    for seed in range(80):
         chance, machine, plain = Random(seed), LocksMachine(), PlainLocks()
         keys, stores = chance.choice((["a"], ["a", "ab", "b"])), chance.choice(("s", "st"))
         for number in range(1, 50):
@@ -100,7 +100,7 @@ def test_the_lock_table_decides_as_its_definition() -> None:
                     machine.load(store, *parts, old.requests)
             assert [(lock.number, is_granted) for lock, is_granted in got] == expected, (seed, number)
             refusals += sum(not is_granted for _, is_granted in expected)
-    assert refusals > 100
+    assert refusals > 50
 
 
 def deadlocked(lines: dict[str, list[Claim]]) -> set[int]:

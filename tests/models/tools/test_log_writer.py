@@ -16,7 +16,7 @@ import pytest
 
 from support.hooked_sqlite import hooked
 from support.node_clusters import Live, cluster_test, until
-from support.services import VIRTUAL, logged_services
+from support.services import VIRTUAL, logged_services, services
 from vsync import tools
 from vsync.node.bodies import decoder_of
 from vsync.testing import simulate
@@ -77,8 +77,28 @@ async def test_concurrent_updates_share_writes_and_answers_but_not_their_outcome
     assert (one, type(refused), two) == (301, tools.EntryFailed, 302)
     with pytest.raises(tools.EntryFailed, match="another type"):
         await item.update(0, returns=str)
+    changes = 0, "no number", 0
+    outcomes = await asyncio.gather(*map(item.update, changes), return_exceptions=True)
+    assert (outcomes[::2], type(outcomes[1])) == ([302, 302], tools.EntryFailed)
     members[0].filter(lambda request: (request.body == 2 and members[0].node.abort()) or None)
     assert await asyncio.gather(*map(item.update, (1, 2, 1))) == [303, 305, 306]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_results_of_a_batch_may_be_large_or_impossible_to_send(live: Live) -> None:
+    """Together they exceed a message. Each update is applied once, whatever becomes of its result."""
+
+    class Sizes(list):
+        def update(self, size: int) -> object:
+            self.append(size)
+            return bytes(size) if size else object()
+
+    members, client = await services(live, lambda service: tools.Replicated(service, "sizes", Sizes), 2)
+    sizes = [1, 600_000, 600_000, 0, 2, 2_000_000, 3]
+    outcomes = await asyncio.gather(*map(tools.Item(client, "sizes").update, sizes), return_exceptions=True)
+    lengths = [None if isinstance(each, tools.EntryFailed) else len(each) for each in outcomes]
+    assert lengths == [1, 600_000, 600_000, None, 2, None, 3]
+    assert all(each.tool.data == sizes for each in members)
 
 
 @cluster_test(1, worlds=("real",), remember=True)

@@ -58,7 +58,7 @@ async def test_what_would_hang_or_get_past_a_lock_is_refused(live: Live) -> None
         ):
             with pytest.raises(vsync.Refused, match=message):
                 await call
-    with pytest.raises(tools.EntryFailed, match="filter"):
+    with pytest.raises(tools.EntryFailed, match="in a transaction"):
         await tools.Item(client, "x").update({})
     await asyncio.create_task(doors.acquire("door"))
     doors.release("door")
