@@ -116,9 +116,8 @@ class Hosted(Generic[W]):
 
     def check_updates(self, check: Callable[[Any], object]) -> None:
         """Let each member refuse the changes for which a function raises. Changes in a log are not checked again."""
-        entry = f"update {self.name}"
-        if self.service:
-            self.service.filter(lambda request: check(request.body) if request.entry == entry else None)
+        if isinstance(self.item, Replicated):
+            self.item._replica.checks.append(lambda change, sender: check(change))
 
     def reap(self, owners: Callable[[W], Iterable[str]], change: Callable[[str], object]) -> None:
         """Have a change sent for each owner that is gone. The data announces new owners to ``signals.on_owner``."""

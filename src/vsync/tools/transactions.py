@@ -11,9 +11,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import copy
 from collections import ChainMap
 from collections.abc import AsyncIterator, Callable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 from weakref import WeakKeyDictionary
 
 from vsync.compat import keep_old_names
@@ -39,8 +40,9 @@ U = TypeVar("U")
 class _Family:
     """What an outermost transaction shares with its descendants. ``home`` is the store in which it has begun."""
 
-    def __init__(self, session: Session, home: str, age: int) -> None:
-        self.session, self.home, self.age = session, home, age
+    def __init__(self, session: Session, home: str) -> None:
+        self.session, self.home = session, home
+        self.age = 0
         self.waiting: dict[asyncio.Future[int | None], _Work] = {}
 
     def wake_the_ended(self) -> None:
@@ -52,9 +54,8 @@ class _Family:
 class _Work:
     """One transaction, in all its stores."""
 
-    def __init__(self, family: _Family, parent: _Work | None) -> None:
-        self.family, self.parent = family, parent
-        self.path: Path = (*(parent.path if parent else ()), next(family.session.caller.tickets))
+    def __init__(self, family: _Family, path: Path, parent: _Work | None) -> None:
+        self.family, self.path, self.parent = family, path, parent
         self.writes: ChainMap[tuple[str, str], bytes | None] = parent.writes.new_child() if parent else ChainMap()
         self.locks: dict[tuple[str, str, bool], bool] = {}  # by store, key and whether that is a prefix: if it writes
         self.children = 0
@@ -85,6 +86,7 @@ class Store(Generic[T]):
         self._name = name
         self._decode: Callable[[bytes], T] = decoder_of(values)
         self._table = service._member.share(Stores).add(name, self._decode) if isinstance(service, Service) else None
+        self._session: Session | None = None  # the latest one
         self._tasks: set[object] = set()  # those that are in an outermost transaction
         self._ages: WeakKeyDictionary[asyncio.Task[Any], int] = WeakKeyDictionary()  # of those that have to retry
 
@@ -109,21 +111,25 @@ class Store(Generic[T]):
         task = asyncio.current_task()
         assert task is not None
         if parent:
-            (family := parent._work.family).session.check()
+            (session := parent._work.family.session).check()
             if parent._store is not self or not parent.is_active:
                 raise Refused("the parent is not an active transaction of this store")
-            parent._work.children += 1
         else:
-            session = await Session.of(self.service, end_entry(self._name))
+            session = self._session = await Session.of(self.service, end_entry(self._name))
             if task in self._tasks:
                 raise Refused(
                     "this task already has a transaction, and a second one could deadlock with it: use nested()"
                 )
-            family = _Family(session, self._name, self._ages.pop(task, 0))
-        work, commits, is_owner = _Work(family, parent._work if parent else None), False, task not in self._tasks
+        path = (*(parent._work.path if parent else ()), next(session.caller.tickets))
+        transaction, commits, is_owner = Transaction(self, path, parent), False, task not in self._tasks
+        work, family = transaction._work, transaction._work.family
+        if work.parent:
+            work.parent.children += 1
+        else:
+            family.age = self._ages.pop(task, 0)
         self._tasks.add(task)
         try:
-            yield (transaction := Transaction(self, work))
+            yield transaction
             transaction._check_usable()
             work.has_ended = True
             family.wake_the_ended()
@@ -237,8 +243,13 @@ class Transaction(Generic[T]):
     ``Store.transaction`` and ``nested`` make transactions.
     """
 
-    def __init__(self, store: Store[T], work: _Work) -> None:
-        self._store, self._work = store, work
+    def __init__(self, store: Store[T], path: Path, parent: Transaction[T] | None) -> None:
+        self._store = store
+        if parent:
+            self._work: _Work = _Work(parent._work.family, path, parent._work)
+        else:
+            session = store._session or Session.of_member(store.service._member)
+            self._work = _Work(_Family(session, store._name), path, None)
 
     @property
     def is_active(self) -> bool:
@@ -275,7 +286,9 @@ class Transaction(Generic[T]):
         """
         if store.service is not self._store.service:
             raise Refused("a transaction covers the stores of one service: make both with the same Service or Client")
-        return Transaction(store, self._work)
+        other: Any = copy.copy(self)
+        other._store = store
+        return cast("Transaction[U]", other)
 
     async def get(self, key: str, *, for_update: bool = False) -> T | None:
         """Lock a key and read its value.
