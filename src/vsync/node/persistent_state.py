@@ -145,8 +145,9 @@ class PersistentState:
         """Give the roster the stored list, or return why these settings cannot be those of the file's owner."""
         roster, foreign = self._roster, "belongs to another address or cluster: give each node its own data directory"
         is_fixed = not roster.settings.contacts
-        if not stored.number or (not stored.system and not is_fixed):
-            return ""  # it has never run, and its contacts have a better list
+        is_corrected = stored.cluster != roster.cluster and not (stored.nodes and stored.nodes.version)
+        if not stored.number or (not stored.system and (is_corrected or not is_fixed)):
+            return ""  # it has never been a site, so its settings or its contacts have a better list
         lists = [stored.nodes, *(votes.known[-1].nodes for votes in stored.votes.values() if votes.known)]
         if (listed := max(filter(None, lists), default=None)) is None:
             if is_fixed and (stored.cluster, stored.number) != (roster.cluster, roster.number):

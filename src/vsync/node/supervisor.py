@@ -200,7 +200,7 @@ class SiteSupervisor:
         """Abandon an attempt that has timed out, and log what the node waits for. Called once a second."""
         self._reload_keys()
         self.peers.tick()
-        if self._is_leaving:
+        if self._is_leaving or self._keeper.is_removed:
             return
         self.changes.tick(self.driver)
         if self.services:

@@ -10,7 +10,7 @@ from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
 from vsync.types import Address
 from vsync.wire import codec, link_format
 
-RESTARTS = int(os.environ.get("VSYNC_RESTARTS", "150"))
+RESTARTS = int(os.environ.get("VSYNC_RESTARTS", "90"))
 SAMPLES = 3
 
 
@@ -47,5 +47,5 @@ async def test_memory_and_files_stay_flat(live: Live):
         logging.disable(logging.NOTSET)
     assert member.log == ["kept"]
     (blocks, size), (last_blocks, last_size) = samples[-2], samples[-1]
-    assert last_blocks - blocks < 3000
+    assert last_blocks - blocks < 1000
     assert last_size <= max(size, 1 << 14)

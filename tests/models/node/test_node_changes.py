@@ -235,6 +235,17 @@ async def test_nodes_without_directories_learn_the_list_again(live: Live):
     assert live.nodes[3].cluster == tuple(live.addresses)
 
 
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_the_setting_cluster_counts_until_the_cluster_has_run(live: Live):
+    """A mistake can be corrected. Later, the stored list wins."""
+    await live.start(1, cluster=[live.addresses[0], "127.0.0.1:7099"])
+    live.crash(1)
+    _, b, c = await live.members()
+    live.crash(1)
+    await works(b, c, Member(*await live.start(1, cluster=[*live.addresses, "127.0.0.1:7099"])))
+    assert live.nodes[1].cluster == tuple(live.addresses)
+
+
 @cluster_test(0, worlds=VIRTUAL, remember=True, cluster=["nodes.test:7000"])
 async def test_a_host_name_with_several_addresses_is_the_list(live: Live):
     """It is the first list, and later tells a new node whom to ask. The first address may be dead."""

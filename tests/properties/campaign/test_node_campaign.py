@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from vsync.campaign.configuration import NodeConfiguration, node_configuration_for
 from vsync.campaign.faults import DAEMON_FAULTS, EXCLUSIVE, FILE_FAULTS, OVERLAPPING
 from vsync.campaign.mutants import MUTANTS
-from vsync.campaign.node_changes import NODE_CHANGES
+from vsync.campaign.node_changes import NODE_CHANGES, WITH_FAULTS
 from vsync.campaign.premises import Premises
 from vsync.campaign.progress import PROGRESS
 from vsync.campaign.run import run_nodes
@@ -101,6 +101,15 @@ def test_configurations_are_drawn_from_the_seed_alone() -> None:
 def test_nodes_recover_from_overlapping_faults(sites, apart_ms, faults, seed) -> None:
     """Whatever happens to a minority of the nodes, all guarantees hold, and no operator is needed."""
     run = run_nodes(NodeConfiguration(sites=sites, apart_ms=apart_ms, directories=True, faults=(faults,)), seed).run
+    assert (run.failure, run.settled) == ("", True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", WITH_FAULTS)
+def test_the_list_of_nodes_changes_during_faults(change: str) -> None:
+    """The logged service loses nothing, and no operator has to restart the cluster."""
+    configuration = NodeConfiguration(directories=True, workload="recovery", faults=((change, "crash", "isolation"),))
+    run = run_nodes(configuration, 0).run
     assert (run.failure, run.settled) == ("", True)
 
 

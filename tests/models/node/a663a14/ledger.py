@@ -29,7 +29,7 @@ async def main(node):
             with contextlib.suppress(tools.CallFailed):
                 value = await counter.update(1)
                 print(time.monotonic(), value, flush=True)
-            await asyncio.sleep(0.05)
+            await asyncio.sleep(0.15)
 
 
 if __name__ == "__main__":
