@@ -119,6 +119,30 @@ def test_a_key_survives_a_move_to_another_module(tank):
     assert {(each.protocol, each.key, each.digest) for each in spec_mutants(tank)} == before
 
 
+def test_only_guards_and_updates_are_mutated_where_modules_are_composed(tank):
+    """An action of an instance, or in a parameter, is no guard. A prime in a condition or argument is no update."""
+    (tank / "models" / "Plant").mkdir()
+    (tank / "Plant.tla").write_text(
+        r"""---- MODULE Plant ----
+VARIABLES level, fills, open, full
+First == INSTANCE Tank
+Note(n) == full' = IF level' = 2 THEN n ELSE 0
+With(action) == action /\ Note(fills')
+Step1 == First!LevelInv /\ With(First!Fill /\ open)
+Keeps(n) == n > 0 /\ full' > 0
+====
+"""
+    )
+    assert {(each.key, each.replacement) for each in spec_mutants(tank) if each.protocol == "Plant"} == {
+        ("Note: drop full' = IF level' = 2 THEN n ELSE 0", "full"),
+        ("Note: always level' = 2", "TRUE"),
+        ("Note: never level' = 2", "FALSE"),
+        ("With: drop Note(fills')", "UNCHANGED <<full>>"),
+        ("Step1: always First!LevelInv", "TRUE"),
+        ("Step1: always open", "TRUE"),
+    }
+
+
 def test_a_module_that_does_not_parse_is_refused(tank):
     (tank / "Tank.tla").write_text(TANK.replace("level + 1", "(level +"))
     with pytest.raises(InputError, match=r"Tank\.tla is not valid TLA\+"):
@@ -170,6 +194,14 @@ def test_an_explanation_counts_only_for_a_survivor(tank, tmp_path):
     survey = Survey(tank, Store(tmp_path))
     assert [*map(survey.status, (first, second, third))] == ["explained", "invariant", NOT_RUN]
     assert survey.outdated_explanations("spec") == [("Tank", second.key), ("Tank", "Gone: x")]
+
+
+def test_an_error_of_the_specification_needs_an_explanation(tank, tmp_path):
+    store, (first, second, *_) = Store(tmp_path), spec_mutants(tank)
+    store.write("explained", "spec", "Tank", {first.key: "Because."})
+    put(store, first, Outcome.ERROR)
+    put(store, second, Outcome.ERROR)
+    assert [*map(Survey(tank, Store(tmp_path)).status, (first, second))] == ["error or timeout", "unexplained"]
 
 
 # -- The code ---------------------------------------------------------------------------------------------

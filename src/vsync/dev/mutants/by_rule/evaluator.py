@@ -8,6 +8,7 @@ that vsync installs has no compiler for a driver in Java. The classes are those 
 
 from __future__ import annotations
 
+import gc
 import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -45,6 +46,7 @@ def in_tlc_thread(work: Callable[[], None]) -> None:
         silent = jpype.JClass("java.io.PrintStream")(jpype.JClass("java.io.OutputStream").nullOutputStream())
         jpype.JClass("java.lang.System").setOut(silent)
         jpype.JClass("tlc2.util.FP64").Init(0)
+        gc.freeze()  # JPype runs Python's collector after each of Java's, and the syntax trees are large
     done, raised = threading.Event(), []
 
     def run() -> None:
@@ -78,7 +80,7 @@ class Evaluator:
         self.model = model
         self._thread = jpype.JClass("java.lang.Thread").currentThread()
         self._truth = jpype.JClass("tlc2.value.impl.BoolValue")
-        self._nothing = jpype.JClass("tlc2.value.impl.TupleValue").EmptyTuple
+        self._nothing = jpype.JClass("tlc2.value.impl.SetEnumValue").EmptySet
         self._thread.setLocalValue(REACHED, self._nothing)
         self._tool = tool = _load(model, folders)
         self._actions = list(tool.getActions())
@@ -126,7 +128,7 @@ class Evaluator:
             if not numbers.size():
                 return set()
             self._thread.setLocalValue(REACHED, self._nothing)
-            return set(map(int, numbers.toString().strip("<>").split(",")))
+            return set(map(int, numbers.toString().strip("{}").split(",")))
 
         self._choose(None)
         self._override(self._switches, None)

@@ -8,14 +8,18 @@ from typing import Final
 from vsync.dev.mutants.by_rule.code_checks import Check, checkout_tests, with_checks
 from vsync.dev.mutants.by_rule.mutant import RuleMutant
 from vsync.dev.mutants.by_rule.results import Finding, Outcome, Result
+from vsync.dev.mutants.by_rule.spec_rules import extended_by
 from vsync.dev.mutants.by_rule.survey import Survey, size_of
 from vsync.errors import InputError
+from vsync.locate import module_folders
 
 Report = Callable[[str], None]
 """Is told what the run has just finished."""
 
 SIZE_MAX: Final = 10_000
 """Models with more states than this, for each unit of effort, take no part: too little of them would be explored."""
+RUN_MAX: Final = 500
+"""Nor do models whose random runs have more steps than this."""
 NO_EFFECT: Final = Finding(outcome=Outcome.NO_EFFECT)
 
 
@@ -23,8 +27,7 @@ def run_spec(survey: Survey, mutants: Sequence[RuleMutant], effort: int, only: s
     """Try the mutants in one model after the other; with ``only``, in those models whose names contain it."""
     from vsync.dev.mutants.by_rule.spec_search import search_model  # needs JPype
 
-    small = [name for name, model in survey.models.items() if size_of(model) <= SIZE_MAX * effort]
-    names = _matching(list(survey.models), only, "model") if only else small
+    names = _matching(list(survey.models), only, "model") if only else _models_for(survey, effort)
     findings, first = dict.fromkeys(mutants, NO_EFFECT), dict.fromkeys(mutants, 0)
     for mutant in mutants:
         if not only and (result := survey.result(mutant)) and result.after in names and result.effort >= effort:
@@ -88,6 +91,18 @@ def repeat_kills(survey: Survey, mutants: Sequence[RuleMutant]) -> list[RuleMuta
             if alive := [m for m, result in results.items() if result.finding.check == name and m not in killed]:
                 search_model(survey.models[name], alive, survey.directory, more * results[alive[0]].effort, add)
     return [mutant for mutant in mutants if mutant not in killed]
+
+
+def _models_for(survey: Survey, effort: int) -> list[str]:
+    """The small models. With the least effort, those with random runs stand for all that have no further module."""
+    folders = module_folders(survey.directory)
+    small = [
+        each for each in survey.models.values() if size_of(each) <= effort * (RUN_MAX if each.random else SIZE_MAX)
+    ]
+    mutated = {mutant.path for mutant in survey.mutants("spec")}
+    modules = {path: extended_by(path, folders) & mutated for path in {model.module for model in small}}
+    covered = {path for model in small if model.random and effort == 1 for path in modules[model.module]}
+    return [model.name for model in small if model.random or not modules[model.module] <= covered]
 
 
 def _matching(names: list[str], part: str, what: str) -> list[str]:

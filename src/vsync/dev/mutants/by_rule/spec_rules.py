@@ -50,7 +50,7 @@ def spec_mutants(directory: Path) -> list[RuleMutant]:
     """All mutants of the protocol modules in a directory. Raises InputError if a module does not parse."""
     modules = {path.stem: _parse(path, path.read_bytes()) for path in sorted(directory.glob("*.tla"))}
     protocols = _protocols(modules, directory)
-    scopes = {name: _Scope(_visible(name, modules)) for name in protocols}
+    scopes = {name: _Scope(_visible(name, modules), _instantiated(name, modules)) for name in protocols}
     used = {node.id for scope in scopes.values() for node in scope.used_by_actions()}
     return list(
         with_unique_keys(
@@ -79,8 +79,8 @@ def switch_name(number: int) -> str:
 
 def switches(numbers: Iterable[int]) -> str:
     """The text of the module SWITCHES. Unless it is overridden, a switch is FALSE, and notes that it was read."""
-    lines = [f"{switch_name(n)} == ~ TLCSet({REACHED}, Append(TLCGet({REACHED}), {n}))" for n in numbers]
-    return "\n".join([f"---- MODULE {SWITCHES} ----", "LOCAL INSTANCE TLC", "LOCAL INSTANCE Sequences", *lines, "===="])
+    lines = [rf"{switch_name(n)} == ~ TLCSet({REACHED}, TLCGet({REACHED}) \cup {{{n}}})" for n in numbers]
+    return "\n".join([f"---- MODULE {SWITCHES} ----", "LOCAL INSTANCE TLC", *lines, "===="])
 
 
 def switchable(path: Path, mutants: Mapping[int, RuleMutant]) -> bytes:
@@ -130,6 +130,7 @@ class _Module:
     extends: tuple[str, ...]
     first_extended: tuple[int, int]
     definitions: dict[str, Node]
+    instances: dict[str, str]
 
 
 @cache
@@ -146,6 +147,11 @@ def _parse(path: Path, text: bytes) -> _Module:
         extends=tuple(map(_text, extended)),
         first_extended=extended[0].byte_range if extended else (0, 0),
         definitions=_definitions(module.children),
+        instances={
+            _text(_field(each, "name")): _text(_parts(_field(each, "definition"))[0])
+            for each in module.children
+            if each.type == "module_definition"
+        },
     )
 
 
@@ -169,6 +175,16 @@ def _visible(name: str, modules: Mapping[str, _Module]) -> dict[str, Node]:
     return {operator: node for each in (*below, modules[name].definitions) for operator, node in each.items()}
 
 
+def _instantiated(name: str, modules: Mapping[str, _Module]) -> frozenset[tuple[str, str]]:
+    """The actions that a module has from instances, such as ``("Casts", "Close")`` for ``Casts!Close``."""
+    found = {each for below in modules[name].extends if below in modules for each in _instantiated(below, modules)}
+    for instance, module in modules[name].instances.items():
+        if module in modules:
+            scope = _Scope(_visible(module, modules), _instantiated(module, modules))
+            found |= {(instance, operator) for operator, node in scope.definitions.items() if scope.is_action(node)}
+    return frozenset(found)
+
+
 # -- The rules --------------------------------------------------------------------------------------------
 
 _Change = tuple[Rule, Node, Node, str]
@@ -176,39 +192,43 @@ _Change = tuple[Rule, Node, Node, str]
 
 
 class _Scope:
-    """The operators that some expression can use, by name."""
+    """The operators that some expression can use, by name, and the actions of its instances."""
 
-    def __init__(self, definitions: dict[str, Node]) -> None:
-        self.definitions = definitions
+    def __init__(self, definitions: dict[str, Node], instantiated: frozenset[tuple[str, str]]) -> None:
+        self.definitions, self.instantiated = definitions, instantiated
 
     def with_local(self, definition: Node) -> _Scope:
         """This scope with the operators that LET defines inside a definition."""
-        return _Scope(self.definitions | _definitions(_below(definition)))
+        return _Scope(self.definitions | _definitions(_below(definition)), self.instantiated)
 
     def used_by_actions(self) -> Iterator[Node]:
         """The definitions of the actions, and of all operators that they use."""
         for name, definition in self.definitions.items():
             inside = self._expanded(definition)
             is_property = name.endswith(("Inv", "Prop", "Step")) or any(each.type in _TEMPORAL for each in inside)
-            if self._is_action(definition) and not is_property:
+            if not is_property and any(each.type == "unchanged" or _updated(each) for each in inside):
                 yield from (each for each in inside if each.type in _DEFINITIONS)
+
+    def is_action(self, node: Node) -> bool:
+        """Whether an expression speaks of the next state. A parameter that stands for an action is named ``action``."""
+        return any(_has_primes(root) or self._calls_action(root) for root in self._roots(node))
 
     def changes(self, node: Node) -> Iterator[_Change]:
         """The changes to an expression and to all that it contains, in the order of the text."""
         if rule := _junction(node):
             for part in _operands(node):
-                if not self._is_action(part):
+                if not self.is_action(part):
                     if _junction(part) != rule:
                         yield rule, part, part, "TRUE" if rule == "always" else "FALSE"
                 elif rule == "always":
                     yield from self._call_that_updates(part)
-        elif _symbol(node) == "eq" and _symbol(primed := _field(node, "lhs")) == "prime":
-            yield "drop", node, _field(node, "rhs"), _text(_field(primed, "lhs"))
+        elif _symbol(node) == "eq" and (variable := _updated(node)):
+            yield "drop", node, _field(node, "rhs"), variable
         elif node.type == "except" and len(clauses := [n for n in node.children if n.type == "except_update"]) > 1:
             yield from (("drop", clause, _field(clause, "new_val"), "@") for clause in clauses)
         elif name := {"set_filter": "filter", "choose": "expression", "if_then_else": "if"}.get(node.type):
             condition = _field(node, name)
-            if not _junction(condition):
+            if not _junction(condition) and _text(condition) != "TRUE":
                 yield "always", condition, condition, "TRUE"
             if name == "if" and _junction(condition) != "never":
                 yield "never", condition, condition, "FALSE"
@@ -216,26 +236,27 @@ class _Scope:
             yield from self.changes(child)
 
     def _call_that_updates(self, call: Node) -> Iterator[_Change]:
-        if call.type in ("bound_op", "identifier_ref"):
+        if call.type in ("bound_op", "identifier_ref") and not any(map(self._calls_action, self._roots(call))):
             inside = self._expanded(call)
-            primed = sorted({_text(_field(each, "lhs")) for each in inside if _symbol(each) == "prime"})
+            primed = sorted(set(filter(None, map(_updated, inside))))
             if primed and not any(each.type == "unchanged" for each in inside):
                 yield "drop", call, call, f"UNCHANGED <<{', '.join(primed)}>>"
 
-    def _is_action(self, node: Node) -> bool:
-        return any(each.type in ("prime", "unchanged") for each in self._expanded(node))
+    def _calls_action(self, node: Node) -> bool:
+        return "action" in _names(node) or not self.instantiated.isdisjoint(_prefixed(node))
 
     def _expanded(self, node: Node) -> list[Node]:
         """All nodes of an expression, and of the definitions that it uses."""
-        found: list[Node] = []
+        return [each for root in self._roots(node) for each in _below(root)]
+
+    def _roots(self, node: Node) -> list[Node]:
         seen = set()
         for root in (roots := [node]):
-            found += _below(root)
             for name in _names(root):
                 if name in self.definitions and name not in seen:
                     seen.add(name)
                     roots.append(self.definitions[name])
-        return found
+        return roots
 
 
 # -- Syntax trees -----------------------------------------------------------------------------------------
@@ -249,11 +270,41 @@ def _below(node: Node) -> tuple[Node, ...]:
 
 @cache
 def _names(node: Node) -> tuple[str, ...]:
-    """The identifiers that an expression refers to. The field of a record is none."""
+    """The identifiers that an expression refers to, other than fields of records and operators of instances."""
     fields = {
         _parts(each)[-1].id for each in _below(node) if each.type in ("record_value", "except_update_record_field")
-    }
+    } | {_name(_field(each, "op")).id for each in _below(node) if each.type == "prefixed_op"}
     return tuple(_text(each) for each in _below(node) if each.type == "identifier_ref" and each.id not in fields)
+
+
+@cache
+def _has_primes(node: Node) -> bool:
+    return any(each.type in ("prime", "unchanged") for each in _below(node))
+
+
+@cache
+def _prefixed(node: Node) -> frozenset[tuple[str, str]]:
+    """The operators of instances that an expression uses, each with the name of its instance."""
+    uses = [each for each in _below(node) if each.type == "prefixed_op"]
+    return frozenset((_text(_name(_field(each, "prefix"))), _text(_name(_field(each, "op")))) for each in uses)
+
+
+def _name(node: Node) -> Node:
+    """The first identifier of an expression."""
+    return next((each for each in _below(node) if each.type == "identifier_ref"), node)
+
+
+def _updated(node: Node) -> str:
+    r"""The variable of an update ``x' = e`` or ``x' \in S``; empty for any other expression."""
+    if _symbol(node) in ("eq", "in") and _symbol(primed := _field(node, "lhs")) == "prime" and not _is_tested(node):
+        return _text(_field(primed, "lhs"))
+    return ""
+
+
+def _is_tested(node: Node) -> bool:
+    """Whether an expression is part of the condition of an IF, where ``x' = e`` updates nothing."""
+    parent = node.parent
+    return parent is not None and (node in parent.children_by_field_name("if") or _is_tested(parent))
 
 
 def _parts(node: Node) -> list[Node]:

@@ -5,8 +5,8 @@ To check each model in full for each mutant would take weeks. So the search begi
 1. A part of the model's state graph is explored once, without mutants; all of it if it is small. For each state, TLC
    notes which mutants would change the value of some expression there.
 2. For a mutant, the successors of some of these states are computed again. Where they are the same, nothing is to find.
-3. From a state where they differ, the mutant takes random steps until none is left. TLC evaluates the invariants and
-   action properties on the way, and the temporal properties on the whole run.
+3. From states where they differ, the mutant takes a few random steps, and from some it continues until none is left.
+   TLC evaluates the invariants and action properties on the way, and the temporal properties on the whole run.
 
 A kill is thus a real behaviour of the mutant from an initial state. Survival proves nothing: the search is a sample,
 whose size grows with ``effort``. Its choices are seeded.
@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from itertools import cycle, islice
 from pathlib import Path
 from random import Random
 from typing import Final
@@ -31,15 +32,21 @@ from vsync.locate import module_folders
 
 STATES: Final = 600
 """How many states of a model are explored without mutants, for each unit of effort."""
-COMPARED: Final = 40
+COMPARED: Final = 120
 """In how many states a mutant's successors are compared with the original ones, for each unit of effort."""
-WALKS: Final = 4
-"""How many runs a mutant makes in a model, for each unit of effort."""
+PROBES: Final = 8
+"""From how many states a mutant takes ``STRIDE`` steps, for each unit of effort: most wrong steps show at once."""
+WALKS: Final = 2
+"""How many whole runs it then makes, for each unit of effort."""
 OTHERS: Final = 2
 """In a model of another protocol, a mutant gets this fraction of the comparisons and runs."""
+ERRORS_MAX: Final = 10
+"""After this many errors, a mutant is given up in a model: they are slow, above all an endless recursion."""
 SPEED_MAX: Final = 100.0
 STEPS_MAX: Final = 200
-"""The length of a run, from the state where the mutant first differs."""
+"""The length of a run, from the state where the mutant first differs; less if a model's random runs are shorter."""
+STRIDE: Final = 4
+"""The invariants, which take most of the time, are evaluated once in so many steps, and at the end of a run."""
 
 
 def search_model(
@@ -105,6 +112,8 @@ class Graph:
         """For each expanded state, its successors by each enabled action."""
         self.affected: dict[int, dict[int, list[int]]] = defaultdict(dict)
         """For each mutant, the states and actions in which it would change the value of an expression."""
+        self.checked: set[int] = set()
+        """The states outside the graph in which the invariants are known to hold."""
         chance, waiting = Random(0), list(self.states)
         with evaluator.watching() as reached:
             while waiting and len(self.successors) < states_max:
@@ -147,19 +156,24 @@ class _Search:
         self.graph, self.evaluator, self.mutant, self.chance = graph, graph.evaluator, mutant, chance
         self.affected = graph.affected[mutant]
         self.computed: dict[tuple[int, int], dict[int, State]] = {}
-        self.checked: set[int] = set()
         self.errors = 0
 
     def run(self, effort: int, *, own: bool) -> Finding:
-        name, starts = self.evaluator.model.name, list[list[int]]()
-        share = 1 if own else OTHERS
-        differences = self._differences(COMPARED * effort // share)
-        for walk in range(WALKS * effort // share):
-            starts += filter(None, [next(differences, None)])
-            if not starts:
+        model, starts = self.evaluator.model, list[list[int]]()
+        name, share = model.name, 1 if own else OTHERS
+
+        def plan() -> Iterator[tuple[list[int], int]]:
+            for start in islice(self._differences(COMPARED * effort // share), PROBES * effort // share):
+                starts.append(start)
+                yield start, STRIDE
+            steps = min(STEPS_MAX, model.random.steps) if model.random else STEPS_MAX
+            yield from ((start, steps) for start in islice(cycle(starts), WALKS * effort // share))
+
+        for start, steps in plan():
+            if self.errors > ERRORS_MAX:
                 break
             try:
-                if violated := self._walk(starts[walk % len(starts)]):
+                if violated := self._walk(start, steps):
                     return Finding(outcome=Outcome.KILLED, check=name, by=violated)
             except EvaluationError:
                 self.errors += 1
@@ -170,7 +184,7 @@ class _Search:
     def _differences(self, compared_max: int) -> Iterator[list[int]]:
         """Paths that the mutant can take, to states in which its successors differ from the original ones."""
         for state in self.chance.sample(list(self.affected), min(compared_max, len(self.affected))):
-            if self.errors > compared_max // 4:  # errors are slow
+            if self.errors > ERRORS_MAX:
                 return
             if self._in_graph(state).keys() - {state} != self.graph.after(state) - {state}:
                 yield self._as_far_as_possible(self.graph.path_to(state))
@@ -184,12 +198,14 @@ class _Search:
                 return path[: index + 1]
         return path
 
-    def _walk(self, path: list[int]) -> str | None:
+    def _walk(self, path: list[int], steps: int) -> str | None:
         """Continue a path at random, and return the property that the run violates, if any."""
         here, visited = path[-1], set(path)
         speeds = _speeds(self.evaluator, self.chance)
         run = [self.graph.states[state] for state in path]
-        for _ in range(STEPS_MAX):
+        if violated := self._violated_with_mutant(run[-1]):
+            return violated
+        for step in range(steps):
             original = self.graph.after(here)
             successors = self._in_graph(here) if here in self.graph.successors else {}
             if successors.keys() <= original:  # otherwise the mutant has a step of its own, which is taken
@@ -198,26 +214,38 @@ class _Search:
                 return DEADLOCK
             fresh = [each for each in successors if each not in visited]
             choices = [each for each in fresh if each not in original] or fresh or sorted(successors.keys() - {here})
-            if not choices:  # an invariant about the end of runs asks which of the mutant's actions are enabled
-                if not self.errors and (violated := self.evaluator.violated_in(run[-1], self.mutant)):
+            if not choices or self.errors > ERRORS_MAX:
+                if violated := self._violated_with_mutant(run[-1]):
                     return violated
                 break
             here = self.chance.choice(choices)
             run.append(successors[here])
-            if violated := self._violated(here, *run[-2:], is_original=here in original):
+            if step % STRIDE == 0 and (violated := self._violated_in(here, run[-1])):
+                return violated
+            if here not in original and (violated := self.evaluator.violated_by_step(*run[-2:])):
                 return violated
             if here in visited:
                 break
             visited.add(here)
+        if (violated := self._violated_in(here, run[-1])) or steps == STRIDE:
+            return violated
         return self.evaluator.violated_by_run(run, self.mutant)
 
-    def _violated(self, key: int, before: State, state: State, *, is_original: bool) -> str | None:
-        """The property that a step violates. The model holds, so its own states and steps need no check."""
-        if key not in self.graph.states and key not in self.checked:
+    def _violated_with_mutant(self, state: State) -> str | None:
+        """The invariant that a state violates if ENABLED asks about the actions of the mutant."""
+        try:
+            return self.evaluator.violated_in(state, self.mutant)
+        except EvaluationError:
+            self.errors += 1
+            return None
+
+    def _violated_in(self, key: int, state: State) -> str | None:
+        """The invariant that a state violates. The model holds, so its own states need no check."""
+        if key not in self.graph.states and key not in self.graph.checked:
             if violated := self.evaluator.violated_in(state):
                 return violated
-            self.checked.add(key)
-        return None if is_original else self.evaluator.violated_by_step(before, state)
+            self.graph.checked.add(key)
+        return None
 
     def _in_graph(self, key: int) -> dict[int, State]:
         """All successors that an expanded state has for the mutant."""

@@ -66,10 +66,11 @@ class Survey:
         if result is None or result.after:
             return NOT_RUN
         finding = result.finding
-        if finding.outcome in (Outcome.ERROR, Outcome.TIMEOUT):
-            return ERRORS
         if finding.outcome is not Outcome.KILLED:
-            return EXPLAINED if self.store.explanation(mutant) else UNEXPLAINED
+            explained = bool(self.store.explanation(mutant))
+            if finding.outcome in (Outcome.ERROR, Outcome.TIMEOUT) and (explained or mutant.side == "code"):
+                return ERRORS
+            return EXPLAINED if explained else UNEXPLAINED
         if mutant.side == "spec":
             model = self.models[finding.check]
             if finding.by in read_config(model.config).invariants:
