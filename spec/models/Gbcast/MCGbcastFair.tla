@@ -3,7 +3,7 @@
 (* Fairness of Gbcast: one member makes a GBCAST in each epoch, another is  *)
 (* asked for a CBCAST, and begins it in the next epoch at the latest.       *)
 (****************************************************************************)
-EXTENDS MCGbcast
+EXTENDS MCGbcastLarge
 
 VARIABLE
     asked          \* for each process, the number of epochs, with the one in which it was asked; 0 if nothing waits

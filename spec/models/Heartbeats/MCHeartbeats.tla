@@ -29,4 +29,20 @@ CheapInv == events = 0 => Cheap
 
 (* The oldest has been down for long, and the others hear each other.       *)
 SometimesWithoutOldestInv == ~ (down[Oldest] = Horizon /\ \E x \in Arriving : x.type = "answer")
+
+(* The rules of a round, for MCHeartbeatsRandom. A crashed site stays down  *)
+(* and silent. Silence ends only by a packet over a working channel: from   *)
+(* that site, or a vouch while no answer is awaited. A site probes until it *)
+(* has an answer, and only a probe is answered.                             *)
+Comes(x, s) == x.to = s /\ down[s] = 0 /\ <<x.from, s>> \notin cut
+Came(type, t, s) == \E x \in net : x.type = type /\ x.from = t /\ Comes(x, s)
+RoundProp ==
+    [][IF events' > events THEN \A s \in Site : down'[s] >= down[s] ELSE
+        /\ \A s \in Site : down'[s] = IF down[s] \in {0, Horizon} THEN down[s] ELSE down[s] + 1
+        /\ \A x \in net' : down[x.from] = 0 /\ (x.type = "answer" => Came("probe", x.to, x.from))
+        /\ \A c \in Pairs :
+            /\ silence'[c] = 0 <=> \/ down[c[1]] > 0
+                                   \/ \E x \in net : Comes(x, c[1]) /\ (x.from = c[2] \/ (c[2] \in x.sites /\ c \notin stalled))
+            /\ Packet("probe", c, {}) \in net' <=> down[c[1]] = 0 /\ (c \in stalled \/ silence[c] > Patience)
+            /\ c \in stalled' <=> Packet("probe", c, {}) \in net' /\ ~ Came("answer", c[2], c[1])]_all
 =============================================================================

@@ -17,4 +17,16 @@ Next ==
 Spec == MigrationInit /\ [][Next]_vars
 
 SometimesYoungerFirstInv == places = SelectSeq(view, LAMBDA p : p \in Range(places))
+
+(* A joiner gets a place, or is the successor of a member that has one. A   *)
+(* successor that has joined is not replaced, and can take the place.       *)
+Heirs == {c[2] : c \in {d \in successors : d[1] \in Range(places)}}
+PlacedProp == [][Range(view') \ Range(view) \subseteq Range(places') \cup Heirs]_vars
+
+SuccessionProp ==
+    [][view' = view => \A c \in successors \ successors' : c[2] \in Range(view) => c[2] \in Range(places')]_vars
+
+AnnouncesInv ==
+    \A old \in Range(places), new \in Process \ Range(view) :
+        (\A c \in successors : c[1] # old) => ENABLED (Announce(old, new) /\ <<old, new>> \in successors')
 =============================================================================

@@ -85,14 +85,17 @@ ProposalProp ==
         IF promised[s] = FirstBallot THEN wanted[s] # {} ELSE Majority(replies[s], Sites(Current(s)))]_vars
 
 (* A site begins a ballot only because of its detector: it suspects the     *)
-(* leader, or it is the leader and trusts a site that it was excluding.     *)
+(* leader; or it is the leader, and trusts a site that it was excluding or  *)
+(* can exclude one more with the help of a witness.                         *)
 (* It excludes of its own accord only sites that it suspects at the commit. *)
 Spared(s) == (Sites(Current(s)) \ Sites(accepted[s].view)) \ Suspects(s)
+Improvable(s) ==
+    \E next \in {Sites(accepted[s].view)} : Suspects(s) \cap next # {} /\ \E w \in Witnesses : w \in Sites(Current(s)) \ next
 NoNeedlessChangeProp ==
     [][\A s \in Site :
         /\ promised'[s] > promised[s] /\ s \in replies'[s] =>
                 \/ Owner(Current(s), promised[s]) \in Suspects(s)
-                \/ Owner(Current(s), accepted[s].ballot) = s /\ accepted[s].free /\ Spared(s) # {}
+                \/ Owner(Current(s), accepted[s].ballot) = s /\ accepted[s].free /\ (Spared(s) # {} \/ Improvable(s))
         /\ net[s][s] = <<>> /\ net'[s][s] # <<>> /\ accepted[s].free => Spared(s) = {}]_vars
 
 (* A site suspects a running site only by an error of its own detector.     *)
