@@ -61,7 +61,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     refuse_beside(arguments, "--complete", ["--incomplete"], why="they contradict each other")
     by_patterns = None if arguments.system in SYSTEMS else PatternImport(read_patterns(arguments.system))
     output, header = arguments.output, _header(arguments, by_patterns)
-    logs = [str(log) for given in arguments.logs for log in _log_files(given)]
+    logs = [*dict.fromkeys(str(log) for given in arguments.logs for log in _log_files(given))]
     inputs = [log for log in logs if log != STANDARD_STREAM] + ([arguments.system] if by_patterns else [])
     if any(Path(each).resolve() == Path(output).resolve() for each in inputs):
         raise InputError(f"{output}: the output would overwrite a log or the pattern file. Choose another file.")

@@ -107,6 +107,7 @@ BAD_FILES = [
     (HEAD.replace("1", "2") + RULES, "unsupported version 2"),
     (HEAD + '[[rule]]\npattern = "\\d"', "not valid TOML.*single quotes"),
     (HEAD.replace("1", "'1'") + RULES, "version is '1': it must be an integer"),
+    (HEAD + "process_name = '.+-1'\n" + RULES, "process_name must have one group"),
     (HEAD, "no rule makes an event"),
     (HEAD + "first_veiw = 0\n" + RULES, "Did you mean 'first_view'"),
     (HEAD + "first_view = '0'\n" + RULES, "must be an integer"),
@@ -145,6 +146,9 @@ BAD_LOGS = [
     (SEND + rule("deliver", r"got (?P<message>\d)"), "sent 1\ngot 1\n", "no delivery has the name of a multicast"),
     (RULES + rule("crash", "panic"), "x\npanic\nsent 1\n", "a.log:3: .*after its crash at a.log:2"),
     (rule("deliver", r"got (?P<message>\d)?"), "got x\n", 'a.log:1: "message" is missing'),
+    (SEND + GOT.replace("{sender}", "a").replace(r"\w", r"\S"), "sent 1\ngot 1 from a.\n", "compare 'a.' with 'a'"),
+    (RULES, "sent 1\ngot 1 from a got 1 from b\n", r"a.log:2: rule 3 \(deliver\) is found twice"),
+    ("process_name = '(n.)'\n" + RULES, "sent 1\n", "a.log:1: process_name of p.toml finds no name in 'a.log'"),
 ]
 
 
@@ -153,6 +157,70 @@ def test_rules_that_do_not_fit_the_log_are_refused(rules, log, message):
     """Otherwise the checker would report a correct system."""
     with pytest.raises(InputError, match=message):
         imported(HEAD + rules, {"a.log": log})
+
+
+@pytest.mark.parametrize(
+    ("expression", "file", "prefix"),
+    [
+        ("(.+)-1$", "all.log", "{}-1  | "),
+        (r"^(\S+) ", "all.log", "Mar 01 12:00:00 {} app[812]: "),
+        (r"(\w+)/app", "{}/app.log.1", ""),
+    ],
+)
+def test_process_name_finds_the_process_in_the_name_of_its_stream_or_file(expression, file, prefix):
+    """The lines themselves do not say whose they are."""
+    files = {}
+    for name in "ab":
+        Path(name).mkdir()
+        files[file.format(name)] = files.get(file.format(name), "") + prefix.format(name) + "view 1: a b\n"
+    with pytest.raises(InputError, match="set process_name"):
+        imported(HEAD + RULES, files)
+    events = imported(f"{HEAD}process_name = '{expression}'\n{RULES}", files)
+    assert [event["process"] for event in events] == ["a", "b"]
+
+
+TIMED = HEAD + rule("multicast", r"(?P<time>\S+) (?P<process>\w) sent (?P<message>\d)")
+
+
+def sent_at(*times: str) -> str:
+    return "".join(f"{time} a sent {n}\n" for n, time in enumerate(times))
+
+
+@pytest.mark.parametrize(
+    ("files", "message"),
+    [
+        ({"a.log": sent_at("1"), "a.log~": sent_at("1")}, "a.log~:1: a also has events in another log, from a.log:1"),
+        ({"a.log": sent_at("12:03", "12:02", "12:02", "12:01")}, "a.log:1: the times of a only fall"),
+        ({"a.log.1": sent_at("2026-03-01"), "a.log.2": sent_at("2026-03-02")}, "a.log.1 ends before a.log.2 begins"),
+    ],
+)
+def test_lines_out_of_their_order_are_refused(files, message):
+    """Otherwise the checker would report a correct system."""
+    with pytest.raises(InputError, match=message):
+        imported(TIMED, files)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"a.log.1": sent_at("23:59"), "a.log": sent_at("00:00", "00:00")},
+        {"a.log": sent_at("12:03", "12:02", "12:04", "12:01")},
+        {"a.log": sent_at("9", "10", "100", "1000"), "supervisor.log": "a has died\n"},
+        {"a.log.2": sent_at("2026-03-01"), "a.log.1": sent_at("2026-03-02")},
+    ],
+)
+def test_midnight_a_clock_that_is_set_and_the_log_of_a_supervisor_are_read(files):
+    """None of them shows that lines are out of order."""
+    events = imported(TIMED + rule("crash", r"(?P<process>\w) has died"), files)
+    assert len(events) == "".join(files.values()).count("\n")
+
+
+def test_a_log_that_is_named_twice_counts_once(vsync):
+    """As in `vsync import p.toml . a.log`."""
+    Path("p.toml").write_text(HEAD + RULES)
+    Path("a.log").write_text("sent 1\n")
+    assert vsync("import", "p.toml", ".", "a.log", "-o", "t.jsonl") == 0
+    assert "1 event from 1 log," in vsync.out
 
 
 def test_a_pattern_that_backtracks_is_stopped(monkeypatch):

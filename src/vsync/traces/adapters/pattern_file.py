@@ -47,6 +47,7 @@ _SETTINGS: Final[dict[str, type]] = {
     "promises": list,
     "first_view": int,
     "must_match": str,
+    "process_name": str,
     "rule": list,
 }
 _TYPES: Final = {str: "a string", int: "an integer", list: "a list of strings"}
@@ -73,6 +74,8 @@ class Patterns:
     first_view: int
     must_match: re.Pattern[str] | None
     """A line in which this is found must match a rule."""
+    process_name: re.Pattern[str] | None
+    """Its group finds the name of a process in that of its stream, or in the path of its file."""
 
 
 def read_patterns(path: Path | str) -> Patterns:
@@ -105,6 +108,9 @@ def parse_patterns(text: str, path: str) -> Patterns:
     rules = tuple(_rule(fields, path, number) for number, fields in enumerate(table.get("rule", ()), start=1))
     if all(rule.event in ("start", "ignore", "gap") for rule in rules):
         raise InputError(f"{path}: no rule makes an event: add a [[rule]] with an event and a pattern")
+    process_name = _compiled(table["process_name"], f"{path}: process_name") if "process_name" in table else None
+    if process_name and process_name.groups != 1:
+        raise InputError(f"{path}: process_name must have one group, around the name, as in '(.+)-1'")
     return Patterns(
         path=path,
         header=Header(
@@ -116,6 +122,7 @@ def parse_patterns(text: str, path: str) -> Patterns:
         rules=rules,
         first_view=table.get("first_view", 1),
         must_match=_compiled(table["must_match"], f"{path}: must_match") if "must_match" in table else None,
+        process_name=process_name,
     )
 
 

@@ -1,11 +1,12 @@
 """Maps the lines of any system's logs to events by the rules of a pattern file.
 
 A wrong rule would make a correct system look faulty. So what is a sure sign of one is refused: a view without the
-process whose name was only inferred, or deliveries none of which bears the name of a multicast.
+process whose name was only inferred, or deliveries none of which bears the name of a multicast, or of a sender.
 """
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -16,6 +17,7 @@ from typing import Any, Final
 from vsync.errors import InputError
 from vsync.jobs.time_limit import TimedOut, time_limit
 from vsync.traces.adapters.envelopes import LogLine, log_lines
+from vsync.traces.adapters.line_order import LineOrder
 from vsync.traces.adapters.lines import Fields
 from vsync.traces.adapters.members import names_in
 from vsync.traces.adapters.pattern_file import PLACEHOLDER, Patterns, Rule
@@ -48,26 +50,44 @@ class PatternImport:
         self._in_log: dict[str, bool] = {}
         """The processes of the current log, and whether each is still running."""
         self._names: dict[str, dict[str, None]] = {"multicast": {}, "deliver": {}}
+        self._senders: dict[str, None] = {}
+        self._known: set[str] = set()
+        """The processes that have events or are members."""
+        self._extracted: dict[str, str] = {}
+        """What `process_name` has found in the name of each stream or file."""
+        self._order = LineOrder()
 
     def events_of(self, logs: Sequence[str], *, plain: bool = False) -> Iterator[Fields]:
         """Yields the events in these logs. Raises InputError, with the file and line, for what cannot be read."""
         for files in series_of(logs):
             self._processes.next_log()
             self._in_log.clear()
-            lines, stem = log_lines(files, plain=plain), Path(unrotated(files[-1].path)).stem
+            lines, log = log_lines(files, plain=plain), unrotated(files[-1].path)
+            name = log if self.patterns.process_name else Path(log).stem
             while batch := [*_batch(lines)]:
                 for line, found in zip(batch, self._search(batch), strict=True):
                     if line.text is None:
-                        yield from (gap_of(name, line) for name, runs in self._in_log.items() if runs)
-                    elif found and (event := self._event(line, *found, stem)):
+                        yield from (gap_of(each, line) for each, runs in self._in_log.items() if runs)
+                    elif found and (event := self._event(line, *found, name)):
+                        if event["event"] not in ("crash", "mark"):  # a supervisor may log these
+                            self._order.add(event, log)
                         yield event
             if not self._in_log:
                 raise InputError(f"{files[-1].path}: no line is an event by the rules of {self.patterns.path}")
+        self._order.refuse_reversed()
+        self._refuse_unrelated_names()
+
+    def _refuse_unrelated_names(self) -> None:
         sent, delivered = self._names["multicast"], self._names["deliver"]
         if sent and delivered and sent.keys().isdisjoint(delivered) and max(len(sent), len(delivered)) < SAMPLED_NAMES:
             raise InputError(
                 f"{self.patterns.path}: no delivery has the name of a multicast (compare {next(iter(delivered))!r} "
                 f'with {next(iter(sent))!r}): build both names alike, as in message = "{{sender}}:{{number}}"'
+            )
+        if sent and 0 < len(self._senders) < SAMPLED_NAMES and self._known.isdisjoint(self._senders):
+            raise InputError(
+                f"{self.patterns.path}: no sender has the name of a process (compare {next(iter(self._senders))!r:.60} "
+                f"with {min(self._known)!r:.60}): capture the name as views list it"
             )
 
     def notes(self) -> Iterator[str]:
@@ -90,6 +110,8 @@ class PatternImport:
                     for rule in self.patterns.rules:
                         trying = rule.name
                         if match := rule.pattern.search(line.text):
+                            if "message" in rule.fields:
+                                _refuse_second_event(line, rule, match)
                             found[-1] = rule, match
                             break
                     else:
@@ -107,7 +129,7 @@ class PatternImport:
             ) from None
         return found
 
-    def _event(self, line: LogLine, rule: Rule, match: re.Match[str], stem: str) -> Fields | None:
+    def _event(self, line: LogLine, rule: Rule, match: re.Match[str], log_name: str) -> Fields | None:
         self.matches[rule] += 1
         if rule.event == "ignore":
             return None
@@ -117,12 +139,15 @@ class PatternImport:
             self._processes.start(named, line)
             self._in_log[named] = True
             return None
-        process = named or self._inferred_process(line, rule, stem)
+        process = named or self._inferred_process(line, rule, log_name)
         filled = {key: _filled(text, groups | {"process": process}) for key, text in rule.fields.items()}
         fields: dict[str, Any] = {key: self._value(key, text, line, rule) for key, text in filled.items() if text}
         event = {"time": line.time} if line.time else {}
         event = event | fields | {"event": rule.event, "process": process, "origin": line.origin}
         self._in_log[process] = rule.event != "crash"
+        self._known.update([process], event.get("members", ()))
+        if "sender" in event and len(self._senders) < SAMPLED_NAMES:
+            self._senders[event["sender"]] = None
         if rule.event == "install":
             self._make_view(event, line, rule, is_named=bool(named or self._has_starts))
         elif "message" in event and len(names := self._names.get(rule.event, {})) < SAMPLED_NAMES:
@@ -131,17 +156,32 @@ class PatternImport:
             self._processes.refuse_interleaved(event, line)
         return gap_of(process, line) if rule.event == "gap" else event
 
-    def _inferred_process(self, line: LogLine, rule: Rule, stem: str) -> str:
+    def _inferred_process(self, line: LogLine, rule: Rule, log_name: str) -> str:
         if "process" in rule.fields:
             raise InputError(f"{line.origin}: {rule.name} captures no process in this line: correct its pattern")
         if not self._has_starts:
-            return line.stream or stem
+            return self._process_in(line.stream or log_name, line)
         if (process := self._processes.running.get(line.stream)) is None:
             raise InputError(
                 f"{line.origin}: no process has started before this line: name the older files of the log, too, "
                 "or capture (?P<process>...) in each rule"
             )
         return process
+
+    def _process_in(self, name: str, line: LogLine) -> str:
+        """Returns the process that the name of a stream or file stands for."""
+        if (pattern := self.patterns.process_name) is None:
+            return name
+        if name not in self._extracted:
+            match = None
+            with contextlib.suppress(TimedOut), time_limit(BATCH_SECONDS_MAX, of_processor=True):
+                match = pattern.search(name)
+            if not match or not match[1]:
+                raise InputError(
+                    f"{line.origin}: process_name of {self.patterns.path} finds no name in {name!r:.100}: correct it"
+                )
+            self._extracted[name] = match[1]
+        return self._extracted[name]
 
     def _value(self, key: str, text: str, line: LogLine, rule: Rule) -> Any:
         if key in _LISTS:
@@ -164,9 +204,17 @@ class PatternImport:
         if members and event["process"] not in members and not is_named:
             raise InputError(
                 f"{line.origin}: the process is taken to be {event['process']!r}, after its file or stream, but the "
-                f"view has {', '.join(members):.100}: capture (?P<process>...) in {rule.name} and the others, or add "
-                'a rule with event = "start"'
+                f"view has {', '.join(members):.100}: set process_name, capture (?P<process>...) in {rule.name} and "
+                'the others, or add a rule with event = "start"'
             )
+
+
+def _refuse_second_event(line: LogLine, rule: Rule, match: re.Match[str]) -> None:
+    if (second := rule.pattern.search(match.string, match.end())) and second[0]:
+        raise InputError(
+            f"{line.origin}: {rule.name} is found twice in this line: split the line if it has two events, "
+            "or else end the pattern with .*"
+        )
 
 
 def _batch(lines: Iterator[LogLine]) -> Iterator[LogLine]:

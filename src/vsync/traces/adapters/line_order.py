@@ -1,0 +1,73 @@
+"""Refuses logs whose lines are not in the order in which they were printed.
+
+The checker takes the order of a process's lines for that of its events. It would accuse a correct system if a log is
+reversed, if its rotated files are numbered the other way, or if a copy of it is read as well.
+"""
+
+import re
+from itertools import pairwise
+from typing import Final
+
+import attrs
+
+from vsync.errors import InputError
+from vsync.traces.adapters.lines import Fields
+
+FALLS_MIN: Final = 2
+"""A time that falls only once may have passed midnight, or its clock was set."""
+_DIGITS_TO_ZERO: Final = str.maketrans("123456789", "0" * 9)
+_DATED: Final = re.compile(r"\[?\d{4}[-/]\d\d[-/]\d\d")
+_JOIN: Final = "join the files from old to new, as with cat"
+
+
+@attrs.define
+class _Lines:
+    """What is known of the lines of one process."""
+
+    log: str
+    origin: str
+    spans: dict[str, tuple[str, str]] = attrs.Factory(dict)
+    """The first and the last time in each file."""
+    time: str = ""
+    falls: int = 0
+    has_risen: bool = False
+
+
+class LineOrder:
+    """Follows the files and times of each process's events."""
+
+    def __init__(self) -> None:
+        self._lines: dict[str, _Lines] = {}
+
+    def add(self, event: Fields, log: str) -> None:
+        """Notes an event of this log. Raises InputError if its process also has events in another."""
+        process, origin = event["process"], event["origin"]
+        if (lines := self._lines.get(process)) is None:
+            lines = self._lines[process] = _Lines(log, origin)
+        if lines.log != log:
+            raise InputError(
+                f"{origin}: {process} also has events in another log, from {lines.origin} on, and their order is not "
+                f"known: leave out a copy, or {_JOIN}"
+            )
+        if time := event.get("time"):
+            lines.falls += _is_before(time, lines.time)
+            lines.has_risen = lines.has_risen or _is_before(lines.time, time)
+            lines.time, file = time, origin.rpartition(":")[0]
+            lines.spans[file] = lines.spans.get(file, (time,))[0], time
+
+    def refuse_reversed(self) -> None:
+        """Raises InputError if the times of a process show that its lines or its files go from new to old."""
+        for process, lines in self._lines.items():
+            for (older, (begin, _)), (newer, (_, end)) in pairwise(lines.spans.items()):
+                if _DATED.match(end) and _is_before(end, begin):
+                    raise InputError(f"{newer} ends before {older} begins, although its name says it is newer: {_JOIN}")
+            if lines.falls >= FALLS_MIN and not lines.has_risen:
+                raise InputError(
+                    f"{lines.origin}: the times of {process} only fall from here on: export the log with its oldest "
+                    "line first, as journalctl does without --reverse"
+                )
+
+
+def _is_before(time: str, other: str) -> bool:
+    """Times are compared only if they differ in nothing but their digits."""
+    return time < other and time.translate(_DIGITS_TO_ZERO) == other.translate(_DIGITS_TO_ZERO)
