@@ -67,7 +67,7 @@ def show_failure(result: RunResult, terminal: Terminal) -> None:
     else:
         terminal.show(Hanging("", Text.assemble((failure.rule, "bold red"), f" is broken. {RULES[failure.rule]}")))
         terminal.show(*(Hanging(f"  {node}  ", Text(history)) for node, history in _histories(result)))
-        terminal.show(Text(f"But {failure.sentence}.", style="bold"))
+        terminal.show(Text(f"However, {failure.sentence}.", style="bold"))
 
 
 def report_as_json(report: Report, files: Mapping[str, Path]) -> dict[str, Any]:

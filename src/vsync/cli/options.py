@@ -31,12 +31,12 @@ def add_profile_options(parser: argparse.ArgumentParser) -> None:
         "--profile", choices=PROFILES, metavar="NAME", help=f"what the system promises: {', '.join(PROFILES)}"
     )
     parser.add_argument("--without", action="append", metavar="NAME", help="do not check this guarantee (repeatable)")
-    parser.add_argument("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
 
 
 def add_check_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that say how a trace is checked."""
     add_profile_options(parser)
+    parser.add_argument("--complete", action="store_true", help="the logs have no gaps, and every crash and leave")
 
 
 def check_options(arguments: argparse.Namespace, only: Iterable[str] | None, also: Iterable[str] = ()) -> CheckOptions:

@@ -256,7 +256,7 @@ class Application:
         for member in group:
             assert member.view is not None
             if set(member.view.members) != set(names):
-                yield f"{member.name} stays in {member.view}, but the running members are {', '.join(names)}"
+                yield f"{member.name} stays in {member.view}, although the running members are {', '.join(names)}"
 
     def _can_join(self, joiner: Member) -> bool:
         return any(m.name in joiner.contacts and not (m.is_doubted or m.is_leaving) for m in self.in_group())

@@ -88,6 +88,33 @@ def test_replay_takes_no_program_for_another_trace(vsync):
     assert "is not a run of vsync conform" in vsync.err
 
 
+def test_an_option_for_logs_is_refused(vsync):
+    assert vsync("conform", "--level", "fifo", "--complete", "--", "./node") == 2
+    assert "--complete" in vsync.err
+
+
+def test_a_lack_of_progress_is_told_in_one_sentence(vsync, program):
+    assert (
+        vsync(
+            "conform",
+            "--level",
+            "membership",
+            "--primitives",
+            "cbcast",
+            "--faults",
+            "crash",
+            "--profile",
+            "fifo",
+            "--nodes",
+            "3",
+            "--",
+            *program(),
+        )
+        == 1
+    )
+    assert "However, n1 stays in view 1 (n1, n2, n3), although the running members are" in unwrapped(vsync.out)
+
+
 def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
     assert vsync("conform", "--level", "fifo", "--runs", "10", "--junit", "report.xml", "--", *program()) == 0
     assert "NoDuplication (" in vsync.out
