@@ -112,6 +112,7 @@ class DetectorRun:
         for peer in self.peers.values():
             peer.report = tuple(site for site in peer.report if site in self.view)
         self.check(self.machine.watch(self.view, self.real_ms), self.set_timer() if self.timer is None else [])
+        assert self.machine.unheard.keys() <= {*self.view}, "the reports of sites that have left are forgotten"
 
     def set_timer(self):
         self.timer = self.now + PERIOD

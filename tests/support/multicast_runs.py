@@ -37,6 +37,7 @@ class Member:
         self.asked, self.begun, self.delivered = [], [], []
         self.past, self.proposers, self.epoch = set(), defaultdict(set), 0
         self.timers, self.tickets = set(), {}
+        self.answered, self.handed_to = defaultdict(set), defaultdict(set)  # by view and epoch
 
 
 class MulticastRun:
@@ -91,6 +92,8 @@ class MulticastRun:
             assert not taken, "nobody hears from an excluded member"
         elif isinstance(packet, messages.NumberProposed):
             member.proposers[packet.id].add(q)
+        elif isinstance(packet, messages.Close | messages.Taken):
+            member.answered[packet.view, packet.epoch].add(q)
         self.carry_out(p, taken)
 
     def tell(self, p, view):
@@ -225,6 +228,11 @@ class MulticastRun:
             assert not isinstance(packet, messages.Stability | messages.Handover | messages.AllSettled)
         if isinstance(packet, messages.Flush | messages.Ready):
             assert p in self.views[packet.view - 2].members, "a joiner has nothing to flush"
+        elif isinstance(packet, messages.Handover):
+            member.handed_to[packet.view, packet.epoch].update(to)
+        elif isinstance(packet, messages.Settled):
+            awaited = member.handed_to[packet.view, packet.epoch] if len(members) > self.few else set(to)
+            assert awaited <= member.answered[packet.view, packet.epoch], "a member settles when all have answered"
         elif isinstance(packet, messages.AllSettled):
             settled = messages.Settled(view=packet.view, epoch=packet.epoch)
             assert all((q, p, settled) in self.sent for q in to), "the gatherer speaks when all have settled"

@@ -51,11 +51,23 @@ def flushed(machine):
 
 
 def test_a_stable_message_is_kept_while_it_names_one_that_is_pending():
+    """It is not carried any more, and a stable message whose number it has is no reason to keep another."""
     machine, pending = member(), message(1, [TWO, THREE], "abcast")
     stable = message(2, [THREE], after=[named(pending)])
     receives(machine, ONE, data(pending), data(message(3, [TWO], after=[named(pending)]), pending, stable))
     receives(machine, THREE, packets.Delivered(view=1, time=((ONE, 2),)))
-    assert stable.id in flushed(machine)
+    (sent,) = [effect.packet for effect in machine.multicast("m", [ONE]) if isinstance(effect, Send)]
+    assert pending in sent.carried
+    assert stable not in sent.carried
+    naming = message(1, [TWO], after=[named(stable, number=5)], sender=THREE)
+    assert receives(machine, THREE, data(naming)) == [Deliver(message=naming)]
+    assert flushed(machine) & {stable.id, naming.id} == {stable.id}
+
+
+def test_a_stable_message_is_not_kept_for_one_that_goes_elsewhere():
+    machine, other = member(), message(1, [THREE], sender=THREE)
+    receives(machine, ONE, data(message(1, [TWO], after=[named(other)]), other))
+    assert flushed(machine) == {other.id}
 
 
 @pytest.mark.parametrize("has_number", [False, True])

@@ -88,6 +88,36 @@ def test_an_answer_about_an_earlier_view_is_dropped(answer):
     assert site_in(ONE, FIRST, SAME_SITES).message_received(THREE, answer) == []
 
 
+@pytest.mark.parametrize("who", [ONE, THREE], ids=["owns the first ballot", "has promised the second"])
+def test_only_a_site_that_has_taken_over_announces_that_it_gives_up(who):
+    """Nobody waits for the others."""
+    first = view(1, *ALL, FOUR)
+    site = site_in(who, first)
+    for q, ballot in ((TWO, 2), (FOUR, 4)):
+        assert sent(site.message_received(q, packets.Interrogation(views=(first,), ballot=ballot))) == {
+            packets.Response
+        }
+
+
+def test_a_coordinator_sends_each_site_the_new_view_once():
+    site = site_in(ONE, FIRST)
+    site.suspect(THREE)
+    effects = site.message_received(TWO, packets.Accepted(views=(FIRST,), ballot=1))
+    assert [each.to for each in effects if isinstance(each, SendToSite)] == [TWO, THREE]
+
+
+def test_a_view_is_not_passed_on_while_its_coordinator_stays():
+    assert not sent(site_in(TWO, FIRST).message_received(ONE, packets.Commitment(views=(FIRST, SAME_SITES))))
+
+
+def test_a_report_is_not_repeated_without_a_change():
+    site = site_in(TWO, FIRST)
+    assert sent(site.suspect(THREE)) == {packets.Report}
+    assert site.suspect(THREE) == site.trust(ONE) == []
+    assert len(payloads(site.ask(Change(change="start", who=TWO.process(1))) + site.trust(THREE))) == 2
+    assert len(payloads(site.suspect(THREE))) == 1
+
+
 # -- Leases -----------------------------------------------------------------------------------------------
 
 

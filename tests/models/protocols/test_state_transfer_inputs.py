@@ -203,3 +203,11 @@ def test_a_former_member_that_withholds_its_state_does_not_speak_for_another():
     site.machine.state_withheld(OLD, GROUP)
     assert [*map(type, payloads(site.receive(THERE, ASK)))] == [StateDeclined]
     assert site.receive(THERE, replace(ASK, donor=second)) == []
+
+
+def test_a_joiner_that_leaves_keeps_no_blocks():
+    """Its site remembers it, to decline the request of a younger joiner."""
+    site = Site(THERE, [OLD], [OLD, NEW, OTHER])
+    site.receive(HERE, BLOCK)
+    site.install(OLD, OTHER)
+    assert [member.blocks for member in site.machine._left[GROUP]] == [[]]
