@@ -48,7 +48,7 @@ async def members(live: Live, *numbers: int, protect=lambda service: None) -> li
 
     def add_tools(service):
         service.sum, service.locks = tools.Replicated(service, "sum", Sum), tools.Semaphores(service)
-        tools.Recovery(service)
+        service.recovery = tools.Recovery(service)
         protect(service)
         return tools.Replicated(service, "numbers", Numbers)
 
@@ -69,6 +69,10 @@ def move(live: Live) -> None:
 async def token_of(service: tools.Service) -> int:
     async with service.locks.hold("x") as token:
         return int(token)
+
+
+def is_sending(service: tools.Service) -> bool:
+    return bool(service.recovery._backups._waiting)
 
 
 def operator(live: Live, number: int, path, **options):
@@ -118,8 +122,7 @@ async def test_a_backup_survives_the_failure_of_the_member_that_it_copies(live: 
     a, _, c = await members(live)
     await a.tool.update(7)
     backing_up = asyncio.create_task(operator(live, 3, live.folder / "backup"))
-    source = c._member.entries._entries[backup_source.FETCH].handler.__self__
-    await until(lambda: source._waiting)
+    await until(lambda: is_sending(c))
     c.stop()
     assert (await backing_up).services == {"s": 1}
     move(live)
@@ -152,6 +155,20 @@ async def test_a_backup_that_cannot_be_complete_leaves_the_earlier_one(live: Liv
     assert path.read_bytes() == earlier
     assert not list(live.folder.glob(".*"))
     await until(lambda: not live.supervisor(1).clients()[1:])
+
+
+@pytest.mark.slow
+@cluster_test(remember=True, worlds=VIRTUAL, trace="")
+async def test_a_backup_whose_node_crashes_fails_and_leaves_no_file(live: Live) -> None:
+    """The command does not wait for the node to come back."""
+    live.patch.setattr(backup_source, "PIECE_BYTES", 10)
+    a, *_ = await members(live)
+    backing_up = asyncio.create_task(operator(live, 1, live.folder / "backup"))
+    await until(lambda: is_sending(a))
+    live.crash(1)
+    with pytest.raises(InputError, match="no backup was made"):
+        await backing_up
+    assert not list(live.folder.glob("*backup*"))
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ import contextlib
 import pytest
 from msgspec.structs import replace
 
+from support.node_clusters import until
 from vsync import tools
 from vsync.node.peers import Peers
 from vsync.testing import simulate
@@ -93,6 +94,50 @@ def test_a_majority_waits_for_the_only_log_with_an_acknowledged_update():
         assert tills[2].data.value == 11
 
     run(script, members=2)
+
+
+def test_a_majority_that_is_only_half_of_the_last_view_recovers_from_the_logs():
+    """Node 1 fails, then node 3, and node 1 is back. Node 2 holds nothing but the logged service."""
+
+    async def script(cluster, tills, come_back):
+        cluster.crash(1)
+        await tills[2].update(10)
+        cluster.crash(3)
+        tills.clear()
+        cluster.start(1)
+        await until(lambda: len(tills) == 2)
+        assert tills[1].data.value == tills[2].data.value == 11
+
+    run(script)
+
+
+def test_a_member_that_was_slow_to_load_its_log_does_not_undo_a_later_start(monkeypatch):
+    """Node 3 decides to restart the group. Before it has done so, an operator lets the others, and they fail again."""
+    reload, may_continue = tools.Recovery._reload, []
+
+    async def slowly(self, stored, start):
+        await until(lambda: self.service.node.number != 3 or may_continue, seconds=100)
+        await reload(self, stored, start)
+
+    async def script(cluster, tills, come_back):
+        cluster.crash(1)
+        await tills[3].update(10)
+        tills[2].service.stop()
+        await asyncio.sleep(1)
+        cluster.crash(2, 3)
+        monkeypatch.setattr(tools.Recovery, "_reload", slowly)
+        assert await come_back(1, 2, 3) == {}
+        await tools.force_recovery(cluster.nodes[1], "till")
+        await until(lambda: len(tills) == 2)
+        await tills[1].update(100)
+        for number in (1, 2):
+            tills.pop(number).service.stop()
+        await asyncio.sleep(1)
+        may_continue.append(True)
+        await asyncio.sleep(3)
+        assert not tills
+
+    run(script)
 
 
 def test_a_service_waits_for_all_members_while_an_older_release_takes_part(monkeypatch):
