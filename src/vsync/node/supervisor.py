@@ -118,9 +118,9 @@ class SiteSupervisor:
         self.reconsider()
 
     @property
-    def is_stopping(self) -> bool:
-        """Whether the node is stopping cleanly, or has been removed from its cluster."""
-        return self._is_leaving or self.roster.is_removed or self._keeper.is_removed
+    def is_removed(self) -> bool:
+        """Whether the node has been removed from its cluster."""
+        return self.roster.is_removed or self._keeper.is_removed
 
     def clients(self) -> list[Client]:
         """Return the processes of the current site."""

@@ -88,6 +88,7 @@ class Cluster(Hosts):
         self._running: dict[tuple[int, Part], _Running] = {}
         self._killed: dict[tuple[int, Part], VirtualProcess] = {}
         self._errors: list[Exception] = []
+        self._stopping: set[int] = set()  # the nodes that ``stop`` is closing under their applications
 
     # -- Processes ------------------------------------------------------------------------------
 
@@ -192,7 +193,9 @@ class Cluster(Hosts):
         running = {number: self._running[number, part] for number in numbers if number in self.sites}
         closing = [each.process.run(asyncio.create_task, self.sites[n].close()) for n, each in running.items()]
         if closing:
+            self._stopping.update(running)
             await asyncio.wait(closing)
+            self._stopping.difference_update(running)
         self.crash(*(number for number, each in running.items() if self._running.get((number, part)) is each))
 
     async def add(self, *, voting: bool = True) -> int:
@@ -419,7 +422,8 @@ class Cluster(Hosts):
                 await serve()
             except Exception as error:
                 site = self.sites.get(number)
-                if not running.process.is_killed and not (site and site.supervisor.is_stopping):
+                is_expected = number in self._stopping or (site and site.supervisor.is_removed)
+                if not running.process.is_killed and not is_expected:
                     self._fail(error, f"at node {number}, ")
 
         self._running[number, part] = running
