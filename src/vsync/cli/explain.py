@@ -34,7 +34,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
 from vsync.errors import InputError
 from vsync.traces.files import rereadable
-from vsync.traces.format import STANDARD_STREAM, Header
+from vsync.traces.format import CONFORM, STANDARD_STREAM, Header
 from vsync.traces.record import Record
 
 DESCRIPTION = "Explain why a trace violates a guarantee: the rule, the few events that violate it, and the argument."
@@ -42,7 +42,7 @@ EXAMPLES = ("vsync explain run.jsonl", "vsync explain run.jsonl --minimise -o sm
 EXIT_CODES = {
     0: "no guarantee is violated, so there is nothing to explain",
     1: "a violation was explained",
-    2: "the trace is invalid or undecided, or exercises no guarantee",
+    2: "the trace is invalid or undecided, exercises no guarantee, or is of a run whose failure is not in its events",
 }
 FOOTER_ROWS = 3
 CHECKS_PER_NOTE = 50
@@ -90,8 +90,13 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         smaller = _minimise(arguments.output, header, record, violation, found[0], terminal)
     if check_result.notes:
         terminal.show(Text(" ".join(check_result.notes), style="yellow"))
+    unseen = None if found or requested else _failure_outside_the_events(header)
     if not found and check_result.conflicts:
         terminal.show(*render_conflicts(check_result))
+    elif unseen:
+        replay = command("vsync", "replay", arguments.file, "--", "PROGRAM")
+        terminal.show(Text(f"The run failed {unseen}, which its events alone cannot show.", style="yellow"))
+        terminal.show(Text(), suggested({replay: "repeats and explains it"}, terminal.columns))
     elif not found:
         terminal.show(
             Text(
@@ -103,7 +108,15 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         show = command("vsync", "show", file, *repeat_options(options, requested or (), check_result.profile))
         terminal.show(Text(), suggested({show: "draws it"}, terminal.columns))
     fields = {"file": str(arguments.file), "explanations": [attrs.asdict(each) for each in found], "minimised": smaller}
-    return Outcome(exit=_exit(check_result), fields=fields)
+    return Outcome(exit=Exit.NOT_CHECKED if unseen else _exit(check_result), fields=fields)
+
+
+def _failure_outside_the_events(header: Header) -> str | None:
+    """Return the rule that a run of `vsync conform` broke, if only the harness checks it, as it does progress."""
+    match header.configuration.get(CONFORM):
+        case {"failure": str(rule)} if rule.isidentifier() and rule not in GUARANTEES:
+            return rule
+    return None
 
 
 def _show_explanations(found: Sequence[Explanation], terminal: Terminal, *, complete: bool) -> None:

@@ -93,7 +93,7 @@ def test_an_option_for_logs_is_refused(vsync):
     assert "--complete" in vsync.err
 
 
-def test_a_lack_of_progress_is_told_in_one_sentence(vsync, program):
+def test_a_lack_of_progress_is_told_and_explain_does_not_deny_it(vsync, program):
     assert (
         vsync(
             "conform",
@@ -113,6 +113,9 @@ def test_a_lack_of_progress_is_told_in_one_sentence(vsync, program):
         == 1
     )
     assert "However, n1 stays in view 1 (n1, n2, n3), although the running members are" in unwrapped(vsync.out)
+    assert vsync("explain", TRACE) == 2
+    assert "The run failed MembershipPrecision" in vsync.out
+    assert f"vsync replay {TRACE} -- PROGRAM" in vsync.out
 
 
 def test_a_pass_says_what_was_exercised_and_what_it_cost(vsync, program):
