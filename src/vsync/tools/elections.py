@@ -22,7 +22,7 @@ from vsync.tools.background import RETRY_SECONDS
 from vsync.tools.caller import Caller
 from vsync.tools.client import ANY, Client
 from vsync.tools.departure import LockLost
-from vsync.tools.envelopes import OWN
+from vsync.tools.envelopes import OWN, Envelope
 from vsync.tools.hosted import checked_value
 from vsync.tools.presence import while_present
 from vsync.tools.replies import Unanswered
@@ -86,6 +86,8 @@ class Election(Generic[T]):
         """
         data, process = checked_value("the value", value, self._decode), await self.node._running()
         service, token = Service(self.node, self._group), 0
+        # Without a state: a partitioned leader that owed one to a joiner would be spared from exclusion.
+        service._member.get_admitted = lambda create: self.node.join(self._group, messages=Envelope)
 
         @service.entry(seconds=None)
         async def leader(request: Request[int]) -> tuple[bytes, int] | None:

@@ -48,3 +48,19 @@ async def test_candidates_lead_in_turn_and_stop_before_the_next_begins(live: Liv
     assert events[0][1] < events[2][1] < events[4][1]
     with pytest.raises(vsync.Refused, match="another type"):
         await election.lead(5).__aenter__()
+
+
+@cluster_test(worlds=("virtual",))
+async def test_a_lone_leader_is_replaced_if_it_is_partitioned_while_a_candidate_joins(live: Live) -> None:
+    """It is not spared as the last holder of a state."""
+    one, two, _ = await live.start()
+    events = []
+    first = candidate(one, "a", events)
+    await until(lambda: events)
+    second = candidate(two, "b", events)
+    while not two._process or not two._process.memberships:
+        await asyncio.sleep(0.0001)
+    live.cut(1)
+    await until(lambda: len(events) == 3, seconds=2.5)
+    second.cancel()
+    await asyncio.gather(first, second, return_exceptions=True)

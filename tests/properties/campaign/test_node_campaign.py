@@ -277,7 +277,7 @@ WHERE_MUTANTS_SHOW = {
     "requests_are_not_uniform": {"workload": "first-come", "faults": (("at_a_bad_moment",),) * 2},
     "only_the_sender_checks_values": {"workload": "replicas", "faults": CALM.faults},
     "leads_without_a_lease": {"workload": "election", "faults": (("isolation",),) * 3, "steadfast": False},
-    "works_without_a_lease": {"workload": "queue", "faults": (("isolation",),) * 3, "steadfast": False},
+    "works_without_a_lease": {"workload": "queue", "faults": (("at_a_bad_moment",),) * 4},
     "a_job_ends_with_its_worker": {"workload": "queue", "faults": (("at_a_bad_moment",),)},
     "a_replaced_lifetime_counts": {"workload": "map"},
     "a_watch_only_waits": {"workload": "map"},

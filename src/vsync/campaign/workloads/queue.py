@@ -33,7 +33,7 @@ class Queues(Hosting[tools.Queue[str]]):
         worker, done = f"{session.name} {session.unique()}", None
         with contextlib.suppress(tools.LockLost, _GivenUp):
             async with tool.take() as job:
-                if (steps := session.chance.choice((1, 2, 4, LONG_STEPS))) == LONG_STEPS:
+                if (steps := session.chance.choice((1, 4, LONG_STEPS))) == LONG_STEPS:
                     session.moment("holding")
                 action = "acquire"  # recorded late, because the worker may have been paused since its grant
                 async for _ in work_timely(session, steps):
