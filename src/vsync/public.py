@@ -129,6 +129,7 @@ INTERNAL: Final = {
     "vsync.sim.scenario.NumberedStep": ALL,
     "vsync.sim.scenario.Scenario": ALL,
     "vsync.testing.Cluster": "__init__ sites",
+    "vsync.tools.Launched": "__init__",
     "vsync.tools.Request": "__init__",
     "vsync.tools.Transaction": "__init__",
     "vsync.node.Settings": "check_site contacts digest lease_ms machine machine_of names_nodes nodes number",

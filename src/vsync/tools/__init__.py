@@ -24,10 +24,12 @@ from vsync.tools.cohorts import coordinated, external
 from vsync.tools.configuration import Configuration
 from vsync.tools.counters import Counter
 from vsync.tools.departure import LockLost
+from vsync.tools.destinations import Destinations
 from vsync.tools.elections import Election, Leader
 from vsync.tools.entries import Handler
 from vsync.tools.envelopes import Answer
-from vsync.tools.launcher import Launcher, launch
+from vsync.tools.filters import Arrival, filtering
+from vsync.tools.launcher import Launched, Launcher, launch, start_program
 from vsync.tools.maps import Compacted, Map, Record, ScanResult
 from vsync.tools.migration import Migration
 from vsync.tools.monitors import watching
@@ -40,6 +42,7 @@ from vsync.tools.replicated import Data, Item, ReadableData, Replicated
 from vsync.tools.replies import ALL, QUORUM, CallFailed, EntryFailed, Replies, Reply, Unanswered, Wants
 from vsync.tools.request import Request
 from vsync.tools.restoring import restore
+from vsync.tools.scheduler import Scheduler
 from vsync.tools.semaphores import Abandoned, Deadlock, Semaphores
 from vsync.tools.service import Service
 from vsync.tools.transactions import Store, Transaction
@@ -49,6 +52,7 @@ __all__ = [
     "QUORUM",
     "Abandoned",
     "Answer",
+    "Arrival",
     "Board",
     "CallFailed",
     "Client",
@@ -59,12 +63,14 @@ __all__ = [
     "Counter",
     "Data",
     "Deadlock",
+    "Destinations",
     "Election",
     "EntryFailed",
     "Handler",
     "Item",
     "Job",
     "JobCounts",
+    "Launched",
     "Launcher",
     "Leader",
     "LockLost",
@@ -82,6 +88,7 @@ __all__ = [
     "Reply",
     "Request",
     "ScanResult",
+    "Scheduler",
     "Semaphores",
     "Sensors",
     "Service",
@@ -96,8 +103,10 @@ __all__ = [
     "check_senders",
     "coordinated",
     "external",
+    "filtering",
     "force_recovery",
     "launch",
     "restore",
+    "start_program",
     "watching",
 ]

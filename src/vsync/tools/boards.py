@@ -1,24 +1,35 @@
-"""Bulletin boards: values by topic, which each member posts, and reads in its own replica.
+"""Bulletin boards: values and postings by topic, which each member reads in its own replica.
 
 Paper: Birman and Joseph 1987, section 3.11.
 """
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
 from collections.abc import AsyncIterator, Callable, Iterable
-from typing import TYPE_CHECKING, Any, Generic
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 from vsync.node import Refused
 from vsync.node.bodies import UNREADABLE, decoder_of, encoded
 from vsync.node.events import T
-from vsync.tools.client import ANY
+from vsync.tools.client import ANY, Client
+from vsync.tools.cohorts import coordinated
 from vsync.tools.envelopes import raw
-from vsync.tools.replica import Snapshot
-from vsync.tools.replicated import Replicated
+from vsync.tools.hosted import POLL_SECONDS
+from vsync.tools.presence import name_of
+from vsync.tools.replica import ITEM, Snapshot
+from vsync.tools.replicated import Item, Replicated
+from vsync.tools.request import Request
 from vsync.tools.service import Service
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
+
+POSTING: Final = "\0posting "
+"""In the table of a board, the key of a posting is its topic, this, and its id. A table keeps keys in their order."""
+
+Query = Literal["values", "postings", "wait"]
 
 
 class Table:
@@ -76,12 +87,13 @@ def check_value(key: str, data: bytes, decode: Callable[[bytes], Any]) -> None:
 
 
 class Board(Generic[T]):
-    """A replicated map from topics to values of type ``T``, for the members of a service.
+    """A bulletin board: for each topic, a value of type ``T`` and a list of postings of that type.
 
-    Posts are totally ordered. Reads are local and sequentially consistent.
+    Changes are totally ordered. Reads are sequentially consistent: local at a member, and a call to one member at a
+    client, whose result may have 1 MiB. Any call may raise ``Excluded``, and a client's also ``CallFailed``.
 
     Args:
-        service: The service, which must not have joined yet.
+        service: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the board, unique within the service.
         values: The type of the values. Every member checks it.
 
@@ -89,9 +101,14 @@ class Board(Generic[T]):
         Refused: The name is taken, or the service has joined.
     """
 
-    def __init__(self, service: Service, name: str, values: TypeForm[T] = ANY) -> None:
+    def __init__(self, service: Client, name: str, values: TypeForm[T] = ANY) -> None:
         self._decode: Callable[[bytes], T] = decoder_of(values)
-        self._item = replicated_table(service, name, self._decode)
+        self._entry = f"read board {name}"
+        self._item: Item[Any] = Item(service, name)
+        if isinstance(service, Service):
+            self._item = replicated_table(service, name, self._decode)
+            coordinated(service, name=self._entry)(self._asked)
+            service._member.rollout.guard(ITEM + name, self._entry)
 
     async def post(self, topic: str, value: T | None) -> None:
         """Set the value of a topic, without waiting for other members or a log. If this process fails, it may be lost.
@@ -102,12 +119,11 @@ class Board(Generic[T]):
 
         Raises:
             Refused: The value has another type.
-            Excluded: This member has failed.
         """
         await self._item.send({topic: stored(topic, value, self._decode)})
 
     async def read(self, prefix: str = "") -> dict[str, T]:
-        """Read this member's replica, under a lease. It has this member's own posts, and sends no multicast.
+        """Read the values, under a lease. They include the posts of this process.
 
         Args:
             prefix: Read only the topics that start with this.
@@ -117,12 +133,8 @@ class Board(Generic[T]):
 
         Raises:
             Refused: The service is not a member.
-            Excluded: This member has failed.
         """
-        await self._item.service.caught_up()
-        read = {topic: self._decode(data) for topic, data in self._item.data.values.items() if topic.startswith(prefix)}
-        await self._item.service._member.doubts.settled()
-        return read
+        return {key: self._decode(data) for key, data in (await self._read("values", prefix)).items()}
 
     async def wait_for(self, topic: str) -> T:
         """Wait until a topic has a value.
@@ -135,10 +147,69 @@ class Board(Generic[T]):
 
         Raises:
             Refused: The service is not a member.
-            Excluded: This member has failed.
         """
-        await self._item.service.caught_up()
-        await self._item.service.until(lambda: topic in self._item.data.values)
-        value = self._decode(self._item.data.values[topic])
-        await self._item.service.caught_up()
-        return value
+        while not (found := await self._read("wait", topic)):
+            pass
+        return self._decode(found[topic])
+
+    async def add(self, topic: str, value: T) -> str:
+        """Add a posting to those of a topic, without waiting, like ``post``.
+
+        Args:
+            topic: The topic.
+            value: The posting, which is not None.
+
+        Returns:
+            The id of the posting.
+
+        Raises:
+            Refused: The value has another type.
+        """
+        if (data := stored(topic, value, self._decode)) is None:
+            raise Refused(f"the posting for {topic!r} is None: pass a value")
+        caller = await self._item.client._caller()
+        id = f"{name_of(caller.process)}#{next(caller.tickets)}"
+        await self._item.send({topic + POSTING + id: data})
+        return id
+
+    async def postings(self, topic: str) -> dict[str, T]:
+        """Read the postings of a topic, like ``read``.
+
+        Args:
+            topic: The topic.
+
+        Returns:
+            The postings by id, in the order in which they were added.
+        """
+        found = await self._read("postings", prefix := topic + POSTING)
+        return {key.removeprefix(prefix): self._decode(data) for key, data in found.items()}
+
+    async def remove(self, topic: str, id: str) -> None:
+        """Remove a posting if it is there, without waiting, like ``post``.
+
+        Args:
+            topic: Its topic.
+            id: Its id.
+        """
+        await self._item.send({topic + POSTING + id: None})
+
+    async def _read(self, what: Query, text: str) -> dict[str, bytes]:
+        if not isinstance(table := self._item, Replicated):
+            return await table.client.call(self._entry, (what, text), returns=dict[str, bytes])
+        await table.service.caught_up()
+        if what == "wait":
+            await table.service.until(lambda: text in table.data.values)
+            found = {text: data} if (data := table.data.values.get(text)) else {}
+            await table.service.caught_up()
+            return found
+        values, has_postings = table.data.values, what == "postings"
+        found = {key: values[key] for key in values if key.startswith(text) and (POSTING in key) == has_postings}
+        await table.service._member.doubts.settled()
+        return found
+
+    async def _asked(self, request: Request[tuple[Query, str]]) -> dict[str, bytes]:
+        what, text = request.body
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(POLL_SECONDS if what == "wait" else None):
+                return await self._read(what, text)
+        return {}

@@ -20,22 +20,23 @@ from itertools import count
 from typing import Any, Final
 
 from attrs import Factory, define
+from msgspec.structs import replace
 
 from vsync.messages import Primitive
 from vsync.node import calls
-from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.bodies import UNREADABLE, batch_of, decoder_of
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
 from vsync.node.events import Excluded, no_group
 from vsync.tools.batches import BatchCall
-from vsync.tools.envelopes import Answer, Answers, Ask, is_envelope, raw
+from vsync.tools.envelopes import OWN, Answer, Answers, Ask, is_envelope, raw
 from vsync.tools.replies import CallMachine, Replies, Unanswered, Wants
 from vsync.types import Address
 
 _decode: Final = decoder_of(Ask | Answer | Answers)
 
 
-@define
+@define(eq=False)
 class Watch:
     """The caller's knowledge of a group. When the group is gone, the next one of its name gets a new watch."""
 
@@ -48,6 +49,50 @@ class Watch:
     ended: asyncio.Event = Factory(asyncio.Event)  # set when it is gone, or this process has ended
     barrier: asyncio.Task[None] | None = None  # a round to all members that has yet to begin, and can be shared
 
+    def includes(self, watch: Watch, member: Address) -> bool:
+        """Whether a request to this group goes to this member of a group."""
+        return watch is self
+
+
+@define
+class Reach:
+    """The destinations of a request to a list: ``whole`` services, and ``single`` members with their services."""
+
+    name: str
+    watches: dict[str, Watch]
+    whole: tuple[str, ...]
+    single: dict[Address, str]
+
+    @property
+    def members(self) -> list[Address]:
+        """Who would get the request now."""
+        watches = self.watches.values()
+        return list(dict.fromkeys(each for watch in watches for each in watch.members if self.includes(watch, each)))
+
+    def includes(self, watch: Watch, member: Address) -> bool:
+        """Whether the request goes to this member of a group."""
+        is_listed = watch.name in self.whole or self.single.get(member) == watch.name
+        return is_listed and self.watches[watch.name] is watch
+
+
+@define
+class _Call:
+    """A call that waits. ``heirs`` has the members that have passed the request on, each with who has it now."""
+
+    to: Watch | Reach
+    entry: str
+    machine: CallMachine
+    done: asyncio.Event = Factory(asyncio.Event)
+    heirs: dict[Address, Address] = Factory(dict)
+
+    def gone(self, member: Address) -> None:
+        for each in [member] * (member not in self.heirs) + [old for old, new in self.heirs.items() if new == member]:
+            self.machine.gone(each)
+
+    def finish_if_over(self) -> None:
+        if self.machine.is_over:
+            self.done.set()
+
 
 class Caller:
     """Sends the requests of one process, and intercepts their replies as its ``Process.tap``."""
@@ -59,11 +104,12 @@ class Caller:
         self.tickets = count(1)  # for what tools have to tell apart within the process
         self.sessions: dict[str, Any] = {}  # as a client of locks, by service
         self.listeners: dict[int, Callable[[Any], object]] = {}  # for the outcomes of posted requests, by number
+        self.filters: list[Callable[..., bool]] = []  # each takes the fields of an `Arrival`
         self._detached: dict[asyncio.Task[None], None] = {}
         self._loop = asyncio.get_running_loop()
         self._watches: dict[str, Watch] = {}
         self._monitors: dict[int, Watch] = {}
-        self._calls: dict[int, tuple[Watch, CallMachine, asyncio.Event]] = {}
+        self._calls: dict[int, _Call] = {}
         self._batched: dict[int, BatchCall] = {}  # by the number of each of its requests
         self._own_copies = 0  # how many more requests of a batch are being delivered; they need no decoding
         # Addresses repeat when the cluster restarts. The ids of requests do not, because their numbers start elsewhere.
@@ -131,19 +177,43 @@ class Caller:
         among: Collection[Address] | None = None,
     ) -> Replies:
         """Send a request, subject to backpressure, and wait for the replies; if given, only from ``among``."""
-        call, done = CallMachine(wants, returns, among), asyncio.Event()
+        call = _Call(watch, entry, CallMachine(wants, returns, among))
         await self.process.wait_for_capacity((watch.address,))
-        number = self.post(watch, entry, body, kind, wants_replies=bool(wants))
-        if not wants:
-            return call.replies
-        self._calls[number] = watch, call, done
+        return await self._collect(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
+
+    async def ask_listed(
+        self, reach: Reach, entry: str, body: object, kind: Primitive, wants: Wants, returns: Any
+    ) -> Replies:
+        """Like ``ask``, but to a list of destinations."""
+        call, groups = _Call(reach, entry, CallMachine(wants, returns)), [reach.watches[name] for name in reach.whole]
+        await self.process.wait_for_capacity(tuple(watch.address for watch in reach.watches.values()))
+        if gone := [watch.name for watch in reach.watches.values() if watch.is_gone]:
+            raise Unanswered(f"all members of {gone[0]!r} have failed or left")
+        single = {each: name for each, name in reach.single.items() if each in reach.watches[name].members}
+        reach.single = single
+        to = dict.fromkeys([*(each.address for each in groups if each.address), *single, self.process.address])
+        ask = Ask(self._number + 1, entry, kind, bool(wants), raw(body), single=single or None)
+        self.process.post((tuple(to), "uniform" if kind == "abcast" else kind), ask)
+        self._number += 1
+        for watch in groups:
+            watch.last = self._number
+        return await self._collect(self._number, call)
+
+    async def _collect(self, number: int, call: _Call) -> Replies:
+        if not call.machine.wants:
+            return call.machine.replies
+        self._calls[number] = call
         try:
-            await done.wait()
+            await call.done.wait()
         finally:
             del self._calls[number]
-        if not call.is_over:
+        if not call.machine.is_over:
             raise Excluded(self.process.ended)
-        return call.result(f"{entry!r} of {watch.name!r}")
+        return call.machine.result(f"{call.entry!r} of {call.to.name!r}")
+
+    def passes(self, kind: str, sender: Address, body: Any, about: str = "") -> bool:
+        """Whether all filters of the process accept an arrival."""
+        return all(each(kind, sender, body, about) for each in self.filters)
 
     def ask_all(self, watch: Watch, entry: str, body: object, kind: Primitive) -> BatchCall:
         """Send a request that wants all replies, as ``post`` does. It is the last one of the call that is returned."""
@@ -157,10 +227,9 @@ class Caller:
 
     def narrow(self) -> None:
         """Let the calls stop waiting for members that were removed from their ``among``."""
-        for _, call, done in self._calls.values():
-            call.narrow()
-            if call.is_over:
-                done.set()
+        for call in self._calls.values():
+            call.machine.narrow()
+            call.finish_if_over()
 
     # -- For the process ------------------------------------------------------------------------
 
@@ -172,9 +241,13 @@ class Caller:
         try:
             envelope = _decode(body) if is_envelope(body) else None
         except UNREADABLE:
-            return False
+            envelope = None
+        if type(envelope) is Ask and envelope.single and self.process.address in envelope.single:
+            self._pass_to_service(envelope.single[self.process.address], sender, envelope)
+            if sender != self.process.address:
+                return True
         if envelope is None or (sender if type(envelope) is Ask else envelope.caller) != self.process.address:
-            return False
+            return bool(self.filters) and not self._passes_encoded("message", sender, body)
         if batch := self._batched.get(envelope.number):
             if type(envelope) is not Ask:
                 self._answered(sender, envelope)
@@ -182,14 +255,12 @@ class Caller:
                 self._own_copies = len(batch.waiting) - 1
                 batch.delivered(batch.watch.members)
                 self._finish_if_over(batch)
-        elif envelope.number in self._calls:
-            watch, call, done = self._calls[envelope.number]
+        elif call := self._calls.get(envelope.number):
             if type(envelope) is Ask:
-                call.delivered(watch.members)
-            else:
-                call.answered(sender, envelope)
-            if call.is_over:
-                done.set()
+                call.machine.delivered(call.to.members)
+            elif type(envelope) is Answer:
+                self._record_answer(call, sender, envelope)
+            call.finish_if_over()
         elif type(envelope) is Answer and (listener := self.listeners.get(envelope.number)):
             listener(decoder_of(Any)(envelope.body))
         return True
@@ -206,13 +277,44 @@ class Caller:
             case calls.Happened(id, _, who) if id in self._monitors:
                 self._gone(id, who)
             case calls.Excluded():
-                for _, _, done in self._calls.values():
-                    done.set()
+                for call in self._calls.values():
+                    call.done.set()
                 for watch in self._watches.values():
                     watch.ended.set()
                 for batch in dict.fromkeys(self._batched.values()):
                     batch.finish()
                 self._batched.clear()
+
+    def _pass_to_service(self, name: str, sender: Address, ask: Ask) -> None:
+        """Put a request for this process among the events of its service. If it has left, the caller sees that."""
+        if membership := self.process.memberships.get(name):
+            bodies = batch_of([bytes(raw(replace(ask, takes_batches=False)))])
+            message = calls.Messages((membership.address,), ask.kind, sender, bodies)
+            membership.put(message, next(self.process._positions))
+
+    def _record_answer(self, call: _Call, sender: Address, answer: Answer) -> None:
+        member = answer.instead_of or sender
+        if call.heirs.get(member, member) != sender:
+            return
+        if answer.heir:
+            call.heirs[member] = answer.heir
+            if not any(answer.heir in watch.members for watch in _watches_of(call.to)):
+                call.machine.gone(member)
+            return
+        is_filtered = self.filters and not (call.entry.startswith(OWN) or call.to.name.startswith(OWN))
+        if (
+            is_filtered
+            and answer.what == "reply"
+            and not self._passes_encoded("reply", sender, answer.body, call.entry)
+        ):
+            answer = replace(answer, what="error", body=raw("a filter of the caller refused the reply"))
+        call.machine.answered(member, answer)
+
+    def _passes_encoded(self, kind: str, sender: Address, body: Any, about: str = "") -> bool:
+        try:
+            return self.passes(kind, sender, decoder_of(Any)(body), about)
+        except UNREADABLE:
+            return False
 
     def _answered(self, member: Address, answer: Answer | Answers) -> None:
         """A member does not know where one batch ends, so its answers may cover several."""
@@ -232,11 +334,10 @@ class Caller:
     def _gone(self, monitor: int, member: Address) -> None:
         watch = self._monitors[monitor]
         watch.members.remove(member)
-        for called, call, done in self._calls.values():
-            if called is watch:
+        for call in self._calls.values():
+            if call.to.includes(watch, member) or (member in call.heirs.values() and watch in _watches_of(call.to)):
                 call.gone(member)
-                if call.is_over:
-                    done.set()
+                call.finish_if_over()
         for batch in dict.fromkeys(self._batched.values()):
             if batch.watch is watch:
                 batch.gone(member)
@@ -249,3 +350,7 @@ class Caller:
         watch = self._watches.pop(self._monitors.pop(monitor).name)
         watch.is_gone = True
         watch.ended.set()
+
+
+def _watches_of(to: Watch | Reach) -> list[Watch]:
+    return [to] if isinstance(to, Watch) else list(to.watches.values())

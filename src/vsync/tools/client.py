@@ -70,8 +70,7 @@ class Client:
             EntryFailed: An entry raised an error or refused the request, or a reply has another type.
             Excluded: This process has failed.
         """
-        if wants not in (ALL, QUORUM) and not (isinstance(wants, int) and wants >= 0):
-            raise Refused(f"wants={wants!r} is invalid: pass a number of replies, ALL or QUORUM")
+        check_wants(wants)
         caller, watch, kind = await self._resolve(entry, by)
         return await caller.ask(watch, entry, body, kind, wants, returns)
 
@@ -141,6 +140,12 @@ class Client:
     async def _caller(self) -> Caller:
         """Return the caller of the node's current process."""
         return Caller.of(await self.node._sending_process())
+
+
+def check_wants(wants: Wants) -> None:
+    """Raise ``Refused`` unless this is a number of replies, ``ALL`` or ``QUORUM``."""
+    if wants not in (ALL, QUORUM) and not (isinstance(wants, int) and wants >= 0):
+        raise Refused(f"wants={wants!r} is invalid: pass a number of replies, ALL or QUORUM")
 
 
 keep_old_names(__name__)

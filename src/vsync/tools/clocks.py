@@ -10,7 +10,6 @@ Paper: Birman and Joseph 1987, section 3.11.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import math
 import time
 from collections import deque
@@ -18,14 +17,19 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
+from vsync.tools.client import Client
+from vsync.tools.cohorts import coordinated
 from vsync.tools.entries import synchronous
 from vsync.tools.envelopes import OWN
-from vsync.tools.replies import Unanswered
+from vsync.tools.replies import EntryFailed, Unanswered
 from vsync.tools.request import Request
 from vsync.tools.service import Service
 from vsync.tools.states import AttributeState
 
 TIME: Final = OWN + "time"
+RECORD: Final = "record a reading"
+PAST: Final = "past readings"
+"""The entries for the clients of sensors. The second is also the name of their state."""
 SAMPLES: Final = 8
 DRIFT: Final = 1e-4
 """The assumed bound on the drift between two clocks, in seconds per second."""
@@ -37,7 +41,8 @@ class Clock:
     It counts seconds since 1970; in a simulation, since the start.
 
     Args:
-        service: The service, which must not have joined yet.
+        service: A ``Service`` that has not joined yet; or a ``Client`` of such a service, which corrects its time when
+            it reads the clock.
         every: The seconds between corrections.
         local: The clock of this host, if not that of the event loop.
 
@@ -48,26 +53,32 @@ class Clock:
         Refused: The service has joined, or already has a clock.
     """
 
-    def __init__(self, service: Service, *, every: float = 1, local: Callable[[], float] | None = None) -> None:
+    def __init__(self, service: Client, *, every: float = 1, local: Callable[[], float] | None = None) -> None:
         loop = asyncio.get_running_loop()
-        self.service = service
+        self.service: Any = service
         self.error = math.inf
         self._every = every
         self._local = local or loop.time
         self._offset = 0 if local or getattr(loop, "is_virtual", False) else time.time() - loop.time()
         self._latest = -math.inf
-        service.entry(lambda request: None if request.rank else self._local() + self._offset, name=TIME)
-        service._member.background.append(self._keep_correcting)
-        service._member.warm_ups.append(self.now)
+        self._samples: deque[tuple[float, float, float]] = deque(maxlen=SAMPLES)  # when, the error then, the offset
+        if isinstance(service, Service):
+            service.entry(lambda request: None if request.rank else self._local() + self._offset, name=TIME)
+            service._member.background.append(self._keep_correcting)
+            service._member.warm_ups.append(self.now)
 
     async def now(self) -> float:
         """Return the time, waiting for the first correction if necessary. It never goes back.
 
         Raises:
+            CallFailed: The service of a client has no members.
             Refused: The service is not a member.
             Excluded: This member has failed.
         """
-        await self.service.until(lambda: self.error < math.inf)
+        if isinstance(self.service, Service):
+            await self.service.until(lambda: self.error < math.inf)
+        elif not self._samples or self._local() - self._samples[-1][0] >= self._every:
+            await self._correct()
         self._latest = max(self._latest, self._local() + self._offset)
         return self._latest
 
@@ -85,18 +96,24 @@ class Clock:
             await asyncio.sleep(min(left, self._every))
 
     async def _keep_correcting(self) -> None:
-        samples: deque[tuple[float, float, float]] = deque(maxlen=SAMPLES)  # when, the error then, the offset
         while True:
-            with contextlib.suppress(Unanswered):
+            try:
                 if self.service.rank:
-                    sent = self._local()
-                    remote, received = await self.service.call(TIME, returns=float), self._local()
-                    samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
-                    self.error, self._offset = min((error + DRIFT * (received - at), by) for at, error, by in samples)
+                    await self._correct()
                 else:
                     self.error = 0
-                self.service._member.waiters.wake()
-                await asyncio.sleep(self._every)
+            except Unanswered:
+                continue
+            except EntryFailed:
+                pass  # the oldest member has no clock yet, during an upgrade
+            self.service._member.waiters.wake()
+            await asyncio.sleep(self._every)
+
+    async def _correct(self) -> None:
+        sent = self._local()
+        remote, received = await self.service.call(TIME, returns=float), self._local()
+        self._samples.append((received, (received - sent) / 2, remote - (sent + received) / 2))
+        self.error, self._offset = min((error + DRIFT * (received - at), by) for at, error, by in self._samples)
 
 
 class Reading(NamedTuple):
@@ -119,26 +136,42 @@ class Sensors:
     Intervals that pass while the service has no working oldest member are reported as one.
 
     Args:
-        clock: The clock of the service, which must not have joined yet.
+        clock: The clock of a service that has not joined yet; or that of a client, which needs no further arguments.
         seconds: The length of an interval.
         report: A plain function, called at each member with the end of each interval and its readings by time.
         grace: How many seconds a reading may take to arrive. A later one is reported with a later interval.
+        keep: For how many seconds the members keep reported readings, in memory, for ``between``.
 
     Raises:
         Refused: ``seconds`` is not positive, ``report`` is ``async``, or the service has joined.
     """
 
     def __init__(
-        self, clock: Clock, seconds: float, report: Callable[[float, list[Reading]], object], *, grace: float = 0.1
+        self,
+        clock: Clock,
+        seconds: float = 1,
+        report: Callable[[float, list[Reading]], object] = lambda end, readings: None,
+        *,
+        grace: float = 0.1,
+        keep: float = 0,
     ) -> None:
         if not seconds > 0:
             raise Refused(f"an interval of {seconds} seconds is not positive")
         self._open: tuple[float, list[Reading]] = -math.inf, []  # the end of the last interval, and what came since
         self._clock, self._seconds, self._report, self._grace = clock, seconds, synchronous(report), grace
-        self._send_reading = clock.service._member.add_member_entry("reading", self._read)
-        self._send_close = clock.service._member.add_member_entry("close", self._close)
-        clock.service.states["sensors"] = AttributeState(self, "_open", tuple[float, list[Reading]])
-        clock.service._member.background.append(self._keep_closing)
+        self._keep, self._past = keep, list[Reading]()  # by time
+        if not isinstance(service := clock.service, Service):
+            return
+        self._send_reading = service._member.add_member_entry("reading", self._read)
+        self._send_close = service._member.add_member_entry("close", self._close)
+        service.entry(self._read, name=RECORD, requires="abcast", updates=True)
+        service.states["sensors"] = AttributeState(self, "_open", tuple[float, list[Reading]])
+        service._member.rollout.guard("sensors", OWN + "reading", OWN + "close", RECORD)
+        service._member.background.append(self._keep_closing)
+        if keep:
+            coordinated(service, name=PAST)(self._asked)
+            service.states[PAST] = AttributeState(self, "_past", list[Reading])
+            service._member.rollout.guard(PAST, PAST)
 
     async def record(self, sensor: str, value: object) -> None:
         """Timestamp a value and send it to all members, at most once and without waiting for them.
@@ -152,10 +185,41 @@ class Sensors:
             Excluded: This member has failed.
         """
         reading = Reading(await self._clock.now(), str(sensor), value)
-        await self._clock.service._member.process.wait_for_capacity((self._clock.service.group.address,))
+        if not isinstance(service := self._clock.service, Service):
+            await service.send(RECORD, reading)
+            return
+        await service._member.rollout.usable(RECORD)
+        await service._member.process.wait_for_capacity((service.group.address,))
         self._send_reading(reading)
 
+    async def between(self, since: float, until: float = math.inf) -> list[Reading]:
+        """Look up the reported readings that the members still keep. The result may have 1 MiB at a client.
+
+        Args:
+            since: The earliest time.
+            until: The time before which they were recorded.
+
+        Returns:
+            The readings, by time.
+
+        Raises:
+            Refused: The members keep no readings.
+            CallFailed: The service of a client has no members.
+            Excluded: This process has failed.
+        """
+        if not isinstance(service := self._clock.service, Service):
+            readings: list[Reading] = await service.call(PAST, (since, until), returns=list[Reading])
+            return readings
+        if not self._keep:
+            raise Refused("these sensors keep no past readings: pass keep= at all members")
+        await service.caught_up()
+        return [each for each in self._past if since <= each.time < until]
+
+    async def _asked(self, request: Request[tuple[float, float]]) -> list[Reading]:
+        return await self.between(*request.body)
+
     async def _keep_closing(self) -> None:
+        await self._clock.service._member.rollout.usable(RECORD)
         while True:
             await self._clock.service.until(lambda: not self._clock.service.rank)
             end = (await self._clock.now() - self._grace) // self._seconds * self._seconds
@@ -169,4 +233,8 @@ class Sensors:
         end, (before, readings) = request.body, self._open
         if end > before:
             self._open = end, [each for each in readings if each.time >= end]
-            self._report(end, sorted((each for each in readings if each.time < end), key=lambda each: each.time))
+            closed = sorted((each for each in readings if each.time < end), key=lambda each: each.time)
+            if self._keep and PAST not in self._clock.service._member.rollout.pending:
+                kept = (each for each in self._past + closed if each.time >= end - self._keep)
+                self._past = sorted(kept, key=lambda each: each.time)
+            self._report(end, closed)

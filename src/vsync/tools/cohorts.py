@@ -210,6 +210,8 @@ class _Cohort:
         self.lasting = {(each.sender, each.ask.number): each for each in decoder_of(list[_Lasting])(data)}
 
     def asked(self, request: Request) -> Any:
+        if request._is_single:
+            return self._act(self.action, request)
         listed = [each for each in dict.fromkeys(self.participants(request)) if each in request.members]
         order = coordinator_order(listed, request.sender, self.service.node.machine_of)
         if self.seconds is None and order:

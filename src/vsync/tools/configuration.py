@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 from vsync.node import Refused
 from vsync.node.bodies import UNREADABLE, decoder_of
-from vsync.tools.envelopes import raw
+from vsync.tools.client import Client
+from vsync.tools.cohorts import coordinated
+from vsync.tools.envelopes import OWN, raw
 from vsync.tools.request import Request
 from vsync.tools.service import Service
 from vsync.tools.states import AttributeState
@@ -27,38 +29,68 @@ class Configuration(Generic[T]):
     It changes by GBCAST, so all members have the same value at each request, whichever multicast that came by.
 
     Args:
-        service: The service, which must not have joined yet.
+        service: A ``Service`` that has not joined yet, to keep the value; or a ``Client`` of such a service.
         name: The name of the setting, unique within the service.
         kind: Its type ``T``.
         first: Its initial value.
 
     Attributes:
-        value: The value as of the last event. Outside an entry it may be stale.
+        value: The value as of the last event. Outside an entry it may be stale. At a client, use ``get``.
 
     Raises:
         Refused: ``first`` has another type, the name is taken, or the service has joined.
     """
 
-    def __init__(self, service: Service, name: str, kind: TypeForm[T], first: T) -> None:
+    def __init__(self, service: Client, name: str, kind: TypeForm[T], first: T) -> None:
         self.service = service
         self.value = first
         self._decode = decoder_of(kind)
         self._encoded(first)
-        self._send = service._member.add_member_entry(f"configure {name}", self._changed, "gbcast")
-        service.states[f"configuration {name}"] = AttributeState(self, "value", kind)
+        self._own, self._set, self._get = f"configure {name}", f"set configuration {name}", f"get configuration {name}"
+        if isinstance(service, Service):
+            self._send = service._member.add_member_entry(self._own, self._changed, "gbcast")
+            service.entry(self._changed, name=self._set, requires="gbcast", updates=True)
+            coordinated(service, name=self._get)(self._asked)
+            service.states[f"configuration {name}"] = AttributeState(self, "value", kind)
+            service._member.rollout.guard(f"configuration {name}", OWN + self._own, self._set, self._get)
+
+    async def get(self) -> T:
+        """Read the value under a lease; a client asks one member. The read is sequentially consistent.
+
+        Returns:
+            The value.
+
+        Raises:
+            CallFailed: The service of a client has no members.
+            Excluded: This process has failed.
+        """
+        if isinstance(self.service, Service):
+            await self.service.caught_up()
+        else:
+            self.value = self._decode(await self.service.call(self._get, returns=bytes))
+        return self.value
 
     async def set(self, value: T) -> None:
-        """Change the value at all members, and wait until this member has it.
+        """Change the value at all members, and wait until this member has it; a client waits for all.
 
         Args:
             value: The new value.
 
         Raises:
             Refused: The value has another type, or the service is not a member.
-            Excluded: This member has failed; the outcome is unknown.
+            CallFailed: The service of a client has no members, or refuses it.
+            Excluded: This process has failed; the outcome is unknown.
         """
-        self._send(self._encoded(value))
-        await self.service.caught_up()
+        if isinstance(self.service, Service):
+            await self.service._member.rollout.usable(OWN + self._own)
+            self._send(self._encoded(value))
+            await self.service.caught_up()
+        else:
+            await self.service.ask(self._set, self._encoded(value))
+            self.value = value
+
+    async def _asked(self, request: Request[None]) -> bytes:
+        return bytes(raw(await self.get()))
 
     def _encoded(self, value: T) -> bytes:
         try:

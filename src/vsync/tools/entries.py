@@ -14,7 +14,7 @@ import traceback
 from collections.abc import Awaitable, Callable
 from typing import Any, Final, TypeVar, get_args, get_origin, get_type_hints
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from vsync.errors import VsyncError
 from vsync.messages import Primitive
@@ -108,6 +108,14 @@ class Entries:
             raise Refused(reason)
         self._entries[name], self.required[name] = entry, requires
 
+    def observe(self, name: str, routine: Callable[[Request], object]) -> Entry:
+        """Let a function see the requests that reach an entry; return that. Raises ``Refused`` if there is none."""
+        if name not in self._entries:
+            raise Refused(mismatch(self.required, name, ""))
+        entry = self._entries[name]
+        self._entries[name] = evolve(entry, handler=lambda request: (routine(request), entry.handler(request))[1])
+        return entry
+
     def dispatch(self, request: Request) -> None:
         """Serve a request."""
         if reason := mismatch(self.required, request.entry, request._ask.kind):
@@ -116,6 +124,9 @@ class Entries:
             self._failed(request, Refused(reason))
             return
         entry = self._entries[request.entry]
+        if request._ask.single and request._is_single and (entry.updates or request.entry.startswith(OWN)):
+            self._failed(request, Refused(f"{request.entry!r} changes the replicated state: call all members"))
+            return
         request._is_update = entry.updates
         try:
             request.body, request._quorum = decoder_of(entry.body)(request._ask.body), entry.quorum

@@ -19,8 +19,11 @@ ENTRIES: Final = OWN + "entries"
 NOTHING: Final = Raw(encoded(None))
 
 
-class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
-    """A request. ``number`` counts the requests of its sender. If it ``takes_batches``, ``Answers`` may reply."""
+class Ask(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "ask"):
+    """A request. ``number`` counts the requests of its sender. If it ``takes_batches``, ``Answers`` may reply.
+
+    ``single`` has the destinations that are processes, each with the service at which it is to serve the request.
+    """
 
     number: int
     entry: str
@@ -28,9 +31,10 @@ class Ask(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "ask"):
     wants_replies: bool
     body: Raw
     takes_batches: bool = False
+    single: dict[Address, str] | None = None
 
 
-class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer"):
+class Answer(Struct, frozen=True, array_like=True, gc=False, omit_defaults=True, tag=OWN + "answer"):
     """A member's answer to a request. A process that is named in ``cc`` gets it from ``node.receive(Answer)``.
 
     Attributes:
@@ -40,6 +44,8 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer")
         body: The reply or the error message, encoded as MessagePack.
         quorum: The quorum of the entry, or 0.
         is_last: Whether it comes from a coordinator, so that no other member will reply.
+        heir: If given, this is no answer yet: that process has taken over the request in a migration.
+        instead_of: The member whose request the sender has taken over, if any.
     """
 
     caller: Address
@@ -48,6 +54,8 @@ class Answer(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answer")
     body: Raw = NOTHING
     quorum: int = 0
     is_last: bool = False
+    heir: Address | None = None
+    instead_of: Address | None = None
 
 
 class Answers(Struct, frozen=True, array_like=True, gc=False, tag=OWN + "answers"):

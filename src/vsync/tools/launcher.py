@@ -7,14 +7,20 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import inspect
+import signal
 import traceback
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
+from types import EllipsisType
 from typing import Final
+
+from attrs import Factory, define
 
 from vsync.node import Node, Refused
 from vsync.tools.background import Work
 from vsync.tools.client import Client
+from vsync.tools.destinations import Destinations
 from vsync.tools.envelopes import OWN
 from vsync.tools.request import Request
 from vsync.tools.service import Service
@@ -24,6 +30,18 @@ NAME: Final = OWN + "launchers"
 BACKOFF_SECONDS: Final = (0.1, 10)
 """The pause before a restart doubles from the first to the second, while a program fails soon after its start."""
 TERMINATE_SECONDS: Final = 5
+ENDED_MAX: Final = 1000
+"""How many exit statuses a launcher remembers."""
+
+
+@define
+class _Run:
+    """One run of a program. The expiry of ``scope`` stops it."""
+
+    scope: asyncio.Timeout | None = None
+    child: asyncio.subprocess.Process | None = None
+    status: int = 1
+    ended: asyncio.Event = Factory(asyncio.Event)
 
 
 class Launcher(Service):
@@ -34,7 +52,8 @@ class Launcher(Service):
     Args:
         node: An open node.
         programs: The programs by name. Each is an ``async`` function, which gets a process of its own at this site, or
-            the words of a command. Commands do not run in a simulation.
+            the words of a command. Commands do not run in a simulation. A caller may pass arguments only to a function
+            that has further parameters, or to a command that has ``...`` in their place.
         always: The programs that start with the launcher, and are restarted with backoff whenever they fail.
         limit: The most programs that run for ``launch`` at a time.
 
@@ -48,7 +67,7 @@ class Launcher(Service):
     def __init__(
         self,
         node: Node,
-        programs: Mapping[str, Callable[[Node], Awaitable[object]] | Sequence[str]],
+        programs: Mapping[str, Callable[..., Awaitable[object]] | Sequence[str | EllipsisType]],
         *,
         always: Iterable[str] = (),
         limit: int = 64,
@@ -60,7 +79,10 @@ class Launcher(Service):
         self._launched = 0  # how many programs are running for ``launch``
         self._member.background += [partial(self._supervise, self._known(name)) for name in always]
         self.entry(self._load, name="load")
+        self._runs: dict[str, _Run] = {}  # by the id of the request, oldest first
         self.entry(self._start, name="start", seconds=None)
+        self.entry(self._start_with_arguments, name="run", seconds=None)
+        self.entry(self._wait, name="wait", seconds=None)
 
     def _known(self, name: str) -> str:
         if name not in self.programs:
@@ -73,39 +95,70 @@ class Launcher(Service):
     async def _start(self, request: Request[tuple[Address, str]]) -> None:
         launcher, name = request.body
         if launcher == self.me:
-            if self._launched >= self._limit:
-                raise Refused(f"the launcher has reached its limit of {self._limit} programs")
-            self._launched += 1
-            try:
-                await self._run(self._known(name), request)
-            finally:
-                self._launched -= 1
+            await self._launch(name, [], request.id, lambda: request._finish(self.node.address))
+
+    async def _start_with_arguments(self, request: Request[tuple[str, list[str]]]) -> None:
+        if not request._is_single:
+            raise Refused("this request must go to one launcher: use start_program()")
+        await self._launch(*request.body, request.id, lambda: request._finish(request.id))
+
+    async def _launch(self, name: str, arguments: list[str], id: str, on_start: Callable[[], None]) -> None:
+        if self._launched >= self._limit:
+            raise Refused(f"the launcher has reached its limit of {self._limit} programs")
+        self._launched += 1
+        self._runs[id] = run = _Run()
+        try:
+            async with asyncio.timeout(None) as run.scope:
+                await self._run(self._known(name), arguments, run, on_start)
+            run.status = 0
+        except TimeoutError:
+            if not (run.scope and run.scope.expired()):
+                raise
+            run.status = -signal.SIGTERM
+        finally:
+            self._launched -= 1
+            if run.child and run.child.returncode is not None:
+                run.status = run.child.returncode
+            run.ended.set()
+            if len(self._runs) > ENDED_MAX + self._launched:
+                del self._runs[next(id for id, each in self._runs.items() if each.ended.is_set())]
+
+    async def _wait(self, request: Request[tuple[str, bool]]) -> int:
+        id, stops = request.body
+        if not (run := self._runs.get(id)):
+            raise Refused(f"the launcher has forgotten this program: it remembers the last {ENDED_MAX} that have ended")
+        if stops and run.scope and not run.ended.is_set() and run.scope.when() is None:
+            run.scope.reschedule(0)
+        await run.ended.wait()
+        return run.status
 
     async def _supervise(self, name: str) -> None:
         time, backoff = asyncio.get_running_loop().time, 0.0
         while True:
             started = time()
             try:
-                return await self._run(name)
+                return await self._run(name, [], _Run(), lambda: None)
             except Exception:
                 self._member.log.warning("a program failed", program=name, traceback=traceback.format_exc())
             backoff = BACKOFF_SECONDS[0] if time() - started > BACKOFF_SECONDS[1] else 2 * backoff or BACKOFF_SECONDS[0]
             await asyncio.sleep(min(backoff, BACKOFF_SECONDS[1]))
 
-    async def _run(self, name: str, request: Request | None = None) -> None:
-        """Start a program, reply, and wait for its end."""
+    async def _run(self, name: str, arguments: list[str], run: _Run, on_start: Callable[[], None]) -> None:
+        """Start a program, and wait for its end."""
         program = self.programs[name]
+        if not _takes(program, arguments):
+            raise Refused(f"the program {name!r} does not take {len(arguments)} arguments")
         async with contextlib.AsyncExitStack() as running:
             if callable(program):
                 self.processes.append(node := await running.enter_async_context(self.node.spawn()))
                 running.callback(self.processes.remove, node)
-                work: Work = partial(program, node)
+                work: Work = partial(program, node, *arguments)
             else:
-                child = await asyncio.create_subprocess_exec(*program, stdin=asyncio.subprocess.DEVNULL)
+                words = [word for each in program for word in (arguments if each is ... else [each])]
+                run.child = child = await asyncio.create_subprocess_exec(*words, stdin=asyncio.subprocess.DEVNULL)
                 running.push_async_callback(_terminate, child)
                 work = partial(_wait_for, child)
-            if request:
-                request._finish(self.node.address)
+            on_start()
             await work()
 
 
@@ -124,13 +177,74 @@ async def launch(node: Node, program: str, *, at: str = "") -> str:
         Refused: The program is not registered there.
         CallFailed: No launcher runs, it reached its limit or failed, or the program could not start.
     """
-    launchers = Client(node, NAME)
-    loads = [
-        each for each in await launchers.ask("load", program, returns=int) if at in ("", node.address_of(each.sender))
-    ]
+    return await Client(node, NAME).call("start", (await _least_loaded(node, program, at), program), returns=str)
+
+
+class Launched:
+    """A program that ``start_program`` has started. Its calls raise ``CallFailed`` if its launcher has failed.
+
+    Attributes:
+        at: The address of the node at which it runs.
+    """
+
+    def __init__(self, launcher: Client, at: str, id: str) -> None:
+        self.at = at
+        self._launcher, self._id = launcher, id
+
+    async def wait(self) -> int:
+        """Wait until the program has ended.
+
+        Returns:
+            The exit status of a command, or minus the number of the signal that ended it. For a function, 0 if it
+                returned, 1 if it raised, and -15 if it was stopped.
+        """
+        return await self._launcher.call("wait", (self._id, False), returns=int)
+
+    async def stop(self) -> int:
+        """End the program, and wait for that. A function is cancelled; a command gets SIGTERM, and SIGKILL after 5 s.
+
+        Returns:
+            Its exit status, as for ``wait``.
+        """
+        return await self._launcher.call("wait", (self._id, True), returns=int)
+
+
+async def start_program(node: Node, program: str, *arguments: str, at: str = "") -> Launched:
+    """Like ``launch``, but with arguments, and with a handle to stop the program or wait for its exit status.
+
+    Args:
+        node: An open node.
+        program: The name of the program.
+        *arguments: Its arguments. No shell sees them, but a command may take one for an option.
+        at: The address of the node; by default, the one whose launcher runs the fewest programs.
+
+    Returns:
+        The handle.
+
+    Raises:
+        Refused: The program is not registered there.
+        CallFailed: As for ``launch``; or the program does not take these arguments.
+    """
+    launcher = Destinations(node, [(NAME, member := await _least_loaded(node, program, at))])
+    return Launched(launcher, node.address_of(member), await launcher.call("run", (program, arguments), returns=str))
+
+
+def _takes(program: Callable[..., object] | Sequence[object], arguments: list[str]) -> bool:
+    if not callable(program):
+        return ... in program or not arguments
+    try:
+        inspect.signature(program).bind(None, *arguments)
+    except TypeError:
+        return False
+    return True
+
+
+async def _least_loaded(node: Node, program: str, at: str) -> Address:
+    replies = await Client(node, NAME).ask("load", program, returns=int)
+    loads = [each for each in replies if at in ("", node.address_of(each.sender))]
     if not loads:
         raise Refused(f"the program {program!r} is not registered at {at or 'any node'}")
-    return await launchers.call("start", (min(loads).sender, program), returns=str)
+    return min(loads).sender
 
 
 async def _wait_for(child: asyncio.subprocess.Process) -> None:
@@ -146,3 +260,4 @@ async def _terminate(child: asyncio.subprocess.Process) -> None:
     finally:
         with contextlib.suppress(ProcessLookupError):
             child.kill()
+    await child.wait()

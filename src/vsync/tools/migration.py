@@ -4,6 +4,9 @@ The successor announces itself, and joins with the state; it is not yet in ``Ser
 it in the place of the old one, which ends its tasks and leaves. If the old one fails before, the successor has its
 place from that view on. Whoever is in the group without a place runs the entries, and its replies are null replies.
 
+The old member passes on a deferred request by one multicast to its caller and the group. The caller then waits for the
+successor instead, which answers in the old member's name.
+
 Spec: Migration.
 Paper: Birman and Joseph 1987, section 3.8.
 """
@@ -11,13 +14,17 @@ Paper: Birman and Joseph 1987, section 3.8.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 
 from msgspec import Struct, field
+from msgspec.structs import replace
 
-from vsync.node import Refused, StateLost
+from vsync.node import Excluded, Refused, StateLost
+from vsync.node.bodies import decoder_of
+from vsync.tools.entries import Entry, Handler
+from vsync.tools.envelopes import Answer, Ask, raw
 from vsync.tools.request import Request
-from vsync.tools.service import Service
+from vsync.tools.service import H, Service
 from vsync.tools.states import AttributeState
 from vsync.types import Address
 
@@ -72,6 +79,30 @@ class Migration:
         service._member.rollout.guard("migration", "migrate")
         service._member.ranked = self._ranked
         self._old: Address | None = None  # whom this process is to succeed
+        self._resumed: dict[str, tuple[Entry, Handler]] = {}
+        self._requests: list[Request] = []  # to those entries; many are answered
+        self._requests_max = 64
+        service._member.on_copies.append(self._inherit)
+
+    def resumes(self, entry: str) -> Callable[[H], H]:
+        """Let the deferred requests to an entry migrate: ``@migration.resumes("wait")``.
+
+        The successor runs the decorated handler for each request that the old member has deferred and not answered. Its
+        answer counts as the old member's. It has served later requests by then, so it should check whether it can
+        answer now, and else defer again. An entry that changes no replicated state can be its own handler.
+
+        Args:
+            entry: The name of an entry that the service already has.
+
+        Returns:
+            A decorator, which returns the handler unchanged. It raises ``Refused`` if there is no such entry.
+        """
+
+        def add(handler: H) -> H:
+            self._resumed[entry] = self.service._member.entries.observe(entry, self._remember), handler
+            return handler
+
+        return add
 
     @contextlib.asynccontextmanager
     async def replacing(self, old: Address) -> AsyncIterator[Service]:
@@ -121,4 +152,44 @@ class Migration:
             self._roster.hand_over(request.body)
             self.service._member.update_ranks()
             if request.body == self.service.me:
+                self._pass_on(request.sender)
+                for task in self.service._member.entries.tasks:  # these may still defer
+                    task.add_done_callback(lambda task: self._pass_on(request.sender))
                 self.service.stop()
+
+    def _remember(self, request: Request) -> None:
+        if request.wants_replies and request.rank < len(request.members):
+            self._requests.append(request)
+        if len(self._requests) > self._requests_max:
+            self._requests = [each for each in self._requests if not each.is_answered]
+            self._requests_max = 64 + 2 * len(self._requests)
+
+    def _pass_on(self, heir: Address) -> None:
+        for request in self._requests if self.service.is_open else ():
+            if request._is_deferred and not request.is_answered:
+                with contextlib.suppress(Refused, Excluded):  # its caller then sees this member leave
+                    body = raw((replace(request._ask, body=raw(request.body)), request.members, request.rank))
+                    notice = Answer(
+                        request.sender, request._ask.number, "null", body, heir=heir, instead_of=request._instead_of
+                    )
+                    request._post(((request.sender, self.service.group.address), "cbcast"), notice)
+                    request.is_answered = True
+
+    def _inherit(self, notice: Answer, sender: Address) -> None:
+        member = self.service._member
+        if notice.heir != member.group.me or sender != self._old:
+            return
+        ask, members, rank = decoder_of(tuple[Ask, tuple[Address, ...], int])(notice.body)
+        request: Request = Request(ask, notice.caller, members, member.process)
+        request.rank, request._instead_of, request._post = rank, notice.instead_of or sender, member.doubts.post
+        if ask.entry not in self._resumed:
+            request.refuse(f"the request has migrated to a member that does not resume {ask.entry!r}")
+            return
+        entry, handler = self._resumed[ask.entry]
+
+        def resume(request: Request) -> object:
+            request.body, request._quorum = decoder_of(entry.body)(ask.body), entry.quorum
+            return handler(request)
+
+        self._remember(request)
+        member.entries.run(resume, request, entry.seconds)

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Generic, Self
 
 from vsync.node import Group, Message, Node, Unreadable
 from vsync.node.events import NoGroup, T
+from vsync.tools.caller import Caller
 from vsync.tools.client import ANY
-from vsync.tools.envelopes import OWN
+from vsync.tools.envelopes import OWN, raw
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
@@ -35,7 +36,7 @@ class News(Generic[T]):
         self._name = f"{OWN}news {subject}"
 
     async def post(self, body: T, *, ordered: bool = True) -> None:
-        """Publish to the current subscribers, at most once and without waiting. If this process fails, it may be lost.
+        """Publish to the current subscribers, if any, at most once and without waiting. A failure may lose it.
 
         Args:
             body: The posting.
@@ -43,18 +44,19 @@ class News(Generic[T]):
                 which keeps only causal order.
 
         Raises:
-            NoGroup: Nobody subscribes to the subject.
             Refused: The body cannot be encoded.
             Excluded: This process has failed.
         """
         try:
             await (self.node.abcast if ordered else self.node.cbcast)(self._name, body)
         except NoGroup:
-            raise NoGroup(f"nobody subscribes to the subject {self.subject!r}") from None
+            raw(body)  # what cannot be sent is refused, whoever subscribes
 
     @contextlib.asynccontextmanager
     async def subscribe(self) -> AsyncIterator[AsyncIterator[Message[T] | Unreadable]]:
         """Receive all postings from now on, for the duration of an ``async with`` block.
+
+        A process may have several subscriptions to a subject. Each gets all postings, and is read at its own pace.
 
         Yields:
             An async iterator of ``Message``; a posting of another type comes as ``Unreadable``.
@@ -62,20 +64,30 @@ class News(Generic[T]):
         Raises:
             Excluded: This process has failed.
         """
-        async with self.node.join(self._name, messages=self._postings) as group:
-            yield _Postings(group)
+        caller = Caller.of(await self.node._running())
+        async with contextlib.AsyncExitStack() as block:
+            if (lock := caller.locks[self._name]).locked():  # a process joins a group once, so this takes another
+                node = await block.enter_async_context(self.node.spawn())
+            else:
+                node = self.node
+                await block.enter_async_context(lock)
+            group = await block.enter_async_context(node.join(self._name, messages=self._postings))
+            yield _Postings(group, caller, self.subject)
 
 
 class _Postings(Generic[T]):
     """The postings of a subscription. Unlike a generator, it survives a read that is cancelled."""
 
-    def __init__(self, group: Group[T]) -> None:
-        self._group = group
+    def __init__(self, group: Group[T], caller: Caller, subject: str) -> None:
+        self._group, self._caller, self._subject = group, caller, subject
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Message[T] | Unreadable:
-        while not isinstance(event := await anext(self._group), Message | Unreadable):
-            pass
-        return event
+        while True:
+            event = await anext(self._group)
+            if isinstance(event, Message | Unreadable):
+                body = event.body if isinstance(event, Message) else event
+                if self._caller.passes("news", event.sender, body, self._subject):
+                    return event

@@ -33,6 +33,7 @@ class Request(Generic[T]):
     """
 
     body: T
+    _instead_of: Address | None = None  # the member from which a migration has passed it on
 
     def __init__(self, ask: Ask, sender: Address, members: tuple[Address, ...], process: Process) -> None:
         self.entry = ask.entry
@@ -86,6 +87,11 @@ class Request(Generic[T]):
         """Do not answer when the entry returns. The caller waits until ``reply``, ``skip`` or ``refuse`` is called."""
         self._is_deferred = True
 
+    @property
+    def _is_single(self) -> bool:
+        """Whether it was sent to this process, and not to its group."""
+        return self._process.address in (self._ask.single or ())
+
     def _speak_for(self, group: Address) -> None:
         """Make this member's answer that of the whole group, which gets a copy."""
         self._copies, self._is_last = (group,), True
@@ -99,7 +105,9 @@ class Request(Generic[T]):
     def _answer(self, what: Literal["reply", "null", "error"], body: object, cc: tuple[Address, ...] = ()) -> None:
         to = (self.sender, *self._copies, *cc) if self.wants_replies else (*self._copies, *cc)
         if to and not self.is_answered:
-            answer = Answer(self.sender, self._ask.number, what, raw(body), self._quorum, self._is_last)
+            answer = Answer(
+                self.sender, self._ask.number, what, raw(body), self._quorum, self._is_last, None, self._instead_of
+            )
             self._post((tuple(dict.fromkeys(to)), "cbcast"), answer)
         self.is_answered = True
 

@@ -4,7 +4,6 @@ import asyncio
 
 import pytest
 
-import vsync
 from support.node_clusters import Live, cluster_test, until
 from support.services import services
 from vsync import tools
@@ -19,8 +18,7 @@ async def test_boards_news_and_monitors(live: Live) -> None:
         await a.tool.post(topic, value)
     assert (await a.tool.read(), await waiting) == ({"y": 2}, 2)
     one, two = (tools.News(live.nodes[number], "prices", int) for number in (1, 2))
-    with pytest.raises(vsync.NoGroup, match="subject"):
-        await one.post(1)
+    await one.post(1)
     async with one.subscribe() as here, two.subscribe() as there:
         await asyncio.gather(*((one, two)[k % 2].post(k) for k in range(10)))
         assert [await anext(here) for _ in range(10)] == [await anext(there) for _ in range(10)]
@@ -33,3 +31,43 @@ async def test_boards_news_and_monitors(live: Live) -> None:
         await live.start(1)
         await until(lambda: len(seen) == 3)
     assert set(seen) == {a.me, a.me.at, (await live.nodes[1].ready()).at}
+
+
+@cluster_test(worlds=("virtual", "virtual daemons"))
+async def test_a_process_subscribes_twice_and_may_post_to_nobody(live: Live) -> None:
+    """Either subscription survives the other."""
+    one, two, _ = await live.start()
+    news, sender = tools.News(one, "n", int), tools.News(two, "n")
+    await sender.post(0)
+    first = await (block := news.subscribe()).__aenter__()
+    async with news.subscribe() as second:
+        await sender.post(1)
+        assert (await anext(first)).body == 1
+        await block.__aexit__(None, None, None)
+        await sender.post(2)
+        assert [(await anext(second)).body for _ in range(2)] == [1, 2]
+
+
+@cluster_test(worlds=("virtual",))
+async def test_clients_use_boards_with_several_postings_and_configurations(live: Live) -> None:
+    """A client reads its own posts, and waits longer than a poll."""
+
+    def build(service: tools.Service) -> tools.Board:
+        service.mode = tools.Configuration(service, "mode", int, 0)
+        return tools.Board(service, "b", int)
+
+    (a, b), client = await services(live, build, 2)
+    board = tools.Board(client, "b", int)
+    waiting = asyncio.create_task(board.wait_for("x"))
+    ids = [await board.add("x", value) for value in (3, 1, 3)]
+    await board.add("xy", 9)
+    await board.remove("x", ids[1])
+    assert (await board.postings("x"), await board.read()) == ({ids[0]: 3, ids[2]: 3}, {})
+    await asyncio.sleep(6)
+    await a.tool.add("x", 2)
+    await a.tool.post("x", 7)
+    assert (await waiting, [*(await b.tool.postings("x")).values()]) == (7, [3, 3, 2])
+    await tools.Configuration(client, "mode", int, 0).set(5)
+    assert a.mode.value == b.mode.value == await tools.Configuration(client, "mode", int, 0).get() == 5
+    with pytest.raises(tools.EntryFailed):
+        await tools.Configuration(client, "mode", str, "").set("text")

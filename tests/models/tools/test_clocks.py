@@ -4,8 +4,9 @@ import asyncio
 
 import pytest
 
-from support.node_clusters import Live, cluster_test
-from support.services import services
+import vsync
+from support.node_clusters import Live, cluster_test, until
+from support.services import services, serving
 from vsync import tools
 from vsync.tools import Service
 
@@ -35,3 +36,39 @@ async def test_clocks_agree_and_sensors_are_reported_alike(live: Live) -> None:
     assert abs(await b.tool.now() - await c.tool.now()) <= c.tool.error < 0.005
     assert c.reports.items() <= b.reports.items()
     assert {end: len(readings) for end, readings in c.reports.items() if readings} == {3606: 3, 3612: 2}
+
+
+@cluster_test(worlds=("virtual",))
+async def test_scheduled_actions_survive_their_members_and_readings_are_kept(live: Live) -> None:
+    """A client schedules and records, on the time of the members. An action that raises stops no other."""
+    now, ran = asyncio.get_running_loop().time, []
+
+    def build(service: Service) -> None:
+        def act(what: str) -> None:
+            ran.append((what, round(now())))
+            assert what != "raises"
+
+        clock = tools.Clock(service, local=lambda: 1000 + now())
+        tools.Scheduler(clock, "s", act)
+        tools.Sensors(clock, keep=5)
+
+    (a,), client = await services(live, build, 1)
+    clock = tools.Clock(client)
+    scheduler, sensors = tools.Scheduler(clock, "s"), tools.Sensors(clock)
+    for key, when, every in (("late", 1005, 0), ("raises", 1001, 0), ("cancelled", 1002, 0), ("repeats", 1003, 3)):
+        await scheduler.set(key, when, key, every=every)
+    assert [await scheduler.cancel("cancelled"), await scheduler.cancel("cancelled")] == [True, False]
+    with pytest.raises(vsync.Refused, match="finite"):
+        await scheduler.set("never", float("nan"))
+    await sensors.record("heat", 1)
+    await clock.sleep_until(1002.2)
+    await sensors.record("heat", 2)
+    b = serving(live.nodes[2], build)
+    await until(lambda: b.members)
+    a.task.cancel()
+    await clock.sleep_until(1004)
+    assert [each.value for each in await sensors.between(0)] == [1, 2]
+    assert [each.value for each in await sensors.between(0, 1002)] == [1]
+    await clock.sleep_until(1006.5)
+    assert ran == [("raises", 1), ("repeats", 3), ("late", 5), ("repeats", 6)]
+    assert (await scheduler.pending(), [each.value for each in await sensors.between(0)]) == ({"repeats": 1009}, [2])

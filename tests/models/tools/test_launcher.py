@@ -53,3 +53,24 @@ def test_a_program_starts_where_the_fewest_run() -> None:
             return started
 
     assert len(set(simulate(main, nodes=2).results[1])) == 2
+
+
+@cluster_test(worlds=("real",))
+async def test_a_program_takes_arguments_is_stopped_and_has_an_exit_status(live: Live) -> None:
+    """Only a program that is registered for arguments gets any."""
+    one, two, _ = await live.start()
+
+    async def sleep(node: vsync.Node, seconds: str) -> None:
+        await asyncio.sleep(float(seconds))
+
+    programs = {"sleep": sleep, "exit": ["sh", "-c", "exit $0", ...], "idle": ["sleep", "60"]}
+    async with tools.Launcher(one, programs):
+        started = [await tools.start_program(two, *each) for each in (("sleep", "0"), ("sleep", "x"), ("exit", "7"))]
+        assert [await each.wait() for each in started] == [0, 1, 7]
+        assert (started[2].at, await started[2].stop()) == (one.address, 7)
+        for words in (("sleep", "60"), ("idle",)):
+            running = await tools.start_program(two, *words)
+            assert await asyncio.gather(running.wait(), running.stop()) == [-15, -15]
+        for words in (("sleep",), ("idle", "more")):
+            with pytest.raises(tools.EntryFailed, match="does not take"):
+                await tools.start_program(two, *words)

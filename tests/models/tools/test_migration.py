@@ -2,6 +2,8 @@
 
 import asyncio
 
+import pytest
+
 import vsync
 from support.node_clusters import Live, Log, cluster_test, until
 from support.services import VIRTUAL, services
@@ -65,3 +67,41 @@ def test_a_process_succeeds_one_member_only() -> None:
     roster.announce(one, new)
     roster.announce(two, new)
     assert roster.ranked((new,)) == (new,)
+
+
+@cluster_test(worlds=VIRTUAL)
+async def test_a_deferred_request_migrates(live: Live) -> None:
+    """Also twice, and from a task that defers late. Its caller is told if the successor fails instead."""
+
+    def build(service: Service) -> tools.Migration:
+        service.waiting, migration = [], tools.Migration(service)
+
+        @service.entry
+        async def wait(request: tools.Request[float]) -> None:
+            await asyncio.sleep(request.body)
+            park(request)
+
+        @migration.resumes("wait")
+        def park(request: tools.Request[float]) -> None:
+            service.waiting.append(request)
+            request.defer()
+
+        return migration
+
+    (a,), client = await services(live, build, 1)
+    calls = [asyncio.create_task(client.ask("wait", seconds)) for seconds in (0, 1, 0.01)]
+    await asyncio.sleep(0.1)
+    other = await client.node.spawn().__aenter__()
+    async with build(Service(live.nodes[2], "s")).replacing(a.me) as b:
+        await a.task
+        await until(lambda: len(b.waiting) == 3)
+        c = await (successor := build(Service(other, "s")).replacing(b.me)).__aenter__()
+        await b.serve()
+    await until(lambda: len(c.waiting) == 3)
+    for request in c.waiting:
+        if request.body != 0.01:
+            request.reply(request.body)
+    assert await asyncio.gather(*calls[:2]) == [[(0, a.me)], [(1, a.me)]]
+    await successor.__aexit__(None, None, None)
+    with pytest.raises(tools.Unanswered):
+        await calls[2]

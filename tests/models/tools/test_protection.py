@@ -34,3 +34,26 @@ async def test_routines_decide_who_joins_and_who_is_heard(live: Live) -> None:
     c = serving(client.node, build, credentials="late")
     await until(lambda: c.is_open)
     assert (await c.ask("who")).members == (b.me, c.me)
+
+
+@cluster_test(worlds=("virtual",))
+async def test_filters_see_replies_direct_messages_and_news(live: Live) -> None:
+    """What one refuses, or raises at, is dropped. After its block, everything arrives again."""
+    (a, b), client = await services(live, lambda service: service.entry(lambda request: request.rank, name="rank"), 2)
+    node, seen = client.node, []
+
+    def check(arrival: tools.Arrival) -> bool:
+        seen.append((arrival.kind, arrival.about))
+        return arrival.sender != a.me and arrival.body + 1
+
+    async with tools.filtering(node, check), tools.News(node, "n").subscribe() as postings:
+        with pytest.raises(tools.EntryFailed, match="filter") as failure:
+            await client.ask("rank")
+        assert failure.value.replies == [(1, b.me)]
+        for member, body in ((a, 1), (b, "raises"), (b, 2)):
+            await member.node.cbcast(await node.ready(), body)
+            await tools.News(member.node, "n").post(body)
+            await member.node.flush()
+        assert (await node.receive()).body == (await anext(postings)).body == 2
+    assert set(seen) == {("reply", "rank"), ("message", ""), ("news", "n")}
+    assert (await client.ask("rank")).bodies == [0, 1]

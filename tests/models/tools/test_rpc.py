@@ -123,3 +123,37 @@ async def test_quorums_copies_and_signals(live: Live) -> None:
     await client.signal("TERM")
     await asyncio.gather(*(each.task for each in members))
     assert sorted(ran) == [0, 1, 2]
+
+
+@cluster_test()
+async def test_a_call_goes_to_a_list_of_services_and_single_members(live: Live) -> None:
+    """Others do not serve it. A single member that fails ends the call, and none applies an update alone."""
+    served = []
+
+    def build(service: Service) -> None:
+        service.entry(lambda request: served.append(service.me) or service.name, name="who")
+        service.entry(lambda request: request.defer(), name="never")
+        tools.coordinated(service, name="act")(lambda request: service.me)
+        tools.Counter(service, "c")
+
+    (a, b, c), client = await services(live, build)
+    build(other := Service(client.node, "t"))
+    async with other:
+        replies = await tools.Destinations(client.node, ["t", ("s", b.me), ("s", other.me.at.process(99))]).ask("who")
+        assert (sorted(replies), sorted(served)) == ([("s", b.me), ("t", other.me)], sorted([b.me, other.me]))
+        assert (await tools.Destinations(a.node, ["s", "t"]).ask("who", by="abcast")).bodies == [*"ssst"]
+        assert await tools.Destinations(client.node, [("t", other.me)]).call("who") == "t"
+    only_b = tools.Destinations(client.node, [("s", b.me)])
+    assert await only_b.call("act") == str(b.me)
+    with pytest.raises(tools.EntryFailed, match="call all members"):
+        await only_b.call("update counter c", (None, 1))
+    waiting = asyncio.create_task(only_b.call("never"))
+    a.stop()
+    await until(lambda: len(c.members) == 2)
+    assert not waiting.done()
+    b.node.abort()
+    with pytest.raises(tools.Unanswered, match="1 failed"):
+        await waiting
+    for wrong in ([], [b.me], [("s", c.me), ("t", c.me)]):
+        with pytest.raises(vsync.Refused):
+            tools.Destinations(client.node, wrong)

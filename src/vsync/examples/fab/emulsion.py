@@ -1,7 +1,5 @@
 """The emulsion service coats wafers: one at a time, and none twice."""
 
-import contextlib
-
 import vsync
 from vsync.tools import Clock, Configuration, News, Request, Semaphores, Service, external
 
@@ -25,10 +23,8 @@ async def main(plant: Plant, node: vsync.Node) -> None:
             if plant.coats(request.body):  # a scheduler that takes over asks again
                 return plant.coats(request.body)
             await plant.coat(request.body, microns.value)
-        with contextlib.suppress(vsync.NoGroup):
-            await News(node, "floor").post(
-                f"node {node.number} coats {request.body} in {await clock.now() - started:.1f} s"
-            )
+        seconds = await clock.now() - started
+        await News(node, "floor").post(f"node {node.number} coats {request.body} in {seconds:.1f} s")
         return plant.coats(request.body)
 
     await service.serve()

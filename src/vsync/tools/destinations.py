@@ -1,0 +1,79 @@
+"""Group RPC to a list of destinations: several services, single members of them, or both, in one multicast.
+
+Spec: CoordinatorCohort (the caller); CbcastLists.
+Paper: Birman and Joseph 1987, section 3.2.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+from vsync.messages import Primitive
+from vsync.node import Node, Refused
+from vsync.node.events import T
+from vsync.tools.caller import Reach
+from vsync.tools.client import ANY, Client, check_wants
+from vsync.tools.replies import ALL, Replies, Wants
+from vsync.tools.rollout import TOOLS
+from vsync.types import Address
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+
+class Destinations(Client):
+    """A ``Client`` of several services, or of single members: ``Destinations(node, ["stock", ("billing", member)])``.
+
+    A request is one atomic multicast to all of them, and each must have its entry. A process that it reaches twice
+    counts once, with its first answer. A request to a single member must not change a replicated state.
+
+    Args:
+        node: An open node.
+        destinations: Names of services, and pairs of such a name and the address of one of its members.
+
+    Raises:
+        Refused: The list is empty, or has something else in it.
+    """
+
+    def __init__(self, node: Node, destinations: Iterable[str | tuple[str, Address]]) -> None:
+        self._whole: dict[str, None] = {}
+        self._single: dict[Address, str] = {}
+        for each in [destinations] if isinstance(destinations, str) else destinations:
+            match each:
+                case str(name):
+                    self._whole[name] = None
+                case (str(name), Address() as member) if self._single.setdefault(member, name) == name:
+                    pass
+                case _:
+                    raise Refused(f"{each!r} is not a name or a pair (name, member), or names a process a second time")
+        self._single = {member: name for member, name in self._single.items() if name not in self._whole}
+        self._names = list(dict.fromkeys([*self._whole, *self._single.values()]))
+        if not self._names:
+            raise Refused("there are no destinations: list at least one service or member")
+        super().__init__(node, ", ".join(self._names))
+
+    async def ask(
+        self,
+        entry: str,
+        body: object = None,
+        *,
+        wants: Wants = ALL,
+        by: Primitive | None = None,
+        returns: TypeForm[T] = ANY,
+    ) -> Replies[T]:
+        """Send a request to all destinations, and collect their replies, as ``Client.ask`` does.
+
+        A listed process that is not a member of its service does not get the request, and is not waited for.
+        """
+        check_wants(wants)
+        caller, resolved = await self._caller(), [await Client(self.node, n)._resolve(entry, by) for n in self._names]
+        watches = {watch.name: watch for _, watch, _ in resolved}
+        required = sorted({kind for watch in watches.values() if (kind := watch.entries[entry])})
+        if len(required) > 1:
+            raise Refused(f"the services require different multicasts for {entry!r}: {' and '.join(required)}")
+        if old := [name for name in self._single.values() if TOOLS not in watches[name].entries]:
+            raise Refused(f"{old[0]!r} runs an older release, whose members cannot be called singly: upgrade it")
+        caller.process.raise_if_ended()
+        reach = Reach(self.name, watches, tuple(self._whole), self._single)
+        return await caller.ask_listed(reach, entry, body, by or next(iter(required), "cbcast"), wants, returns)

@@ -1,0 +1,166 @@
+"""A scheduler: actions at agreed times, which survive the failures of members.
+
+The schedule is replicated data. The oldest member runs each action when it is due, and then removes it by an update.
+
+Paper: Birman and Joseph 1987, section 3.11.
+"""
+
+from __future__ import annotations
+
+import math
+import traceback
+from collections.abc import Callable, Iterable
+from typing import Any, Final, Literal
+
+from sortedcontainers import SortedList
+
+from vsync.node import Excluded, Refused
+from vsync.node.bodies import decoder_of, encoded
+from vsync.tools.clocks import Clock
+from vsync.tools.cohorts import result_of
+from vsync.tools.entries import type_of_first
+from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value
+from vsync.tools.service import Service
+
+FORMAT: Final = b"vsync schedule 1"
+CHECK_SECONDS: Final = 1
+"""How often a long wait looks at the clock, which may have been corrected."""
+
+Action = tuple[float, float, bytes]
+"""When it is due, the seconds until it repeats or 0, and its argument."""
+Change = tuple[Literal["set", "done"], str, Action | None, float]
+"""Set or cancel the action with a key; or say that this one is done, and at what time."""
+
+
+class Schedule:
+    """The actions by key."""
+
+    revision = 0
+
+    def __init__(self, signals: Signals) -> None:
+        self.actions: dict[str, Action] = {}
+        self.due: Any = SortedList()  # times and keys
+        self._signals = signals
+
+    def update(self, change: Change) -> bool:
+        """Return whether the key had an action."""
+        what, key, action, now = change
+        old = self.actions.get(key)
+        if what == "done":
+            if old is None or old != action:
+                return False
+            when, every, body = old
+            action = (when + every * (max(now - when, 0) // every + 1), every, body) if every else None
+        if old:
+            self.due.remove((self.actions.pop(key)[0], key))
+        if action:
+            self.actions[key] = action
+            self.due.add((action[0], key))
+            self._signals.changed(key)
+        return old is not None
+
+    def read(self, query: None) -> dict[str, float]:
+        return {key: when for when, key in self.due}
+
+    def has_changed(self, topic: str, since: int) -> bool:
+        return False
+
+    def checkpoint(self) -> list[bytes]:
+        return [FORMAT, *map(encoded, self.actions.items())]
+
+    def restore(self, chunks: Iterable[bytes]) -> None:
+        name, *rest = chunks
+        if name != FORMAT:
+            raise ValueError(f"the schedule is stored as {name!r}, which this release cannot read: upgrade it")
+        for key, action in map(decoder_of(tuple[str, Action]), rest):
+            self.update(("set", key, action, 0))
+
+
+class Scheduler:
+    """Runs actions at given times of a ``Clock``, at one member. With ``Recovery``, the schedule is durable.
+
+    An action runs at least once, and never before its time: if the oldest member fails, the next one runs what is due.
+    Actions run one at a time, in the order of their times. One that raises is logged, and counts as done. The calls are
+    linearizable, and may raise ``CallFailed`` and ``Excluded``.
+
+    Args:
+        clock: The clock of a service that has not joined yet, or of a client.
+        name: The name of the scheduler, unique among those of the service.
+        action: At members, the function that runs. It may be ``async``. Its argument is decoded as its annotated type.
+
+    Raises:
+        Refused: A member has no action, the name is taken, or the service has joined.
+    """
+
+    def __init__(self, clock: Clock, name: str, action: Callable[[Any], object] | None = None) -> None:
+        if action is None and isinstance(clock.service, Service):
+            raise Refused(f"the scheduler {name!r} of a member needs a function to run: pass action=")
+        self._clock = clock
+        self._decode = decoder_of(type_of_first(action) if action is not None else Any)
+        self._hosted = Hosted(clock.service, f"schedule {name}", Schedule)
+        self._hosted.check_updates(self._check)
+        if (service := self._hosted.service) and action is not None:
+            service._member.background.append(lambda: self._keep_running(service, action))
+
+    async def set(self, key: str, when: float, argument: object = None, *, every: float = 0) -> None:
+        """Schedule an action, in place of any that has this key.
+
+        Args:
+            key: The name of the action.
+            when: Its time, as from ``Clock.now``.
+            argument: What the function gets.
+            every: If not 0, it repeats after so many seconds. Repetitions that were missed are not made up for.
+
+        Raises:
+            Refused: An argument is invalid.
+        """
+        self._check(change := ("set", key, (when, every, checked_value("the argument", argument, self._decode)), 0))
+        await self._hosted.item.update(change)
+
+    async def cancel(self, key: str) -> bool:
+        """Remove an action. One that has begun continues.
+
+        Args:
+            key: The name of the action.
+
+        Returns:
+            Whether it was scheduled.
+        """
+        return await self._hosted.item.update(("set", key, None, 0), returns=bool)
+
+    async def pending(self) -> dict[str, float]:
+        """List the scheduled actions.
+
+        Returns:
+            Their times by key, the earliest first.
+        """
+        return await self._hosted.item.read(returns=dict[str, float], linearizable=True)
+
+    def _check(self, change: Change) -> None:
+        _, key, action, now = change
+        when, every, body = action or (0, 0, b"")
+        is_finite = all(type(each) in (int, float) and math.isfinite(each) for each in (when, every, now))
+        if not (isinstance(key, str) and is_finite and (every == 0 or every >= 0.001)):
+            raise Refused(f"cannot schedule {key!r}: pass a str, a finite time, and for every= 0 or at least 0.001")
+        if action:
+            check_encoded("the argument", body, self._decode)
+
+    async def _keep_running(self, service: Service, action: Callable[[Any], object]) -> None:
+        hosted = self._hosted
+        await service.until(lambda: service.group.view.rank == 0)
+        while True:
+            await service.caught_up()
+            now = await self._clock.now()
+            while not hosted.data.due or hosted.data.due[0][0] > now:
+                left = min(hosted.data.due[0][0] - now + 1e-6, CHECK_SECONDS) if hosted.data.due else None
+                await hosted.signals.wait("", left)
+                await service.caught_up()
+                now = await self._clock.now()
+            due = hosted.data.actions[key := hosted.data.due[0][1]]
+            try:
+                await result_of(action, self._decode(due[2]))
+            except Excluded:
+                raise
+            except Exception:
+                service._member.log.warning("a scheduled action failed", key=key, traceback=traceback.format_exc())
+            await hosted.item.update(("done", key, due, await self._clock.now()))
