@@ -110,7 +110,10 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     terminal.show(*_summary(replay, reader))
     if not arguments.step and arguments.file != STANDARD_STREAM:
         stepping = command("vsync", "replay", "--step", arguments.file)
-        terminal.show(Text(), suggested({stepping: "shows each move and its events"}, terminal.columns))
+        has_packets = replay.result() is ReplayResult.EXACT and not reader.header.configuration.get("links")
+        playing = command("vsync", "show", arguments.file, *["--packets"] * has_packets)
+        next_steps = {stepping: "shows each move and its events", playing: "makes a page that plays the run"}
+        terminal.show(Text(), suggested(next_steps, terminal.columns))
     fields = _as_json(replay, reader) | ({"steps": steps} if arguments.step and terminal.json else {})
     return Outcome(exit=EXITS[replay.result()], fields=fields)
 

@@ -30,6 +30,7 @@ from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Terminal
 from vsync.errors import InputError
 from vsync.show.layout import laid_out
+from vsync.show.mechanism import Mechanism
 from vsync.show.page import Sheet, as_page
 from vsync.show.selection import Part, groups_of, of_group, rows_of
 from vsync.show.svg import as_file
@@ -39,7 +40,7 @@ from vsync.traces.record import Record
 
 DESCRIPTION = (
     "Draw a trace as a space-time diagram: processes are lines, views are bands, and messages are arrows. Events that "
-    "violate a guarantee are marked and explained. The page is a single file that works offline."
+    "violate a guarantee are marked and explained. The page is a single file that works offline, and can play the run."
 )
 ITF_BYTES_MAX = 64 << 20
 EXIT_CODES = {
@@ -47,7 +48,7 @@ EXIT_CODES = {
     1: "the diagram was written, and shows a violation or a failure of the application",
     2: "the trace is invalid or undecided, or the diagram cannot be written",
 }
-EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl -o run.svg --around 120")
+EXAMPLES = ("vsync show run.jsonl", "vsync show run.jsonl --packets", "vsync show run.jsonl -o run.svg --around 120")
 ALL_GROUPS = "all groups"
 SHEETS_MAX = 12
 """The maximum number of groups on a page, if no group is chosen."""
@@ -64,6 +65,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--from", dest="first", type=positive, metavar="LINE", help="begin with this line")
     parser.add_argument("--to", dest="last", type=positive, metavar="LINE", help="end with this line")
     parser.add_argument("--around", type=positive, metavar="LINE", help="draw only the events around this line")
+    parser.add_argument(
+        "--packets",
+        action="store_true",
+        help="for a run of vsync simulate or scenario: draw packets and protocol steps",
+    )
     add_check_options(parser)
 
 
@@ -78,11 +84,12 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         loaded = FileCheck(path, check_options(arguments, None, requested))
         record, check_result, flushes = loaded.record(whole=True), loaded.check_result, _flushes(str(path))
         found = _explanations(loaded.record(), check_result, arguments.guarantee)
+        groups = _groups(record, arguments.group, found)
+        mechanisms = [_mechanism(path, record, group) if arguments.packets else None for group in groups]
     if not record.events:
         raise InputError(f"{arguments.file}: there are no service events to draw")
-    groups = _groups(record, arguments.group, found)
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
-    sheets = [_sheet(record, group, part, found, flushes) for group in groups]
+    sheets = [_sheet(record, group, part, found, flushes, each) for group, each in zip(groups, mechanisms, strict=True)]
     failure = failure_of(loaded.header)
     holds = check_result.holds and not failure and not is_itf
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
@@ -171,12 +178,19 @@ def _groups(record: Record, requested: str | None, found: Sequence[Explanation])
     return [first_of_all, *(group for group in ordered if group != first_of_all)]
 
 
+def _mechanism(path: Path, record: Record, group: str | None) -> Mechanism:
+    from vsync.sim.recorded_mechanism import mechanism_of
+
+    return mechanism_of(path, [*dict.fromkeys(event.process for event in of_group(record, group))])
+
+
 def _sheet(
     record: Record,
     group: str | None,
     part: Part,
     found: Sequence[Explanation],
     flushes: Sequence[tuple[str, int]],
+    mechanism: Mechanism | None,
 ) -> Sheet:
     events = of_group(record, group)
     marked = [event.line for event in found[0].events] if found else []
@@ -184,7 +198,7 @@ def _sheet(
     if found and group == found[0].group:
         events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
     rows, which = rows_of(record, events, part, marked)
-    diagram = laid_out(record, events, group=group, rows=rows, marked=marked, flushes=flushes)
+    diagram = laid_out(record, events, group=group, rows=rows, marked=marked, flushes=flushes, mechanism=mechanism)
     name = ALL_GROUPS if group is None else group or "the group"
     note = f"{len(diagram.spots)} of {len(events)} events: {which}" if which else ""
     return Sheet(name=name, note=note, diagram=diagram)

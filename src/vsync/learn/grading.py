@@ -70,7 +70,8 @@ def _grade(exercise: Exercise, function: Function) -> dict[str, Any]:
             if len(missed) <= exercise.may_miss:
                 continue
         small = _renamed(shrunk(schedule, lambda some: attempt(some)[0]))  # noqa: B023
-        wrong, run = _try_schedule(exercise, function, attrs.evolve(setting, sends=Setting().sends), mutant, small)
+        free = attrs.evolve(setting, sends=Setting().sends)
+        wrong, run = _try_schedule(exercise, function, free, mutant, small, recording=True)
         wrong += f" It misses {' and '.join(missed)}." if len(missed) > exercise.may_miss else ""
         return {"verdict": "violated", "sentence": wrong, "frame": frame_of(run)}
     but = f", except that of the mutant {missed[0]}" if missed else ""
@@ -101,13 +102,19 @@ def _schedules(exercise: Exercise) -> Iterator[tuple[Setting, Patch, list[str]]]
 
 
 def _try_schedule(
-    exercise: Exercise, function: Function, setting: Setting, mutant: Patch, schedule: list[str]
+    exercise: Exercise,
+    function: Function,
+    setting: Setting,
+    mutant: Patch,
+    schedule: list[str],
+    *,
+    recording: bool = False,
 ) -> tuple[str, LessonRun]:
     """What is wrong with the function in one run, if anything, and that run."""
     if exercise.find_error:
-        return exercise.find_error(function, run := played(setting, mutant, schedule)), run
+        return exercise.find_error(function, run := played(setting, mutant, schedule, recording=recording)), run
     assert exercise.plant is not None
-    run = LessonRun(setting)
+    run = LessonRun(setting, recording=recording)
     with planted(partial(exercise.plant, function)):
         for move in (*schedule, ""):
             if move:

@@ -16,13 +16,14 @@ import attrs
 from vsync.check.guarantees import GUARANTEES
 from vsync.errors import InputError
 from vsync.learn.mistakes import protocol
+from vsync.learn.pictures import CHANGE, SHOWN
 from vsync.learn.run import KINDS, SENDS, Setting
 from vsync.traces.adapters.lines import lines_of
 
 LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final = (
     "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
-    "right", "seed", "action", "exercise", "win", "lose",
+    "right", "seed", "action", "exercise", "win", "lose", "show", "value",
 )  # fmt: skip
 NEEDS: Final = {
     "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
@@ -102,6 +103,20 @@ class Lesson:
         """What the steps may do: anything. But if packets may overtake each other, nobody fails or joins."""
         overtakes = any("overtake" in step.items("allow") for step in self.steps)
         return Setting(sites=self.head.number("sites", 3, range(2, 6)), allows=KINDS[:1] if overtakes else KINDS[1:])
+
+    def pictured(self, setting: Setting, step: Section) -> Setting:
+        """The setting with what the picture of a step shows. Each key holds until a later step has it."""
+        sections = [self.head, *self.steps[: self.steps.index(step) + 1]][::-1]
+        shows, value = (next((each for each in sections if key in each.keys), self.head) for key in ("show", "value"))
+        for place, word in shows.located("show"):
+            with errors_at(place):
+                if word not in SHOWN:
+                    raise InputError(f"unknown value {word!r} of `show`: choose from {', '.join(SHOWN)}")
+        for number, (place, item) in enumerate(value.located("value")):
+            with errors_at(place):
+                if not (CHANGE.fullmatch(item) if number else re.fullmatch(r"\w+ -?\d{1,9}", item)):
+                    raise InputError(f"cannot read {item!r}: write something like `stock 5, sale -1, double *2`")
+        return attrs.evolve(setting, shows=shows.items("show"), value=value.items("value"))
 
     @property
     def lab(self) -> Lab:

@@ -22,12 +22,14 @@ from vsync.engines.pruned import definitions_in
 from vsync.errors import InputError
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
-from vsync.learn.frames import frame_of, picture_of
+from vsync.learn.frames import frame_of
 from vsync.learn.lesson import Lesson, Section, errors_at
 from vsync.learn.mistakes import IN_PLAIN_WORDS, RIGHT, planted, protocol
+from vsync.learn.pictures import picture_of
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
 from vsync.show.markup import escape
+from vsync.show.page import PLAYER
 from vsync.show.svg import STYLE, as_file
 
 PAGE: Final = Path(__file__).parent / "page"
@@ -44,7 +46,7 @@ def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Ca
     }
     data: dict[str, Callable[[], object]] = {"course": lambda: course, "actions": _actions, "free": _free_play}
     data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
-    files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in sorted(PAGE.iterdir())}
+    files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in (*sorted(PAGE.iterdir()), PLAYER)}
     return (
         files | {"diagram.css": STYLE.encode} | {f"{name}.js": partial(_script, name, of) for name, of in data.items()}
     )
@@ -115,7 +117,8 @@ def _walk(lesson: Lesson) -> Iterator[tuple[Section, Setting, str, Located, Loca
                 protocol(name)
         before = moves + section.located("do")
         moves = before + section.located("then")
-        yield section, lesson.lab.setting if "lab" in section.keys else lesson.setting, name, before, moves
+        setting = lesson.lab.setting if "lab" in section.keys else lesson.setting
+        yield section, lesson.pictured(setting, section), name, before, moves
 
 
 def _free_play() -> dict[str, Any]:

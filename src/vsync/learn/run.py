@@ -21,6 +21,7 @@ from vsync.check.properties import Violation
 from vsync.errors import InputError, RemoteProtocolError
 from vsync.learn.world import GROUP, LessonWorld, name_of
 from vsync.sim import moves
+from vsync.sim.narrator import Narrator
 from vsync.sim.network import Channel
 from vsync.sim.world import SITES, Line
 from vsync.traces.format import Header
@@ -29,6 +30,8 @@ from vsync.types import Address
 KINDS: Final = ("overtake", "crash", "kill", "suspect", "join", "leave", "restart", "timers")
 """The moves that a setting may allow, beyond those that send and steer packets."""
 SENDS: Final = {"multicasts": "cbcast", "abcasts": "abcast", "gbcasts": "gbcast"}
+FIRST_LINE: Final = 2
+"""The line of the first event in the trace of a run."""
 PROCESSES_MAX: Final = 6
 PACKETS_MAX: Final = 600
 """How many packets may arrive in one move. Sites that suspect each other for good may never settle."""
@@ -40,21 +43,29 @@ class Setting:
 
     Each of the ``sends`` is a move like "A multicasts hello", and can be made once; "* multicasts *" allows any.
     With ``one_order``, the order of ABCASTs is checked at once, which is right as long as nobody fails.
+    ``shows`` and ``value`` are the keys ``show`` and ``value`` of a lesson: they change only the picture.
     """
 
     sites: int = attrs.field(default=3, validator=attrs.validators.in_(range(2, 6)))
     allows: tuple[str, ...] = attrs.field(default=KINDS[1:], converter=tuple[str, ...])
     sends: tuple[str, ...] = attrs.field(default=tuple(f"* {verb} *" for verb in SENDS), converter=tuple[str, ...])
     one_order: bool = False
+    shows: tuple[str, ...] = attrs.field(default=("packets",), converter=tuple[str, ...])
+    value: tuple[str, ...] = attrs.field(default=(), converter=tuple[str, ...])
 
 
 class LessonRun:
-    """One run. ``events`` is its trace; with ``recording``, ``actions`` has the steps of protocols in the last move."""
+    """One run. ``events`` is its trace.
+
+    With ``recording``, ``actions`` has the steps of the protocols in the last move, and a ``narrator`` follows the run.
+    """
 
     def __init__(self, setting: Setting, *, recording: bool = False) -> None:
         self.setting = setting
         self.world: LessonWorld = pickle.loads(_pickled_world(setting.sites, recording))
         self.world.on_line = self._observe
+        self.narrator = Narrator(self.world, name_of, lambda m: m.payload.text) if recording else None
+        self.world.after_move = self.narrator.move_ended if self.narrator else None
         self.named = {name_of(site): site for site in self.world.sites}
         self.held: set[Channel] = set()
         self.made: list[str] = []
@@ -67,6 +78,8 @@ class LessonRun:
         self._started = self.world.processes()
         for (process, _), view in sorted(self.world.member_views.items()):
             self._observe({"event": "install", "process": str(process), "view": view.as_json()})
+        if self.narrator:
+            self.narrator.move_ended()
 
     def members(self) -> dict[str, Address]:
         """The processes that are in a view, by name."""
@@ -198,8 +211,9 @@ class LessonRun:
                     world.make(moves.Suspect(site=site, suspected=other))
 
     def _observe(self, line: Line) -> None:
-        if "action" in line:
+        if "action" in line and self.narrator:
             self.actions.append(line)
+            self.narrator.action(line)
         if line.get("event", "mark") == "mark" or line.get("group") == SITES or line["process"].count(".") < 2:
             return
         event, before = {"event": line["event"], "process": name_of(line["process"])}, self.setting.sites - 1
@@ -214,6 +228,8 @@ class LessonRun:
                 event["message"] = self._texts[message]
             case {"event": "state"}:
                 event |= {"view": line["view"] - before, "state": line["state"]}
+        if self.narrator:
+            self.narrator.event(FIRST_LINE + len(self.events))
         self.events.append(event)
         self.violations += self.checker.observe(event)
 

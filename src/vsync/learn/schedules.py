@@ -24,9 +24,9 @@ def play(run: LessonRun, schedule: Iterable[str]) -> LessonRun:
     return run
 
 
-def played(setting: Setting, protocol: Patch, schedule: Iterable[str]) -> LessonRun:
+def played(setting: Setting, protocol: Patch, schedule: Iterable[str], *, recording: bool = False) -> LessonRun:
     """Play a schedule from the start, with this protocol."""
-    run = LessonRun(setting)
+    run = LessonRun(setting, recording=recording)
     with planted(protocol):
         return play(run, schedule)
 

@@ -5,13 +5,13 @@ Spec: StateTransfer (``state``). Paper: Birman and Joseph 1987, section 3.2.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Callable, Iterable
+from typing import Any, Final
 
 from vsync.messages import ProcessMessage
 from vsync.sim import moves
 from vsync.sim.application import Applications, Blocks, State
-from vsync.sim.world import World
+from vsync.sim.world import Pending, World
 from vsync.types import Address, View
 
 GROUP: Final = "group"
@@ -55,6 +55,16 @@ class _Notebooks(Applications):
 
 class LessonWorld(World):
     """A world in which only the checkers report violations: it does not assert a primary component itself."""
+
+    after_move: Callable[[], None] | None = None
+
+    def make(self, move: moves.Move, **notes: Any) -> list[Pending]:
+        """Carry out a move, and then call ``after_move``."""
+        try:
+            return super().make(move, **notes)
+        finally:
+            if self.after_move:
+                self.after_move()
 
     @classmethod
     def bootstrapped(cls, sites: int, *, recording: bool) -> LessonWorld:

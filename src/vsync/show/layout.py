@@ -1,144 +1,31 @@
 """The layout of a space-time diagram: processes side by side, time downwards.
 
-Each process has a column, and each moment of logical time a row, so that no two events overlap. The label of an event
-stands to its right, cut to the width of the column. Views are bands behind the columns of their members. A row is as
-high as its highest label. Rows outside the chosen part are left out, with a note that counts their events.
+Labels stand in the zones of the columns (`vsync.show.columns`), and above the arrow if one crosses their row
+(`vsync.show.rows`). Views are bands behind the columns of their members. Rows outside the chosen part are left out,
+with a note that counts their events.
 """
 
-import textwrap
+from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-import attrs
-
-from vsync.check.wording import told
-from vsync.show.moments import moments, moments_in_time
-from vsync.traces.format import (
-    CBCAST,
-    DEFAULT_GROUP,
-    Crashed,
-    Delivered,
-    Installed,
-    JoinAsked,
-    Left,
-    Marked,
-    Multicasted,
-    ServiceEvent,
-    Stated,
-    ToldSafe,
-    View,
-)
+from vsync.show.columns import Columns, Route
+from vsync.show.diagram import MARGIN, TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
+from vsync.show.labels import cut, width_of, words_of, wrapped
+from vsync.show.mechanism import Mechanism, Note, Packet
+from vsync.show.rows import Exclusion, Item, Row, multicast_of, rows_in_logical_time, rows_in_real_time
+from vsync.traces.format import DEFAULT_GROUP, Crashed, Delivered, Installed, Left, ServiceEvent
 from vsync.traces.groups import key_of
 from vsync.traces.record import Record
 
-COLUMN_WIDTH: Final = 206
-LINE_INSET: Final = 26
-"""The distance from the left edge of a column to the line of its process."""
-LABEL_INSET: Final = 46
-TOP: Final = 62
-"""The height of the column headings."""
-LEFT: Final = 14
-ROW_HEIGHT: Final = 25
+ROW_HEIGHT: Final = 22
 LINE_HEIGHT: Final = 14
-BAND_RISE: Final = 11
-"""The distance from the top of a band to the bar of its install, so that the label is inside the band."""
-BREAK_HEIGHT: Final = 30
-LETTERS_MAX: Final = 21
-"""The number of letters of a label that always fit."""
-SMALL_LETTERS_MAX: Final = 24
-BAND_COLOURS: Final = 6
-
-
-@attrs.frozen(kw_only=True)
-class Spot:
-    """An event with its position, its label and its description (`told`)."""
-
-    event: ServiceEvent
-    x: int
-    y: int
-    label: str
-    small: tuple[str, ...]
-    told: str
-    mark: int
-    """The number of the event among the marked ones, from 1; 0 if it is not marked."""
-    foreign: bool
-    """Whether the event belongs to another group."""
-
-
-@attrs.frozen(kw_only=True)
-class Arrow:
-    """The path of a message from its multicast to a delivery."""
-
-    message: str
-    lines: tuple[int, int]
-    start: tuple[int, int]
-    end: tuple[int, int]
-    marked: bool
-
-
-@attrs.frozen(kw_only=True)
-class Band:
-    """The part of a column in which the process is in one view."""
-
-    view: int
-    colour: int
-    x: int
-    top: int
-    bottom: int
-    note: str
-    """The name of the view, if the band begins above the drawn part; else empty."""
-
-
-@attrs.frozen(kw_only=True)
-class Line:
-    """The line of a process: its full name, the name cut to the column, and where the line begins and ends."""
-
-    process: str
-    name: str
-    x: int
-    top: int
-    bottom: int
-    ends: bool
-    flushes: tuple[tuple[int, int], ...]
-    excluded_by: int = 0
-    """The view at which the line ends, if the process recorded no crash but that view excludes it; else 0."""
-
-
-@attrs.frozen(kw_only=True)
-class Gap:
-    """Rows that are left out."""
-
-    y: int
-    sentence: str
-
-
-@attrs.frozen(kw_only=True)
-class Packet:
-    """A packet in flight between the lines of two processes."""
-
-    number: int
-    start: int
-    end: int
-    y: int
-    label: str
-    is_held: bool
-
-
-@attrs.frozen(kw_only=True)
-class Diagram:
-    """A space-time diagram, laid out."""
-
-    group: str
-    width: int
-    height: int
-    lines: tuple[Line, ...]
-    bands: tuple[Band, ...]
-    arrows: tuple[Arrow, ...]
-    spots: tuple[Spot, ...]
-    gaps: tuple[Gap, ...]
-    column_width: int = COLUMN_WIDTH
-    packets: tuple[Packet, ...] = ()
+GAP_HEIGHT: Final = 30
+FLAG_WIDTH: Final = 19
+"""The room for the number of a marked event, before its label."""
+PILL_PADDING: Final = 4
+"""The room around the label of a packet in flight, which can be picked up."""
 
 
 def laid_out(
@@ -149,274 +36,255 @@ def laid_out(
     rows: Collection[int] | None = None,
     marked: Sequence[int] = (),
     flushes: Sequence[tuple[str, int]] = (),
-    column_width: int = COLUMN_WIDTH,
-    in_time: bool = False,
+    mechanism: Mechanism | None = None,
+    width: int | None = None,
 ) -> Diagram:
     """Returns the diagram of `events`.
 
     The views of `group` are drawn as bands. `rows` limits the diagram to some moments. `marked` lists the lines of
-    events to mark, and `flushes` the processes that flushed, each with the line after which it began. With `in_time`,
-    the events are those of a run in progress, and are drawn in the order in which they happened.
+    events to mark, and `flushes` the processes that flushed, each with the line after which it began. With a
+    `mechanism`, its packets are drawn in place of arrows from multicasts to deliveries. With `width`, labels are broken
+    into more lines, so that the diagram is at most that wide if it can be.
     """
-    row = moments_in_time(events) if in_time else moments(record, events)
-    exclusions = {} if in_time else _exclusions(events, group)  # a live run records its crashes, and is not over
-    return _Layout(record, events, group, rows, marked, flushes, column_width, row, exclusions).diagram()
+    if mechanism:
+        every_row = rows_in_real_time(record, events, mechanism, rows)
+    else:
+        every_row = rows_in_logical_time(record, events, group, rows)
+    return _Layout(record, every_row, group, marked, mechanism, width).diagram(flushes)
 
 
 class _Layout:
-    """Computes the positions of rows and columns, and of all that is drawn in them."""
+    """Computes the positions of all that is drawn. A row is known by its index among all rows, drawn or not."""
 
     def __init__(
         self,
         record: Record,
-        events: Sequence[ServiceEvent],
+        rows: list[Row],
         group: str | None,
-        rows: Collection[int] | None,
         marked: Sequence[int],
-        flushes: Sequence[tuple[str, int]],
-        column_width: int,
-        row: dict[int, int],
-        exclusions: Mapping[str, Installed],
+        mechanism: Mechanism | None,
+        width: int | None,
     ) -> None:
-        self._width = column_width
-        self._record, self._group, self._flushes = record, group, flushes
-        self._marked = {line: place for place, line in enumerate(marked, start=1)}
-        self._row = row
-        self._all = events
-        self._shown = [e for e in events if rows is None or self._row[e.line] in rows]
-        self._columns = {name: place for place, name in enumerate(_in_order(self._shown, record, group))}
-        self._of: defaultdict[str, list[ServiceEvent]] = defaultdict(list)
-        for event in events:
-            self._of[event.process].append(event)
-        self._labels = {e.line: _label(e, self._first_install(e), group) for e in self._shown}
-        ends = {
-            name: (max(row[install.line], row[self._of[name][-1].line] + 1), install.view.id)
-            for name, install in exclusions.items()
-            if name in self._columns
-        }
-        self._excluded = {name: end for name, end in ends.items() if rows is None or end[0] in rows}
-        """By process: the row in which its line ends without a crash, and the view that excludes it."""
-        self._y, self._gaps, self._bottom = self._rows()
+        self._record, self._rows, self._group, self._mechanism = record, rows, group, mechanism
+        self._marks = {line: place for place, line in enumerate(marked, start=1)}
+        self._steps = [row.step for row in rows]
+        self._shown = [(k, item) for k, row in enumerate(rows) if row.is_shown for item in row.items]
+        self._events: defaultdict[str, list[tuple[int, ServiceEvent]]] = defaultdict(list)
+        for k, item in ((k, item) for k, row in enumerate(rows) for item in row.items):
+            if isinstance(item, ServiceEvent):
+                self._events[item.process].append((k, item))
+        self._row_of = {event.line: k for own in self._events.values() for k, event in own}
+        self._routes = [(route, item) for k, item in self._shown if (route := self._route(k, item))]
+        self._columns = Columns(self._names(), [route for route, _ in self._routes], width)
+        self._texts = {id(item): self._text_of(item) for _, item in self._shown}
+        self._top: list[int] = []
+        self._y: list[int] = []
+        self._gaps: list[Gap] = []
+        self._bottom = self._place_rows()
 
-    def diagram(self) -> Diagram:
+    def diagram(self, flushes: Sequence[tuple[str, int]]) -> Diagram:
+        ends = [*self._top[1:], self._bottom]
         return Diagram(
             group=self._group or "",
-            width=2 * LEFT + self._width * max(1, len(self._columns)),
-            height=self._bottom + LEFT,
-            lines=tuple(self._line(name) for name in self._columns),
-            bands=tuple(band for name in self._columns for band in self._bands(name)),
-            arrows=tuple(self._arrows()),
-            spots=tuple(self._spot(event) for event in self._shown),
+            width=self._columns.width,
+            height=self._bottom + 2 * MARGIN,
+            lines=tuple(self._line(name, flushes) for name in self._columns.names),
+            bands=tuple(band for name in self._columns.names for band in self._bands(name)),
+            arrows=tuple(self._arrow(route, item) for route, item in self._routes),
+            spots=tuple(self._spot(k, item) for k, item in self._shown if isinstance(item, ServiceEvent)),
+            notes=tuple(self._spot(k, item) for k, item in self._shown if isinstance(item, Note)),
             gaps=tuple(self._gaps),
-            column_width=self._width,
+            stops=tuple(end for row, end in zip(self._rows, ends, strict=False) if row.is_shown),
         )
 
-    # -- rows
+    def _names(self) -> list[str]:
+        """Returns the processes in the order of their columns: the first members by age, then others as they appear."""
+        present = dict.fromkeys(name for _, item in self._shown for name in _processes_of(item))
+        installs = (e for e in self._record.events if isinstance(e, Installed) and e.group == (self._group or e.group))
+        first = min(installs, key=lambda install: install.view.id, default=None)
+        return [*dict.fromkeys(name for name in (*(first.view.members if first else ()), *present) if name in present)]
 
-    def _rows(self) -> tuple[dict[int, int], list[Gap], int]:
-        """Returns the y position of each row, the gaps, and the end of the last row."""
-        tall: defaultdict[int, int] = defaultdict(int)
-        for event in self._shown:
-            row = self._row[event.line]
-            tall[row] = max(tall[row], ROW_HEIGHT + LINE_HEIGHT * len(self._labels[event.line][1]))
-        for row, _ in self._excluded.values():
-            tall[row] = max(tall[row], ROW_HEIGHT)
-        left_out: defaultdict[int, int] = defaultdict(int)
-        ordered = sorted(tall)
-        for event in self._all:
-            if self._row[event.line] not in tall:
-                left_out[sum(1 for row in ordered if row < self._row[event.line])] += 1
-        heights: dict[int, int] = {}
-        gaps, y = [], TOP
-        for place in range(len(ordered) + 1):
-            if left_out[place]:
-                count = left_out[place]
-                gaps.append(Gap(y=y + BREAK_HEIGHT // 2, sentence=f"{count} event{'s' * (count > 1)} left out"))
-                y += BREAK_HEIGHT
-            if place < len(ordered):
-                heights[ordered[place]] = y + ROW_HEIGHT // 2
-                y += tall[ordered[place]]
-        return heights, gaps, y + ROW_HEIGHT // 2
+    # -- rows and labels
 
-    def _x(self, process: str) -> int:
-        return LEFT + self._width * self._columns[process]
-
-    def _y_of(self, event: ServiceEvent) -> int:
-        return self._y[self._row[event.line]]
-
-    # -- events
-
-    def _first_install(self, event: ServiceEvent) -> bool:
-        installs = [e for e in self._of[event.process] if isinstance(e, Installed) and e.group == _group_of(event)]
-        return bool(installs) and installs[0] is event
-
-    def _spot(self, event: ServiceEvent) -> Spot:
-        label, small = self._labels[event.line]
-        return Spot(
-            event=event,
-            x=self._x(event.process) + LINE_INSET,
-            y=self._y_of(event),
-            label=label,
-            small=small,
-            told=told(event),
-            mark=self._marked.get(event.line, 0),
-            foreign=self._group is not None and isinstance(event, Installed | Left) and event.group != self._group,
-        )
-
-    def _arrows(self) -> list[Arrow]:
-        shown = {event.line: event for event in self._shown}
-        arrows = []
-        for event in self._shown:
-            if not isinstance(event, Delivered):
+    def _place_rows(self) -> int:
+        """Finds the top of each row and the y position of its items. Returns the end of the last row."""
+        y, left_out = TOP, 0
+        for row in [*self._rows, None]:
+            if left_out and (row is None or row.is_shown):
+                self._gaps.append(
+                    Gap(y=y + GAP_HEIGHT // 2, sentence=f"{left_out} event{'s' * (left_out > 1)} left out")
+                )
+                y, left_out = y + GAP_HEIGHT, 0
+            if row is None:
+                break
+            self._top.append(y)
+            if not row.is_shown:
+                left_out += sum(isinstance(item, ServiceEvent) for item in row.items)
+                self._y.append(y)
                 continue
-            for multicast in self._record.multicasts.get(key_of(event), ())[:1]:
-                if multicast.line in shown and multicast.process != event.process:
-                    arrows.append(
-                        Arrow(
-                            message=event.message,
-                            lines=(multicast.line, event.line),
-                            start=(self._x(multicast.process) + LINE_INSET, self._y_of(multicast)),
-                            end=(self._x(event.process) + LINE_INSET, self._y_of(event)),
-                            marked=event.line in self._marked and multicast.line in self._marked,
-                        )
-                    )
-        return arrows
+            lines = max(len(self._texts[id(item)]) for item in row.items)
+            above = LINE_HEIGHT * lines + 2 * PILL_PADDING * _is_in_flight(row.items[0]) + 6
+            self._y.append(y + (above if row.has_arrow else ROW_HEIGHT // 2))
+            y += above + 6 if row.has_arrow else ROW_HEIGHT + LINE_HEIGHT * (lines - 1)
+        return y
+
+    def _text_of(self, item: Item) -> list[tuple[str, bool]]:
+        """Returns the lines of an item's label, each with whether it is a detail."""
+        width, details = self._columns.zone_width - 4, list[str]()
+        match item:
+            case Packet():
+                text, width = (
+                    item.label + ": lost" * (item.fate == "lost"),
+                    width - 2 * PILL_PADDING * _is_in_flight(item),
+                )
+            case Note():
+                text = item.text
+            case Exclusion():
+                text = f"excluded by view {item.view}"
+            case _:
+                installs = (e for _, e in self._events[item.process] if isinstance(e, Installed))
+                is_first = isinstance(item, Installed) and next(e for e in installs if e.group == item.group) is item
+                text, own = words_of(item, is_first_install=is_first, group=self._group)
+                details += (*own, *(self._mechanism.details.get(item.line, ()) if self._mechanism else ()))
+        lines = wrapped(text, width)
+        if getattr(item, "line", None) in self._marks and width_of(lines[0]) > width - FLAG_WIDTH:
+            lines = wrapped(f"{_FLAG} {text}", width)
+            lines[0] = lines[0].removeprefix(_FLAG).strip()
+        return [
+            *((line, False) for line in lines),
+            *((line, True) for each in details for line in wrapped(each, width)),
+        ]
+
+    def _labels(self, k: int, item: Item, x: int, *, flush_right: bool = False) -> tuple[Label, ...]:
+        """Returns the label of an item in the zone that begins at x."""
+        texts, padding = self._texts[id(item)], PILL_PADDING * _is_in_flight(item)
+        y = self._y[k] + (8 - padding - LINE_HEIGHT * len(texts) if self._rows[k].has_arrow else 4)
+        x += padding + (self._columns.zone_width - 4 - 2 * padding - max(width_of(t) for t, _ in texts)) * flush_right
+        flag = FLAG_WIDTH * (getattr(item, "line", None) in self._marks)
+        return tuple(
+            Label(text=text, x=x + flag * (not n), y=y + LINE_HEIGHT * n, width=width_of(text), is_detail=is_detail)
+            for n, (text, is_detail) in enumerate(texts)
+        )
+
+    def _spot(self, k: int, item: ServiceEvent | Note) -> Spot:
+        x, labels = self._columns.line[item.process], self._labels(k, item, self._columns.zone[item.process])
+        if isinstance(item, Note):
+            return Spot(event=None, x=x, y=self._y[k], labels=labels)
+        foreign = self._group is not None and isinstance(item, Installed | Left) and item.group != self._group
+        return Spot(event=item, x=x, y=self._y[k], labels=labels, mark=self._marks.get(item.line, 0), foreign=foreign)
+
+    # -- arrows
+
+    def _route(self, k: int, item: Item) -> Route | None:
+        if isinstance(item, Packet):
+            return Route(id(item), item.source, item.to, self._row_at(item.sent), k)
+        multicast = None if self._mechanism else multicast_of(self._record, item)
+        if multicast and multicast.line in self._row_of and self._rows[first := self._row_of[multicast.line]].is_shown:
+            return Route(multicast.line, multicast.process, _processes_of(item)[0], first, k)
+        return None
+
+    def _row_at(self, step: int) -> int:
+        """Returns the last row that does not come after a step of the mechanism."""
+        return max(0, bisect_right(self._steps, step) - 1)
+
+    def _arrow(self, route: Route, item: Item) -> Arrow:
+        columns, side = self._columns, self._columns.side(route.source, route.to)
+        lane, start = columns.lane(route), (columns.line[route.source], self._y_on(route.source, route.first))
+        if isinstance(item, Delivered):
+            lines = (self._record.multicasts[key_of(item)][0].line, item.line)
+            end, marked = (columns.line[route.to] - 7 * side, self._y[route.last]), {*lines} <= self._marks.keys()
+            return Arrow(title=item.message, start=start, lane=lane, end=end, lines=lines, marked=marked)
+        assert isinstance(item, Packet)
+        return Arrow(
+            title=f"{item.label} from {item.source} to {item.to}: {item.fate}",
+            start=start,
+            lane=lane,
+            end=(columns.line[route.to] - side * (2 if item.fate == "arrived" else 12), self._y[route.last]),
+            labels=self._labels(route.last, item, columns.zone_before(item.source, item.to), flush_right=side == 1),
+            fate=item.fate,
+            has_message=item.has_message,
+        )
+
+    def _y_on(self, name: str, k: int) -> int:
+        """Returns the y position of a row if the process acts in it, and else that of the row's end."""
+        row = self._rows[k]
+        if not row.is_shown or any(_processes_of(item)[-1] == name for item in row.items):
+            return self._y[k]
+        return (self._top[k + 1] if k + 1 < len(self._top) else self._bottom) - 2
 
     # -- processes and their views
 
-    def _line(self, name: str) -> Line:
-        own = self._of[name]
-        shown = [event for event in own if self._row[event.line] in self._y]
-        begins_here, ends = own[0] is shown[0], isinstance(own[-1], Crashed) and own[-1] is shown[-1]
+    def _line(self, name: str, flushes: Sequence[tuple[str, int]]) -> Line:
+        own, columns = self._events[name], self._columns
+        shown = [k for k, _ in own if self._rows[k].is_shown]
+        crashes = bool(own) and isinstance(own[-1][1], Crashed) and own[-1][0] in shown[-1:]
+        k, exclusion = self._exclusion_of(name)
+        packets = [(route, item) for route, item in self._routes if isinstance(item, Packet)]
+        used = [route.first for route, _ in packets if route.source == name]
+        used += [route.last for route, item in packets if route.to == name and item.fate == "arrived"]
+        title = cut(name, (columns.zone[name] - columns.line[name] + columns.zone_width) * 4 // 5)
         return Line(
             process=name,
-            name=_cut(name),
-            x=self._x(name) + LINE_INSET,
-            top=self._y_of(shown[0]) if begins_here else TOP,
-            bottom=self._y_of(shown[-1]) if ends else self._end_of(name),
-            ends=ends or name in self._excluded,
-            excluded_by=self._excluded[name][1] if name in self._excluded else 0,
-            flushes=tuple(self._flushes_of(name, shown)),
+            name=Label(text=title, x=columns.line[name] - 5, y=18, width=width_of(title) * 5 // 4),
+            x=columns.line[name],
+            top=self._bottom if not own else self._y[own[0][0]] if own[0][0] in shown[:1] else TOP,
+            bottom=self._y[own[-1][0]] if crashes else self._y[k] if exclusion else self._bottom,
+            ends=crashes or bool(exclusion),
+            site_bottom=self._y_on(name, max(used)) if used else 0,
+            flushes=tuple(self._flushes_of(name, flushes)),
+            holds=tuple(self._holds_of(name)),
+            excluded_by=exclusion.view if exclusion else 0,
+            labels=self._labels(k, exclusion, columns.zone[name]) if exclusion else (),
         )
 
-    def _end_of(self, name: str) -> int:
-        """Returns the y position at which the line of a process ends if no crash is drawn."""
-        return self._y[self._excluded[name][0]] if name in self._excluded else self._bottom
+    def _exclusion_of(self, name: str) -> tuple[int, Exclusion | None]:
+        found = ((k, item) for k, item in self._shown if isinstance(item, Exclusion) and item.process == name)
+        return next(found, (0, None))
 
-    def _flushes_of(self, name: str, shown: Sequence[ServiceEvent]) -> list[tuple[int, int]]:
+    def _holds_of(self, name: str) -> Iterator[tuple[int, int]]:
+        for hold in self._mechanism.holds if self._mechanism else ():
+            top = self._y[self._row_at(hold.first)]
+            bottom = self._bottom if hold.last is None else self._y[self._row_at(hold.last)]
+            if hold.process == name and bottom > top:
+                yield top, bottom
+
+    def _flushes_of(self, name: str, flushes: Sequence[tuple[str, int]]) -> list[tuple[int, int]]:
         """Returns the parts of a line in which the process flushes; each ends with the install of the next view."""
         spans: dict[int, int] = {}
-        for actor, line in self._flushes:
-            if name != actor and not name.startswith(f"{actor}."):
-                continue
-            after = next((e for e in self._of[name] if e.line > line and isinstance(e, Installed)), None)
-            before = [e for e in shown if e.line < line]
-            if after in shown and after is not None and after.group == self._group and before:
-                bottom = self._y_of(after) - 4
-                top = min(self._y_of(before[-1]) + 7, bottom - 10)
-                spans[bottom] = min(top, spans.get(bottom, top))
+        for line in (line for actor, line in flushes if name == actor or name.startswith(f"{actor}.")):
+            before = [k for k, event in self._events[name] if event.line < line and self._rows[k].is_shown]
+            installs = [(k, e) for k, e in self._events[name] if e.line > line and isinstance(e, Installed)]
+            if before and installs and self._rows[installs[0][0]].is_shown and installs[0][1].group == self._group:
+                bottom = self._y[installs[0][0]] - 4
+                spans[bottom] = min(self._y[before[-1]] + 7, bottom - 10, spans.get(bottom, bottom))
         return [(top, bottom) for bottom, top in spans.items()]
 
-    def _bands(self, name: str) -> list[Band]:
-        bands: list[Band] = []
-        view: Installed | None = None
-        top, note = TOP, ""
-        for event in [*self._of[name], None]:
-            ends = event is None or isinstance(event, Crashed)
-            ends = ends or (isinstance(event, Installed | Left) and event.group == self._group)
-            if not ends:
-                continue
-            bottom = self._end_of(name) if event is None else self._below(event)
-            if view is not None and bottom > top:
-                band_note = note if top == TOP else ""
-                colour = view.view.id % BAND_COLOURS
-                bands.append(
-                    Band(view=view.view.id, colour=colour, x=self._x(name), top=top, bottom=bottom, note=band_note)
+    def _bands(self, name: str) -> Iterator[Band]:
+        columns, (end, exclusion) = self._columns, self._exclusion_of(name)
+        changes = [
+            (self._y[k] if isinstance(event, Crashed | Left) else self._top[k], k, event)
+            for k, event in self._events[name]
+            if isinstance(event, Crashed) or (isinstance(event, Installed | Left) and event.group == self._group)
+        ]
+        bottoms = [*(y for y, _, _ in changes[1:]), self._y[end] if exclusion else self._bottom]
+        x, width = columns.left[name], columns.zone[name] + columns.zone_width - columns.left[name] - 2
+        for (top, k, event), bottom in zip(changes, bottoms, strict=False):
+            if isinstance(event, Installed) and bottom > top:
+                text = f"in view {event.view.id}"
+                note = Label(text=text, x=columns.line[name] - 5, y=TOP - 10, width=width_of(text), is_detail=True)
+                is_earlier = top == TOP and not self._rows[k].is_shown
+                yield Band(
+                    view=event.view.id, x=x, width=width, top=top, bottom=bottom, note=note if is_earlier else None
                 )
-            view = event if isinstance(event, Installed) else None
-            top, note = bottom, f"view {event.view.id}" if isinstance(event, Installed) else ""
-        return bands
-
-    def _below(self, event: ServiceEvent) -> int:
-        """Returns the y position of an event; if it is not drawn, that of the next drawn row."""
-        row = self._row[event.line]
-        if row in self._y:
-            return self._y[row] - (BAND_RISE if isinstance(event, Installed) else 0)
-        return min((y - ROW_HEIGHT // 2 for each, y in self._y.items() if each > row), default=self._bottom)
 
 
-def _exclusions(events: Sequence[ServiceEvent], group: str | None) -> dict[str, Installed]:
-    """Returns, for each process that stops without a crash or a leave, the first install of a view that excludes it.
-
-    That is how a killed process appears in a trace. One that has installed a later view on the other side of a
-    partition is still running.
-    """
-    current: dict[tuple[str, str], View] = {}
-    dropped: list[tuple[str, View, Installed]] = []
-    for event in events:
-        if isinstance(event, Installed) and group in (None, event.group):
-            if before := current.get((event.process, event.group)):
-                dropped += [(name, before, event) for name in before.members if name not in event.view.members]
-            current[event.process, event.group] = event.view
-        elif isinstance(event, Left):
-            current.pop((event.process, event.group), None)
-    crashed = {event.process for event in events if isinstance(event, Crashed)}
-    found: dict[str, Installed] = {}
-    for name, before, install in dropped:
-        last = current.get((name, install.group))
-        if last is not None and last.id <= before.id and name not in crashed:
-            found.setdefault(name, install)
-    return found
+_FLAG: Final = "oo"
+"""A word that is about as wide as the flag of a marked event."""
 
 
-def _group_of(event: ServiceEvent) -> str:
-    return getattr(event, "group", DEFAULT_GROUP)
+def _processes_of(item: Item) -> tuple[str, ...]:
+    return (item.source, item.to) if isinstance(item, Packet) else (item.process,)
 
 
-def _in_order(shown: Sequence[ServiceEvent], record: Record, group: str | None) -> list[str]:
-    """Returns the processes in the order of their columns: the first members by age, then the others as they appear."""
-    present = {event.process for event in shown}
-    installs = (e for e in record.events if isinstance(e, Installed) and e.group == (group or e.group))
-    first = min(installs, key=lambda install: install.view.id, default=None)
-    oldest = [name for name in first.view.members if name in present] if first else []
-    return list(dict.fromkeys([*oldest, *(event.process for event in shown)]))
-
-
-def _label(event: ServiceEvent, first: bool, group: str | None) -> tuple[str, tuple[str, ...]]:
-    """Returns the label of an event: one line, and further small ones."""
-    match event:
-        case Installed():
-            where = f"{event.group} " if event.group and event.group != group else ""
-            joins = first and event.view.id > 1
-            label = f"{where}view {event.view.id}{', joins' if joins else ''}"
-            small = textwrap.wrap(", ".join(event.view.members), SMALL_LETTERS_MAX, break_long_words=True)
-            if len(small) > 3:
-                small = [*small[:2], _cut(small[2], SMALL_LETTERS_MAX - 2) + " …"]
-            return _cut(label), tuple(small)
-        case Multicasted():
-            return _cut(f"{'multicast' if event.primitive == CBCAST else event.primitive} {event.message}"), ()
-        case Delivered():
-            return _cut(f"deliver {event.message}"), ()
-        case ToldSafe():
-            return _cut(f"safe {event.message}"), ()
-        case Stated():
-            return _cut(f"state {event.state}"), ()
-        case Left():
-            return _cut(f"leave {event.group}".strip()), ()
-        case Crashed():
-            return "crash", ()
-        case JoinAsked():
-            return _cut(f"asks to join {event.group}".strip()), ()
-        case Marked():
-            if isinstance(event.label, list) and event.label:  # a heading, and lines below it
-                small = [piece for line in event.label[1:] for piece in textwrap.wrap(str(line), SMALL_LETTERS_MAX)]
-                return _cut(str(event.label[0])), (*small[:12], *["…"] * (len(small) > 12))
-            return _cut(f"mark {event.label}"), ()
-
-
-def _cut(text: str, letters: int = LETTERS_MAX) -> str:
-    """Returns a text with at most `letters` letters; the middle of a longer one is left out."""
-    if len(text) <= letters:
-        return text
-    end = letters // 3
-    return f"{text[: letters - end - 1]}…{text[-end:]}"
+def _is_in_flight(item: Item) -> bool:
+    return isinstance(item, Packet) and item.fate in ("in flight", "held")

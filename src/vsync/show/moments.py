@@ -11,7 +11,6 @@ Paper: 2.4; Lamport, Time, Clocks, and the Ordering of Events, 1978.
 
 from collections import defaultdict
 from collections.abc import Sequence
-from itertools import groupby
 
 from vsync.traces.format import Delivered, Installed, Multicasted, ServiceEvent, Stated, ToldSafe
 from vsync.traces.groups import key_of
@@ -44,12 +43,6 @@ def moments(record: Record, events: Sequence[ServiceEvent]) -> dict[int, int]:
             separate |= views
         else:
             unconstrained |= {event.line for event in blocked if isinstance(event, Delivered | ToldSafe)}
-
-
-def moments_in_time(events: Sequence[ServiceEvent]) -> dict[int, int]:
-    """Returns the moments of events in their real order. Only consecutive installs of a view share one."""
-    alike = groupby(events, lambda event: _view(event) if isinstance(event, Installed) else event.line)
-    return {event.line: moment for moment, (_, some) in enumerate(alike) for event in some}
 
 
 def _view(event: Installed) -> tuple[str, int]:

@@ -1,16 +1,17 @@
 """A trace as a self-contained HTML page with diagrams, explanations and the line of each event.
 
 The page works as a local file without a network. Its script highlights the message of the selected event and shows the
-event's line. Without the script, the whole page can still be read and printed.
+event's line, and plays the run. Without the script, the whole page can still be read and printed.
 """
 
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Final
 
 import attrs
 
 from vsync.check.explain import Explanation
-from vsync.show.layout import Diagram
+from vsync.show.diagram import Diagram
 from vsync.show.markup import escape, quoteattr
 from vsync.show.svg import STYLE, drawn, excluded_mark
 from vsync.traces.format import Failure
@@ -26,6 +27,7 @@ class Sheet:
     diagram: Diagram
 
 
+PLAYER: Final = Path(__file__).with_name("player.js")
 _PAGE_STYLE: Final = """
 :root { color-scheme: light; }
 * { box-sizing: border-box; }
@@ -35,7 +37,9 @@ header { padding: 12px 20px; background: #fff; border-bottom: 1px solid #ccc; di
   gap: 6px 22px; align-items: baseline; }
 h1 { font-size: 18px; margin: 0; } h2 { font-size: 15px; margin: 0 0 6px; }
 header p { margin: 0; color: #444; } label { margin-right: 6px; }
-select { font: inherit; padding: 2px 6px; }
+.player { position: sticky; top: 0; left: 0; display: flex; gap: 10px; padding: 6px 14px; background: #fff; }
+.player input { flex: 1; } .player button { width: 5em; }
+select, button { font: inherit; padding: 2px 6px; }
 main { display: flex; gap: 16px; padding: 16px 20px; align-items: flex-start; }
 .sheets { flex: 1 1 auto; min-width: 0; overflow: auto; background: #fff; border: 1px solid #ccc; border-radius: 6px;
   max-height: calc(100vh - 90px); }
@@ -64,7 +68,7 @@ kbd { border: 1px solid #999; border-radius: 3px; padding: 0 4px; font-size: 12p
 @media (max-width: 900px) { main { flex-direction: column; } aside { position: static; flex-basis: auto; width: 100%;
   max-height: none; } .sheets { width: 100%; } }
 @media print {
-  body { background: #fff; } main { display: block; padding: 0; } select, .keys, .details { display: none; }
+  body { background: #fff; } main { display: block; padding: 0; } select, .keys, .details, .player { display: none; }
   .sheets, aside, aside section { border: 0; max-height: none; overflow: visible; position: static; }
   .sheets svg { max-width: 100%; height: auto; } .event { break-inside: avoid; }
   * { -webkit-print-color-adjust: exact; print-color-adjust: exact; }
@@ -126,6 +130,7 @@ for (const link of document.querySelectorAll("a[data-line]"))
     if (!event) return;
     click.preventDefault(); event.focus(); event.scrollIntoView({ block: "center", inline: "center" });
   });
+for (const svg of document.querySelectorAll(".sheet > svg")) svg.before(new Player(svg).controls);
 const choice = document.getElementById("group");
 if (choice) choice.addEventListener("change", () => {
   for (const sheet of document.querySelectorAll(".sheet")) sheet.hidden = sheet.dataset.name !== choice.value;
@@ -160,7 +165,7 @@ def as_page(
             '<section class="details"><h2>Event</h2><p id="told" aria-live="polite">Point at an event, or click it, '
             'to see its line.</p><pre id="source" hidden></pre></section>',
             _LEGEND,
-            f"</aside></main><script>{_SCRIPT}</script></body></html>\n",
+            f"</aside></main><script>{PLAYER.read_text(encoding='utf-8')}{_SCRIPT}</script></body></html>\n",
         )
     )
 
@@ -218,8 +223,12 @@ _LEGEND: Final = (
         "<span>state of the group, or a message is known to be stable</span>",
     )
     + _key('<rect class="flush" x="13" y="1" width="8" height="18"/>', "<span>flush, until the next view</span>")
+    + _key(
+        '<rect class="hold" x="13" y="1" width="8" height="18"/>',
+        "<span>a message has arrived, and is held back</span>",
+    )
     + _key('<circle class="ring" cx="17" cy="10" r="8"/>', "<span>an event that contradicts the guarantee</span>")
     + '</div><p class="keys"><kbd>Tab</kbd> to an event; <kbd>↑</kbd> <kbd>↓</kbd> along its process, <kbd>←</kbd> '
-    "<kbd>→</kbd> along its message; <kbd>Enter</kbd> pins it. Time runs downwards. It is logical time: each "
+    "<kbd>→</kbd> along its message; <kbd>Enter</kbd> pins it. Time runs downwards. Each "
     "event stands below the events that precede it.</p></section>"
 )

@@ -6,52 +6,63 @@ can tell apart. Events that violate a guarantee have a ring and a flag.
 
 import json
 import textwrap
+from collections.abc import Iterator, Sequence
+from itertools import count
 from typing import Final
 
 from vsync.check.explain import Explanation
-from vsync.show.layout import (
-    LABEL_INSET,
-    LEFT,
-    LINE_INSET,
-    TOP,
-    Arrow,
-    Band,
-    Diagram,
-    Gap,
-    Line,
-    Packet,
-    Spot,
-)
+from vsync.check.wording import told
+from vsync.show.diagram import TOP, Arrow, Band, Diagram, Gap, Label, Line, Spot
+from vsync.show.layout import FLAG_WIDTH, PILL_PADDING
 from vsync.show.markup import escape, quoteattr
-from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Marked, Multicasted, Stated, ToldSafe
+from vsync.traces.format import (
+    Crashed,
+    Delivered,
+    Installed,
+    JoinAsked,
+    Left,
+    Marked,
+    Multicasted,
+    ServiceEvent,
+    Stated,
+    ToldSafe,
+)
 from vsync.traces.record import Record
 from vsync.traces.writer import event_fields
 
 WIDTH_MIN: Final = 640
+LEFT: Final = 14
+BAND_COLOURS: Final = 6
 TITLE_LETTER, BOLD_LETTER, LETTER = 9.2, 8, 6.6
 """The average width of a letter in DejaVu Sans, the widest of the fonts."""
 STYLE: Final = """
 .diagram { font-family: system-ui, "Segoe UI", "DejaVu Sans", Helvetica, Arial, sans-serif; background: #fff; }
 .diagram text { fill: #1b1b1b; font-size: 12px; }
 .diagram .name { font-weight: 600; font-size: 13px; }
-.diagram .small { font-size: 10.5px; fill: #444; }
-.diagram .halo { fill: #fff; stroke: #fff; stroke-width: 5px; stroke-linejoin: round; user-select: none; }
+.diagram .detail { fill: #444; font-style: italic; } .diagram .note text { fill: #5b3a8c; }
+.diagram .note circle { fill: #5b3a8c; }
 .diagram .lifeline { stroke: #333; stroke-width: 1.6; }
 .diagram .gone { stroke-dasharray: 2 4; stroke: #999; }
 .diagram .flush { fill: url(#hatch); stroke: #333; stroke-width: .8; }
 .diagram .band-0 { fill: #dcebf7; } .diagram .band-1 { fill: #fdeed6; } .diagram .band-2 { fill: #dbf1e8; }
 .diagram .band-3 { fill: #f6e3ee; } .diagram .band-4 { fill: #f7f5d0; } .diagram .band-5 { fill: #e6e6f4; }
-.diagram .arrow { stroke: #0067a5; stroke-width: 1.3; fill: none; opacity: .6; }
-.diagram .arrow.marked { stroke: #b3401a; stroke-width: 2.2; opacity: 1; }
+.diagram .hold { fill: #e69f00; }
+.diagram .arrow { stroke: #0067a5; stroke-width: 1.3; fill: none; stroke-linejoin: round; }
+.diagram .arrow.control { stroke: #666; stroke-width: 1; } .diagram .arrow.waiting { stroke-dasharray: 4 3; }
+.diagram .arrow.marked { stroke: #b3401a; stroke-width: 2.2; } .diagram .arrow.moving { marker-end: none; }
+.diagram .carried text { fill: #00548a; } .diagram .control text { fill: #444; }
+.diagram .packet rect { fill: #fff3c2; stroke: #0067a5; }
+.diagram .packet.held rect { fill: #ddd; stroke: #555; stroke-dasharray: 3 2; }
+.diagram .travelling { fill: #0067a5; pointer-events: none; } .diagram .curtain { fill: #fff; pointer-events: none; }
 .diagram .multicast { fill: #0067a5; stroke: #0067a5; }
 .diagram .deliver { fill: #fff; stroke: #0067a5; stroke-width: 2; }
 .diagram .install { fill: #333; }
 .diagram .crash { stroke: #a01010; stroke-width: 3; fill: none; }
 .diagram .other { fill: #fff; stroke: #333; stroke-width: 1.6; }
 .diagram .ring { fill: none; stroke: #b3401a; stroke-width: 3; }
-.diagram .flag { fill: #b3401a; } .diagram .flagged { fill: #fff; font-weight: 700; font-size: 10.5px; }
-.diagram .marked .label, .diagram .marked .halo { font-weight: 700; }
-.diagram .gap { fill: #555; font-style: italic; font-size: 11.5px; }
+.diagram .flag { fill: #b3401a; } .diagram .flagged { fill: #fff; font-weight: 700; }
+.diagram .marked .label { fill: #8f2f0f; }
+.diagram .gap { fill: #555; font-style: italic; }
 .diagram .torn { stroke: #777; stroke-width: 1; stroke-dasharray: 1 4; }
 """
 _DEFINITIONS: Final = (
@@ -59,6 +70,8 @@ _DEFINITIONS: Final = (
     '<rect width="5" height="5" fill="#fff"/><rect width="2" height="5" fill="#333"/></pattern>'
     '<marker id="head" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="7" markerHeight="7" orient="auto">'
     '<path d="M0 1 L10 5 L0 9 z" fill="#0067a5"/></marker>'
+    '<marker id="head-control" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8" markerHeight="8" orient="auto">'
+    '<path d="M0 1 L10 5 L0 9 z" fill="#666"/></marker>'
     '<marker id="head-marked" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="6" markerHeight="6" orient="auto">'
     '<path d="M0 1 L10 5 L0 9 z" fill="#b3401a"/></marker></defs>'
 )
@@ -66,16 +79,18 @@ _DEFINITIONS: Final = (
 
 def drawn(diagram: Diagram, record: Record, title: str) -> str:
     """Returns the diagram as an SVG element, without its style sheet."""
+    numbers = count()
     parts = [
         f'<svg class="diagram" xmlns="http://www.w3.org/2000/svg" width="{diagram.width}" height="{diagram.height}" '
-        f'viewBox="0 0 {diagram.width} {diagram.height}" role="group" aria-label={quoteattr(title)}>',
+        f'viewBox="0 0 {diagram.width} {diagram.height}" role="group" aria-label={quoteattr(title)} '
+        f'data-stops="{" ".join(map(str, diagram.stops or (TOP,)))}">',
         _DEFINITIONS,
-        *(_band(band, diagram.column_width) for band in diagram.bands),
+        *map(_band, diagram.bands),
         *map(_line, diagram.lines),
+        *(_arrow(arrow, numbers) for arrow in sorted(diagram.arrows, key=lambda arrow: arrow.marked)),
         *(_gap(gap, diagram.width) for gap in diagram.gaps),
-        *(_arrow(arrow) for arrow in sorted(diagram.arrows, key=lambda arrow: arrow.marked)),
+        *map(_note, diagram.notes),
         *(_spot(spot, record) for spot in diagram.spots),
-        *map(_packet, diagram.packets),
         "</svg>",
     ]
     return "\n".join(parts)
@@ -119,33 +134,37 @@ def _wrapped(explanation: Explanation, width: int) -> list[tuple[str, bool]]:
 # ------------------------------------------------------------------------------------------------- the parts
 
 
-def _band(band: Band, width: int) -> str:
-    text = f'<text class="small" x="{band.x + 6}" y="{TOP - 22}">in {escape(band.note)}</text>'
+def _band(band: Band) -> str:
     return (
-        f'<rect class="band band-{band.colour}" x="{band.x}" y="{band.top}" width="{width - 8}" '
-        f'height="{band.bottom - band.top}" rx="3"/>' + (text if band.note else "")
+        f'<rect class="band band-{band.view % BAND_COLOURS}" x="{band.x}" y="{band.top}" width="{band.width}" '
+        f'height="{band.bottom - band.top}" rx="3"/>{_labels([band.note] if band.note else [])}'
     )
 
 
 def _line(line: Line) -> str:
+    def part(kind: str, top: int, bottom: int) -> str:
+        return f'<line class="{kind}" x1="{line.x}" y1="{top}" x2="{line.x}" y2="{bottom}"/>' if bottom > top else ""
+
+    def bars(kind: str, title: str, spans: Sequence[tuple[int, int]]) -> list[str]:
+        place = f'class="{kind}" x="{line.x - 4}" width="8"'
+        return [
+            f'<rect {place} y="{top}" height="{bottom - top}"><title>{title}</title></rect>' for top, bottom in spans
+        ]
+
     parts = [
-        f'<text class="name" x="{line.x - LINE_INSET + 6}" y="24"><title>{escape(line.process)}</title>'
-        f"{escape(line.name)}</text>",
-        f'<line class="lifeline" x1="{line.x}" y1="{line.top}" x2="{line.x}" y2="{line.bottom}"/>',
+        f'<text class="name" x="{line.name.x}" y="{line.name.y}"><title>{escape(line.process)}</title>'
+        f"{escape(line.name.text)}</text>",
+        *bars("hold", "a message is held back", line.holds),
+        part("lifeline", line.top, line.bottom),
+        part("lifeline gone", TOP, line.top) if line.top > TOP + 20 else "",
+        part("lifeline gone", line.bottom, line.site_bottom),
+        *bars("flush", "flush", line.flushes),
     ]
-    if line.top > TOP + 20:
-        parts.append(f'<line class="lifeline gone" x1="{line.x}" y1="{TOP - 14}" x2="{line.x}" y2="{line.top}"/>')
     if line.excluded_by:
-        x, y = line.x, line.bottom
         parts.append(
             f'<g class="excluded"><title>{escape(line.process)} recorded no crash, but view {line.excluded_by} '
-            f"excludes it</title>{excluded_mark(x, y)}"
-            f"{_label(f'excluded by view {line.excluded_by}', x - LINE_INSET + LABEL_INSET, y + 4)}</g>"
+            f"excludes it</title>{excluded_mark(line.x, line.bottom)}{_labels(line.labels)}</g>"
         )
-    parts += [
-        f'<rect class="flush" x="{line.x - 4}" y="{top}" width="8" height="{bottom - top}"><title>flush</title></rect>'
-        for top, bottom in line.flushes
-    ]
     return "".join(parts)
 
 
@@ -156,75 +175,77 @@ def excluded_mark(x: int, y: int) -> str:
 
 def _gap(gap: Gap, width: int) -> str:
     return (
-        f'<rect x="0" y="{gap.y - 11}" width="{width}" height="22" fill="#fff" opacity=".92"/>'
+        f'<rect x="0" y="{gap.y - 11}" width="{width}" height="22" fill="#fff" />'
         f'<line class="torn" x1="8" y1="{gap.y - 11}" x2="{width - 8}" y2="{gap.y - 11}"/>'
         f'<line class="torn" x1="8" y1="{gap.y + 11}" x2="{width - 8}" y2="{gap.y + 11}"/>'
         f'<text class="gap" x="{width // 2}" y="{gap.y + 4}" text-anchor="middle">{escape(gap.sentence)}</text>'
     )
 
 
-def _arrow(arrow: Arrow) -> str:
-    (x1, y1), (x2, y2) = arrow.start, arrow.end
-    away = 8 if x2 > x1 else -8
-    mark = "-marked" if arrow.marked else ""
+def _arrow(arrow: Arrow, numbers: Iterator[int]) -> str:
+    """Returns an arrow with its label. A packet in flight takes the next of the `numbers`."""
+    (x1, y1), (x2, y2), labels = arrow.start, arrow.end, _labels(arrow.labels)
+    kind = "marked" if arrow.marked else "carried" if arrow.has_message else "control"
+    waits, head = arrow.fate in ("in flight", "held"), "head" if kind == "carried" else f"head-{kind}"
+    more = "" if arrow.fate == "lost" else f' marker-end="url(#{head})"'
+    more += f' data-from="{arrow.lines[0]}" data-to="{arrow.lines[1]}"' if arrow.lines else ""
+    bend = min(y1 + 6, max(y1, y2))
+    path = (
+        f'<path class="arrow {kind}{" waiting" * waits}" d="M{x1} {y1} L{arrow.lane} {bend} V{y2} H{x2}" '
+        f'data-course="{y1} {y2} {abs(x2 - arrow.lane)}"{more}><title>{escape(arrow.title)}</title></path>'
+    )
+    if arrow.fate == "lost":
+        path += f'<path class="crash lost" style="stroke-width:2" d="M{x2 - 4} {y2 - 4} l8 8 m0 -8 l-8 8"/>'
+    if not waits:
+        return f'{path}<g class="{kind}">{labels}</g>' if labels else path
+    first, last = arrow.labels[0], arrow.labels[-1]
     return (
-        f'<line class="arrow{" marked" if arrow.marked else ""}" x1="{x1}" y1="{y1}" x2="{x2 - away}" y2="{y2}" '
-        f'marker-end="url(#head{mark})" data-from="{arrow.lines[0]}" data-to="{arrow.lines[1]}">'
-        f"<title>{escape(arrow.message)}</title></line>"
+        f'{path}<g class="packet{" held" * (arrow.fate == "held")}" data-number="{next(numbers)}" '
+        f'data-forwards="{1 if x2 > x1 else -1}"><rect x="{first.x - PILL_PADDING}" y="{first.y - 11 - PILL_PADDING}" '
+        f'width="{max(label.width for label in arrow.labels) + 2 * PILL_PADDING}" '
+        f'height="{last.y - first.y + 14 + 2 * PILL_PADDING}" rx="6"/>{labels}</g>'
     )
 
 
-def _packet(packet: Packet) -> str:
-    toward, y, width = (1 if packet.end > packet.start else -1), packet.y, round(12 + 5.9 * len(packet.label))
-    middle = packet.start + toward * (8 + width // 2)
-    return (
-        f'<line class="arrow" stroke-dasharray="4 3" x1="{packet.start}" y1="{y}" x2="{packet.end - 8 * toward}" '
-        f'y2="{y}" marker-end="url(#head)"/><g class="packet{" held" * packet.is_held}" data-number="{packet.number}">'
-        f'<rect class="deliver" x="{middle - width // 2}" y="{y - 10}" width="{width}" height="20" rx="10"/>'
-        f'<text class="small" x="{middle}" y="{y + 4}" text-anchor="middle">{escape(packet.label)}</text></g>'
-    )
+def _note(note: Spot) -> str:
+    return f'<g class="note"><circle cx="{note.x}" cy="{note.y}" r="3"/>{_labels(note.labels)}</g>'
 
 
 def _spot(spot: Spot, record: Record) -> str:
-    event = spot.event
-    fields = record.fields.get(event.line, event_fields(event))
-    source = json.dumps(fields, ensure_ascii=False, sort_keys=True)
-    label_x, y = spot.x - LINE_INSET + LABEL_INSET, spot.y + 4
-    small = "".join(_label(text, label_x, y + 14 * place, "small ") for place, text in enumerate(spot.small, start=1))
+    event, first = spot.event, spot.labels[0]
+    assert event is not None
+    source = json.dumps(record.fields.get(event.line, event_fields(event)), ensure_ascii=False, sort_keys=True)
     mark = (
-        f'<circle class="ring" cx="{spot.x}" cy="{spot.y}" r="10"/>'
-        f'<rect class="flag" x="{spot.x - 26}" y="{spot.y - 8}" width="15" height="15" rx="3"/>'
-        f'<text class="flagged" x="{spot.x - 18.5}" y="{spot.y + 3.5}" text-anchor="middle">{spot.mark}</text>'
+        f'<circle class="ring" cx="{spot.x}" cy="{spot.y}" r="9"/>'
+        f'<rect class="flag" x="{first.x - FLAG_WIDTH}" y="{first.y - 11}" width="17" height="14" rx="3"/>'
+        f'<text class="flagged" x="{first.x - FLAG_WIDTH + 8.5}" y="{first.y}" text-anchor="middle">{spot.mark}</text>'
         if spot.mark
         else ""
     )
-    description = f"line {event.line}: {spot.told}"
+    description = f"line {event.line}: {told(event)}"
     message = getattr(event, "message", None)
     return (
         f'<g class="event{" marked" if spot.mark else ""}" id="line-{event.line}" tabindex="0" role="img" '
-        f'aria-label={quoteattr(description)} data-line="{event.line}" data-told={quoteattr(spot.told)} '
+        f'aria-label={quoteattr(description)} data-line="{event.line}" data-told={quoteattr(told(event))} '
         f"data-process={quoteattr(event.process)} data-source={quoteattr(source)}"
         + (f" data-message={quoteattr(message)}" if message else "")
-        + f"><title>{escape(description)}</title>{_shape(spot)}{mark}"
-        f"{_label(spot.label, label_x, y)}{small}</g>"
+        + f"><title>{escape(description)}</title>{_shape(event, spot)}{mark}{_labels(spot.labels)}</g>"
     )
 
 
-def _label(text: str, x: int, y: int, size: str = "") -> str:
-    """Returns a label with a white outline. The text is written twice, as some programs do not know `paint-order`."""
-    place = f'x="{x}" y="{y}"'
-    return (
-        f'<text class="{size}halo" {place} aria-hidden="true">{escape(text)}</text>'
-        f'<text class="{size}label" {place}>{escape(text)}</text>'
+def _labels(labels: Sequence[Label]) -> str:
+    return "".join(
+        f'<text class="{"detail" if each.is_detail else "label"}" x="{each.x}" y="{each.y}">{escape(each.text)}</text>'
+        for each in labels
     )
 
 
-def _shape(spot: Spot) -> str:
+def _shape(event: ServiceEvent, spot: Spot) -> str:
     x, y = spot.x, spot.y
-    match spot.event:
+    match event:
         case Installed():
             kind = "other" if spot.foreign else "install"
-            return f'<rect class="{kind}" x="{x - 11}" y="{y - 3}" width="22" height="6" rx="1.5"/>'
+            return f'<rect class="{kind}" x="{x - 8}" y="{y - 3}" width="16" height="6" rx="1.5"/>'
         case Multicasted():
             return f'<circle class="multicast" cx="{x}" cy="{y}" r="5.5"/>'
         case Delivered():

@@ -14,7 +14,7 @@ If the last line of the trace is incomplete, the replay stops before it, and fur
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import attrs
 from attrs import frozen
@@ -106,8 +106,10 @@ class Replay:
 
     Args:
         reader: The open trace.
+        on_line: Called with each line that the replay produces.
 
     Attributes:
+        world: The world in which the moves are made.
         is_strict: Whether this version of vsync recorded the trace.
         moves: How many moves were read.
         lines: How many lines the replay has produced, including its moves.
@@ -121,7 +123,7 @@ class Replay:
         InputError: During the iteration, if a line is invalid.
     """
 
-    def __init__(self, reader: TraceReader) -> None:
+    def __init__(self, reader: TraceReader, on_line: Callable[[Line], None] = lambda line: None) -> None:
         self.is_strict = is_from_this_version(reader.header)
         self.moves = self.lines = self.skipped = 0
         self.first_skipped: Step | None = None
@@ -129,7 +131,8 @@ class Replay:
         self.failed: Step | None = None
         self._reader = reader
         self._produced: list[Line] = []
-        self._world = world_of(reader.header.configuration, on_line=self._produced.append)
+        self._on_line = on_line
+        self.world = world_of(reader.header.configuration, on_line=self._produce)
         self._events = EventComparison()
         self._checker = LiveChecker(Header(promises=PROMISED), name=f"the replay of {reader.name}")
 
@@ -163,6 +166,10 @@ class Replay:
             return ReplayResult.DIFFERS
         return ReplayResult.DEPARTED if self.departure() else ReplayResult.EQUIVALENT
 
+    def _produce(self, line: Line) -> None:
+        self._produced.append(line)
+        self._on_line(line)
+
     def _step(self, recorded: list[NumberedLine], *, is_cut_short: bool) -> Step:
         line, fields = recorded[0]
         self._produced.clear()
@@ -195,7 +202,7 @@ class Replay:
         """Make a move. Return why it was skipped, and what it raised; both are empty if it succeeded."""
         notes = {name: fields[name] for name in fields.keys() - move_as_json(move).keys()}
         try:
-            self._world.make(move if self.is_strict else self._renumbered(move), **notes)
+            self.world.make(move if self.is_strict else self._renumbered(move), **notes)
         except MemoryError:
             raise
         except Exception as raised:  # a failed assertion belongs to the result
@@ -210,7 +217,7 @@ class Replay:
         if not isinstance(move, _ON_DATAGRAMS):
             return move
         channel = move.source, move.destination
-        in_flight = self._world.datagrams.in_flight
+        in_flight = self.world.datagrams.in_flight
         if (datagram := in_flight.get(move.datagram)) and (datagram.source, datagram.destination) == channel:
             return move
         for number, datagram in in_flight.items():

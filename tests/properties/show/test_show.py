@@ -10,13 +10,16 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from support.diagrams import collisions
 from support.random_histories import bent, by_process, disordered, legal_of_groups, noise, numbered
 from vsync.check.order_constraints import contradiction, merging
 from vsync.cli import main
 from vsync.locate import traces_directory
-from vsync.show.layout import COLUMN_WIDTH, LETTERS_MAX, SMALL_LETTERS_MAX, laid_out
+from vsync.show.layout import laid_out
+from vsync.show.mechanism import Mechanism
 from vsync.show.moments import moments
 from vsync.show.svg import drawn
+from vsync.sim.recorded_mechanism import mechanism_of
 from vsync.traces.format import Crashed, Delivered, Installed, Left, Multicasted, ServiceEvent, View
 from vsync.traces.record import Record, key_of, record_of
 
@@ -45,19 +48,17 @@ def five_processes() -> list[ServiceEvent]:
 @settings(max_examples=40)
 @given(st.one_of(noise(), bent(), bent(legal_of_groups()), disordered().map(by_process)))
 def test_time_runs_downwards_and_nothing_overlaps(events: list[ServiceEvent]) -> None:
-    """The events of a process are drawn one below the other, and labels do not overlap."""
+    """The events of a process are drawn one below the other, and a label meets no other label, line or arrow."""
     record = Record(events)
-    diagram = laid_out(record, record.events)
+    diagram = laid_out(record, record.events, marked=[event.line for event in events[::3]])
     assert len(diagram.spots) == len(events)
     by_column: dict[int, list[int]] = {}
     for spot in diagram.spots:
         by_column.setdefault(spot.x, []).append(spot.y)
-        assert len(spot.label) <= LETTERS_MAX
-        assert all(len(text) <= SMALL_LETTERS_MAX for text in spot.small)
         assert 0 < spot.y < diagram.height
-    assert all(two - one >= 20 for heights in by_column.values() for one, two in pairwise(heights))
-    columns = sorted(by_column)
-    assert all(two - one == COLUMN_WIDTH for one, two in pairwise(columns))
+    assert all(two - one >= 17 for heights in by_column.values() for one, two in pairwise(heights))
+    assert collisions(diagram) == []
+    assert collisions(laid_out(record, record.events, rows={1, 2, 5}, width=300)) == []
 
 
 @pytest.mark.slow
@@ -159,9 +160,10 @@ def test_a_killed_process_ends_where_a_view_excludes_it() -> None:
     (killed,) = (line for line in diagram.lines if line.ends)
     second_view = next(s.y for s in diagram.spots if isinstance(s.event, Installed) and s.event.view.id == 2)
     assert (killed.process, killed.excluded_by, killed.bottom) == ("delta", 2, second_view)
-    assert [band.bottom for band in diagram.bands if band.x < killed.x < band.x + COLUMN_WIDTH] == [second_view]
+    assert [band.bottom for band in diagram.bands if band.x < killed.x < band.x + band.width] == [second_view]
     assert "excluded by view 2" in "".join(ET.fromstring(drawn(diagram, record, "")).itertext())
-    assert not any(line.ends for line in laid_out(record, record.events, in_time=True).lines)
+    live = Mechanism(steps=[event.line for event in record.events])
+    assert not any(line.ends for line in laid_out(record, record.events, mechanism=live).lines)
     assert not any(line.ends for line in laid_out(record, record.events, rows={0, 1}).lines)
 
 
@@ -187,3 +189,19 @@ def test_the_sides_of_a_partition_do_not_end() -> None:
     views = [("p", 1, "pq"), ("q", 1, "pq"), ("p", 2, "p"), ("q", 3, "q")]
     record = Record(numbered([Installed(line=0, process=p, view=View(id=n, members=(*m,))) for p, n, m in views]))
     assert not any(line.ends for line in laid_out(record, record.events).lines)
+
+
+def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
+    """Each arrival in the trace is an arrow; the page says what a trace without moves lacks."""
+    assert vsync("simulate", "--seed", "3", "--sites", "3", "--processes", "3", "-o", tmp_path / "run.jsonl") == 0
+    _, record = record_of(path := tmp_path / "run.jsonl")
+    mechanism = mechanism_of(path, [*record.of_process])
+    diagram = laid_out(record, record.events, group=None, mechanism=mechanism)
+    arrivals = path.read_text().count('"move":"arrive"')
+    assert sum(arrow.fate == "arrived" for arrow in diagram.arrows) == arrivals > 20
+    assert [spot.event for spot in diagram.spots] == [*record.events]
+    assert collisions(diagram) == []
+    assert vsync("show", path, "--packets", "-o", tmp_path / "run.html") == 0
+    assert "Flush" in (tmp_path / "run.html").read_text(encoding="utf-8")
+    assert vsync("show", BAD, "--packets", "-o", tmp_path / "bad.html") == 2
+    assert "has no moves" in vsync.err

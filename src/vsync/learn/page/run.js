@@ -39,7 +39,7 @@ class Run {
       if (this.isWon) remembered(`won ${this.place.split(".")[0]}`, true);
       if (Run.shown !== this) return;
       history.replaceState(null, "", addressOf(this.place, protocol, frame.moves));
-      this.show();
+      this.show(before);
       if (job && frame.moves.length === before.moves.length) notice("No move can be left out.");
       const news = [movesText(frame.moves.slice(-1)), ...frame.events.slice(before.events.length), `${frame.packets.length} in flight`];
       speak([...news, verdictText(frame), this.isWon && "You win"].filter(Boolean).join(". "));
@@ -52,11 +52,11 @@ class Run {
 
   make = move => this.go(() => ({ moves: [...this.frame.moves, move] }));
 
-  show() {
+  show(before) {
     Run.shown = this;
     const controls = byId("controls"), focused = controls.contains(document.activeElement) && document.activeElement.name;
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
-    fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside }));
+    fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside, before }));
     if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
     fill(controls, this.protocols(), this.timeline(), this.offers(), this.labStatus(), folded("What the buttons do", list("ul", HELP)), this.record());
     if (focused) {

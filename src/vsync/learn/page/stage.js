@@ -1,7 +1,7 @@
 // Shows a frame (frames.py): verdict, picture, processes, events and actions.
 "use strict";
 
-const PULL_PIXELS = 25;
+const PULL_PIXELS = 25, MOVE_SECONDS = 4, NARROW = "(max-width: 1200px) and (min-width: 851px), (max-width: 650px)";
 const linkOf = packet => `${packet.from}>${packet.to}`;
 const packetText = packet => `${packet.text} from ${packet.from} to ${packet.to}${packet.is_held ? " (held)" : ""}`;
 const verdictText = frame =>
@@ -14,20 +14,25 @@ const movesText = moves => moves.map(move => move
   .replace(/^(hold|release) (.+)>(.+)/, "$1 the link from $2 to $3")
   .replace(/^settle$/, "let it run").replace(/^step$/, "one packet arrives")).join("; ");
 
-// The drawing of `vsync show`. With `make`, its packets can be picked up.
-function picture(frame, make) {
-  const holder = element("div.picture", { innerHTML: frame.picture }), svg = holder.firstChild;
+// The drawing of `vsync show`, with its player. With `make`, its packets can be picked up. What has happened since the
+// frame `before` is played at once.
+function picture(frame, { make, before, isNarrow }) {
+  const innerHTML = isNarrow || matchMedia(NARROW).matches ? frame.narrow_picture : frame.picture;
+  const holder = element("div.picture", { innerHTML }), svg = holder.firstChild, player = new Player(svg);
   svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
   svg.role = "img";
   for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
   for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
-  return holder;
+  if (before && !prefersStills() && continues(frame, before)) player.play(before.rows, MOVE_SECONDS);
+  return element("div", {}, player.controls, holder);
 }
+
+const continues = (frame, before) =>
+  frame.moves.length > before.moves.length && before.moves.every((move, place) => frame.moves[place] === move);
 
 // A click, or a pull towards the receiver, lets a packet arrive. A pull back holds or releases its link.
 function movable(shape, frame, make) {
-  const packet = frame.packets[shape.dataset.number], arrow = shape.previousElementSibling;
-  const forwards = Math.sign(arrow.getAttribute("x2") - arrow.getAttribute("x1"));
+  const packet = frame.packets[shape.dataset.number], forwards = Number(shape.dataset.forwards);
   const drop = () => { shape.onpointermove = shape.onpointerup = null; shape.removeAttribute("transform"); };
   shape.classList.add("movable");
   shape.onpointercancel = drop;
@@ -81,10 +86,10 @@ function actions(frame) {
 }
 
 // All of a frame. `beside` is another run with its title, to compare.
-function frameShown(frame, title, { make, beside } = {}) {
+function frameShown(frame, title, { make, beside, before } = {}) {
   const side = (each, heading, moving) => element("div.side", {},
     box(each.violations.length ? "bad" : "plain", `Checker: ${verdictText(each)}`, element("div", {}, heading)),
-    picture(each, moving), processes(each));
+    picture(each, { make: moving, before: each === frame && before, isNarrow: !!beside }), processes(each));
   return [
     element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
     frame.violations.map(explanation),

@@ -61,19 +61,19 @@ function steer(step, place, recorded) {
   }
 }
 
-function showStep(step, place, recorded, turning) {
-  const watch = frame => {
+function showStep(step, place, recorded, turning, previous) {
+  const watch = (frame, before) => {
     Run.shown = null;
     const takeOver = () => { steer({ ...step, frame }, place); byId("controls").querySelector("button:enabled").focus(); };
-    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step)));
+    fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step), { before }));
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
-  fill(byId("text"), heading(step.title), prose(step.prose), step.ask && question(step, () => watch(step.then)),
+  fill(byId("text"), heading(step.title), prose(step.prose), step.ask && question(step, () => watch(step.then, step.frame)),
     step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), turning);
   if (step.exercise) fill(byId("stage"), exercise(step, place));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
-  else watch(step.frame);
+  else watch(step.frame, previous?.protocol === step.protocol && (previous.then ?? previous.frame));
 }
 
 async function showPlace() {
@@ -92,7 +92,7 @@ async function showPlace() {
     byId("where").textContent = `${number}. ${lesson.title} · ${at} of ${steps.length}`;
     const next = steps[at] ? ["Next", `${number}.${at + 1}`] : lessons[number] ? ["Next lesson", `${number + 1}.1`] : ["All lessons", ""];
     showStep(steps[at - 1], place, recorded,
-      row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next" })));
+      row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next" })), steps[at - 2]);
   } else showCourse();
   const title = document.querySelector("h1");
   document.title = `${title.textContent} · vsync`;

@@ -1,0 +1,76 @@
+// Plays a diagram of svg.py. Time is the y position: a curtain hides what is later, and each arrow is drawn up to it.
+"use strict";
+
+const PIXELS_PER_SECOND = 70, CROSSING_PIXELS = 20;
+const prefersStills = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
+
+class Player {
+  // `controls` is the element with the button and the slider, for the caller to place.
+  constructor(svg) {
+    const shape = (name, parent) => parent.appendChild(document.createElementNS(svg.namespaceURI, name));
+    this.svg = svg;
+    this.stops = svg.dataset.stops.split(" ").map(Number);
+    this.curtain = shape("rect", svg);
+    for (const [name, value] of [["class", "curtain"], ["width", "100%"], ["height", "100%"]]) this.curtain.setAttribute(name, value);
+    this.arrows = [...svg.querySelectorAll("path.arrow")].map(path => {
+      const [top, bottom, across] = path.dataset.course.split(" ").map(Number);
+      return { path, top, bottom, across };
+    });
+    this.dots = shape("g", svg);
+    this.dot = () => shape("circle", this.dots);
+    this.button = Object.assign(document.createElement("button"), { onclick: () => (this.frame ? this.pause() : this.play()) });
+    this.slider = Object.assign(document.createElement("input"), { type: "range", min: 0, max: this.stops.length - 1, ariaLabel: "Time" });
+    this.slider.oninput = () => { this.pause(); this.show(this.stops[this.slider.value]); };
+    this.controls = Object.assign(document.createElement("div"), { className: "player" });
+    this.controls.append(this.button, this.slider);
+    this.pause();
+    this.show(this.end);
+  }
+
+  get end() {
+    return this.stops.at(-1);
+  }
+
+  // Plays from the end of this many rows, or from where it was paused, in at most `seconds`.
+  play(rows, seconds = Infinity) {
+    const from = rows ? this.stops[Math.min(rows, this.stops.length) - 1] : this.time < this.end ? this.time : this.stops[0];
+    const speed = Math.max(PIXELS_PER_SECOND, (this.end - from) / seconds) / 1000, began = performance.now();
+    const next = () => {
+      const time = Math.min(this.end, from + speed * (performance.now() - began));
+      this.show(prefersStills() ? this.stops.findLast(stop => stop <= time) : time);
+      if (time < this.end) this.frame = requestAnimationFrame(() => (this.svg.isConnected ? next() : this.pause()));
+      else this.pause();
+    };
+    this.pause();
+    this.button.textContent = "Pause";
+    next();
+  }
+
+  pause() {
+    cancelAnimationFrame(this.frame);
+    this.frame = null;
+    this.button.textContent = "Play";
+  }
+
+  show(time) {
+    this.time = time;
+    this.slider.value = this.stops.findLastIndex(stop => stop <= time);
+    this.curtain.setAttribute("y", time);
+    this.curtain.style.display = time < this.end ? "" : "none";
+    this.dots.replaceChildren();
+    for (const arrow of this.arrows) this.draw(arrow, time);
+  }
+
+  // A packet moves down its lane, and crosses to its receiver just before its row has passed.
+  draw({ path, top, bottom, across }, time) {
+    const turn = Math.max(top, bottom + 6 - CROSSING_PIXELS), isMoving = top < time && time < bottom + 6;
+    path.classList.toggle("moving", isMoving);
+    path.style.strokeDasharray = "";
+    if (!isMoving) return;
+    const length = path.getTotalLength(), down = length - across;
+    const drawn = time < turn ? (down * (time - top)) / (turn - top) : down + (across * (time - turn)) / (bottom + 6 - turn);
+    const dot = this.dot(), point = path.getPointAtLength(drawn);
+    path.style.strokeDasharray = `${drawn} ${length}`;
+    for (const [name, value] of [["class", "travelling"], ["cx", point.x], ["cy", point.y], ["r", 4]]) dot.setAttribute(name, value);
+  }
+}

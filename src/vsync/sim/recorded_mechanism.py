@@ -1,0 +1,52 @@
+"""Finds the packets of a recorded run, by making its moves again."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from vsync.errors import InputError
+from vsync.show.mechanism import Mechanism
+from vsync.sim.narrator import Narrator
+from vsync.sim.replay import Replay
+from vsync.sim.world import Line
+from vsync.traces.format import open_trace
+from vsync.types import Address
+
+
+def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
+    """Return the packets and protocol steps of a trace. Those of a site go to the first of its `processes`.
+
+    Raises:
+        InputError: The trace has no moves, its packets travel over links, or its replay differs from it.
+    """
+
+    def name_of(site: Address | str) -> str:
+        return next((name for name in processes if f"{name}.".startswith(f"{site}.")), str(site))
+
+    def observe(line: Line) -> None:
+        nonlocal number
+        number += 1
+        if "event" in line:
+            narrator.event(number)
+        elif "action" in line:
+            narrator.action(line)
+
+    with open_trace(path) as reader:
+        if reader.header.configuration.get("links"):
+            raise InputError(f"{reader.name}: its packets are hidden in datagrams: record the run without --links")
+        replay, number = Replay(reader, on_line=observe), 0
+        narrator = Narrator(replay.world, name_of, lambda m: str(m.id))
+        for step in replay:
+            if not step.exact:
+                raise InputError(
+                    f"{reader.name}: line {step.line}: this version of vsync takes other steps than the trace has, "
+                    "so it cannot tell its packets: record the run again, or leave out --packets"
+                )
+            steps = narrator.mechanism.steps
+            for index in range(narrator.move_began, len(steps)):  # count from the move's line in the file
+                if isinstance(place := steps[index], int):
+                    steps[index] = step.recorded[place - 2][0] if place - 2 < len(step.recorded) else None
+            narrator.move_ended()
+            number = 0
+    narrator.mechanism.steps.extend(packet for _, packet in narrator.in_flight())
+    return narrator.mechanism
