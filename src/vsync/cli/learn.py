@@ -29,7 +29,7 @@ from vsync.traces.adapters.lines import lines_of
 from vsync.traces.writer import whole_file
 
 DESCRIPTION = (
-    "Open eleven interactive lessons in the browser, in which you break the real protocols.\n\n"
+    "Open interactive lessons in the browser, in which you break the real protocols.\n\n"
     "'vsync learn exercise' lists the programming exercises. 'vsync learn exercise NAME' writes NAME.py for you to "
     "fill in, and grades it when you run the command again."
 )
@@ -108,9 +108,9 @@ def _check(lessons: Sequence[Lesson], terminal: Terminal) -> Outcome:
     found = {}
     for lesson in lessons:
         found[lesson.folder.name] = faults = [*faults_of(lesson)]
-        summary = (
-            "; ".join(faults) or f"{lesson.lab.mutant} violates {lesson.lab.guarantee}; the correct protocol does not"
-        )
+        summary = "; ".join(faults) or "all steps can be played"
+        if lesson.has_lab and not faults:
+            summary = f"{lesson.lab.mutant} violates {lesson.lab.guarantee}; the correct protocol does not"
         terminal.show(Text(f"{lesson.folder.name}: {summary}", style="red" if faults else "green"))
     return Outcome(exit=Exit.VIOLATED if any(found.values()) else Exit.HOLDS, fields={"lessons": found})
 

@@ -18,7 +18,7 @@ from typing import Any, Final
 
 from vsync.errors import InputError
 from vsync.learn.frames import frame_of
-from vsync.learn.mistakes import planted, protocol
+from vsync.learn.mistakes import mistake_in, planted, protocol
 from vsync.learn.run import LessonRun, Setting
 from vsync.learn.schedules import play, played, shrunk, violated_in
 
@@ -41,7 +41,7 @@ def frame_after(setting: Setting, name: str, moves: list[str]) -> dict[str, Any]
     """The frame after these moves with the protocol of this name."""
     run = LessonRun(setting, recording=True)
     with planted(protocol(name)):
-        return frame_of(play(run, moves))
+        return frame_of(play(run, moves)) | {"mistake": mistake_in(name)}
 
 
 def _respond(request: object) -> dict[str, Any]:

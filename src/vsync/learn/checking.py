@@ -20,6 +20,8 @@ RIGHT_RUNS: Final = 200
 def faults_of(lesson: Lesson, runs: int = RIGHT_RUNS) -> Iterator[str]:
     """Yield what is wrong with the lab of a lesson. Raises ``InputError`` for a step that cannot be played."""
     steps_of(lesson)
+    if not lesson.has_lab:
+        return
     lab, teacher = lesson.lab, lesson.folder / "teacher.md"
     if (won := winning_run(lab)) is None:
         yield f"no search of {SEEDS_MAX:,} runs lets {lab.mutant} violate just {lab.guarantee}"

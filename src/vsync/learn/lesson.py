@@ -23,11 +23,14 @@ from vsync.traces.adapters.lines import lines_of
 LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final = (
     "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
-    "right", "seed", "action", "exercise", "win", "lose", "show", "value",
+    "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls",
 )  # fmt: skip
+CONTROLS: Final = ("undo", "hold", "step", "fork", "compare")
+"""What a lab can offer beside its moves. Without the key `controls`, it has all."""
+FENCE: Final = "```"
 NEEDS: Final = {
     "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
-    "hint": ("lab",), "send": ("lab",),
+    "hint": ("lab",), "send": ("lab",), "goal": ("lab",), "controls": ("lab",),
 }  # fmt: skip
 
 
@@ -94,8 +97,8 @@ class Lesson:
         head, *steps = sections_of(folder / "lesson.md")
         labs = [step for step in steps if "lab" in step.keys]
         with errors_at(labs[-1].place if labs else head.place):
-            if len(labs) != 1:
-                raise InputError(f"{len(labs)} steps have `> lab:`, but a lesson needs exactly one")
+            if len(labs) > 1:
+                raise InputError(f"{len(labs)} steps have `> lab:`, but a lesson has at most one")
         return cls(folder, head, steps)
 
     @property
@@ -119,10 +122,15 @@ class Lesson:
         return attrs.evolve(setting, shows=shows.items("show"), value=value.items("value"))
 
     @property
+    def has_lab(self) -> bool:
+        """Whether one of its steps is a lab."""
+        return any("lab" in step.keys for step in self.steps)
+
+    @property
     def lab(self) -> Lab:
-        """Its lab."""
+        """Its lab, if it has one."""
         step = next(step for step in self.steps if "lab" in step.keys)
-        for key, known in (("lab", GUARANTEES), ("allow", KINDS)):
+        for key, known in (("lab", GUARANTEES), ("allow", KINDS), ("controls", CONTROLS)):
             for place, word in step.located(key):
                 with errors_at(place):
                     if word not in known:
@@ -135,6 +143,7 @@ class Lesson:
             protocol(step.text("protocol"))
         one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
         setting = attrs.evolve(self.setting, allows=step.items("allow"), sends=step.items("send"), one_order=one_order)
+        setting = attrs.evolve(setting, sites=step.number("sites", setting.sites, range(2, 6)))
         return Lab(
             setting, step.text("protocol"), step.text("lab"), step.items("do"), step.number("seed", 0, range(10**9))
         )
@@ -153,9 +162,13 @@ def lessons_in(folder: Path = LESSONS) -> list[Lesson]:
 def sections_of(path: Path) -> list[Section]:
     """The sections of a file; the first is that of its title."""
     sections: list[Section] = []
+    is_code = False
     for place, line in lines_of(str(path)):
         with errors_at(place):
-            if re.match(r"##\s" if sections else r"#\s", line):
+            if sections and (is_code or line.startswith(FENCE)):
+                is_code ^= line.startswith(FENCE)
+                sections[-1].prose += line.rstrip() + "\n"
+            elif re.match(r"##\s" if sections else r"#\s", line):
                 sections.append(Section(line.lstrip("#").strip(), place))
             elif not sections:
                 if line.strip():

@@ -14,9 +14,11 @@ from vsync.errors import InputError
 from vsync.learn.mutants import abcast, cbcast_lists, flush, gbcast, groups, site_views, state_transfer  # noqa: F401
 from vsync.learn.mutants.planting import MUTANTS, Patch, Planting
 from vsync.learn.world import LessonWorld
-from vsync.messages import Message
+from vsync.messages import Message, NumberGiven
+from vsync.protocols.abcast import AbcastMachine, numbered
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
+from vsync.protocols.gbcast import GbcastMachine
 from vsync.protocols.site_views import agreement
 from vsync.sim import moves
 from vsync.sim.application import Blocks
@@ -28,6 +30,7 @@ IN_PLAIN_WORDS: Final = {
     "forwards_nothing": "Survivors pass nothing on.",
     "waits_for_no_predecessor": "A message does not wait for its causes.",
     "ignores_what_is_pending": "A message without a final number holds up no other.",
+    "takes_one_for_all": "A member forgets a message as soon as one other member has acknowledged it.",
     "installs_after_flush": "The next view is installed after one round, without Ready.",
 }
 """What is wrong with those mutants whose docstrings a beginner cannot read."""
@@ -73,6 +76,65 @@ def trusts_one_counter(plant: Planting) -> None:
         plant.setattr(CbcastListsMachine, name, method)
 
 
+def names_one_cause(plant: Planting) -> None:
+    """A message waits only for its sender's earlier ones, and for the last one that its sender had received."""
+    last, causes = dict[Address, MessageId](), dict[MessageId, set[MessageId]]()
+    begin, complete = CbcastListsMachine.begin, CbcastListsMachine.complete
+
+    def beginning(self: CbcastListsMachine, n: int, *rest: Any, **named: Any) -> Any:
+        own = {id for id in causes if id.sender == self.who}
+        causes[MessageId(self.who, n)] = own | ({last[self.who]} if self.who in last else set())
+        return begin(self, n, *rest, **named)
+
+    def completing(self: CbcastListsMachine, m: Message) -> Any:
+        if m.id.sender != self.who:
+            last[self.who] = m.id
+        return complete(self, m)
+
+    def deliverable(self: CbcastListsMachine, m: Message) -> bool:
+        return not self.has_delivered(m.id) and all(map(self.has_delivered, causes[m.id]))
+
+    for name, method in (("begin", beginning), ("complete", completing), ("deliverable", deliverable)):
+        plant.setattr(CbcastListsMachine, name, method)
+
+
+def takes_the_last_proposal(plant: Planting) -> None:
+    """The final number is the proposal that arrives last, not the highest."""
+
+    def order(self: AbcastMachine, m: Message) -> Any:
+        *_, number = self.proposals[m.id].values()
+        self.store(numbered(m, number))
+        self.clock = max(self.clock, number)
+        return self.send(tuple(sorted(m.to)), NumberGiven(view=self.current, id=m.id, number=number))
+
+    plant.setattr(AbcastMachine, "order", order)
+
+
+def asks_one_member(plant: Planting) -> None:
+    """The sender of a GBCAST delivers it as soon as one other member has answered with Close."""
+    may_settle, all_settled = GbcastMachine.may_settle, GbcastMachine.all_settled
+
+    def has_one_answer(self: GbcastMachine) -> bool:
+        return len(self.closes) > 1 and any(m.id.sender == self.who for m in self.gbcasts())
+
+    def has_settled(self: GbcastMachine) -> bool:
+        return any(who == self.who for who, _, _ in self.settles)
+
+    def settles(self: GbcastMachine) -> bool:
+        return may_settle(self) or (has_one_answer(self) and not has_settled(self))
+
+    def ends(self: GbcastMachine) -> bool:
+        return all_settled(self) or (has_one_answer(self) and has_settled(self))
+
+    plant.setattr(GbcastMachine, "may_settle", settles)
+    plant.setattr(GbcastMachine, "all_settled", ends)
+
+
+def takes_half_for_a_majority(plant: Planting) -> None:
+    """Half of the votes are enough for a new view."""
+    plant.setattr(agreement, "majority", lambda part, whole: 2 * len({*part} & {*whole}) >= len(whole))
+
+
 def believes_every_time_out(plant: Planting) -> None:
     """A site excludes whom it suspects, without a majority."""
     plant.setattr(agreement, "majority", lambda part, whole: True)
@@ -108,6 +170,10 @@ _OWN = (
     right,
     delivers_what_arrives,
     trusts_one_counter,
+    names_one_cause,
+    takes_the_last_proposal,
+    asks_one_member,
+    takes_half_for_a_majority,
     believes_every_time_out,
     installs_at_once,
     takes_the_state_too_early,
@@ -121,6 +187,11 @@ def protocol(name: str) -> Patch:
         near = " or ".join(get_close_matches(name, known, 2, 0))
         raise InputError(f"unknown protocol {name!r}: use {RIGHT}, or the name of a mutant. Did you mean {near}?")
     return known[name]
+
+
+def mistake_in(name: str) -> str:
+    """Say what is wrong with a protocol."""
+    return IN_PLAIN_WORDS.get(name, protocol(name).__doc__ or "")
 
 
 @contextlib.contextmanager

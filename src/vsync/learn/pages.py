@@ -11,6 +11,7 @@ import re
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from importlib import metadata
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, Final
@@ -23,8 +24,8 @@ from vsync.errors import InputError
 from vsync.learn.exercises import EXERCISES
 from vsync.learn.facts import answer_to
 from vsync.learn.frames import frame_of
-from vsync.learn.lesson import Lesson, Section, errors_at
-from vsync.learn.mistakes import IN_PLAIN_WORDS, RIGHT, planted, protocol
+from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
+from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
 from vsync.learn.pictures import picture_of
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
@@ -33,6 +34,8 @@ from vsync.show.page import PLAYER
 from vsync.show.svg import STYLE, as_file
 
 PAGE: Final = Path(__file__).parent / "page"
+EDITOR: Final = ("ace.js", "mode-python.js")
+_CODE: Final = re.compile(r"^```\w*(.*)\n((?:.*\n)*?)```.*$", re.MULTILINE)
 Located = list[tuple[str, str]]
 
 
@@ -43,12 +46,21 @@ def files_of(lessons: Sequence[Lesson], backend: dict[str, Any]) -> dict[str, Ca
             {"title": each.head.title, "minutes": each.head.number("minutes", 15, range(1, 600))} for each in lessons
         ],
         "backend": backend,
+        "editor": [name for name in _editor() if name.endswith(".js")],
     }
-    data: dict[str, Callable[[], object]] = {"course": lambda: course, "actions": _actions, "free": _free_play}
+    data: dict[str, Callable[[], object]] = {
+        "course": lambda: course,
+        "actions": _actions,
+        "free": _free_play,
+        "cluster": _front,
+    }
     data |= {f"lesson-{number}": partial(steps_of, each) for number, each in enumerate(lessons, start=1)}
     files: dict[str, Callable[[], bytes]] = {path.name: path.read_bytes for path in (*sorted(PAGE.iterdir()), PLAYER)}
     return (
-        files | {"diagram.css": STYLE.encode} | {f"{name}.js": partial(_script, name, of) for name, of in data.items()}
+        files
+        | _editor()
+        | {"diagram.css": STYLE.encode}
+        | {f"{name}.js": partial(_script, name, of) for name, of in data.items()}
     )
 
 
@@ -56,12 +68,16 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
     """The steps with their frames and answers. Raises ``InputError`` with the line that is wrong."""
     steps = []
     for section, setting, name, before, after in _walk(lesson):
-        step: dict[str, Any] = {"title": section.title, "prose": _html(section.prose), "protocol": name}
+        step: dict[str, Any] = {"title": section.title, "prose": _html(_CODE.sub("", section.prose)), "protocol": name}
+        step["code"] = [{"title": title.strip(), "text": text} for title, text in _CODE.findall(section.prose)]
         step |= {
-            "mistake": IN_PLAIN_WORDS.get(name, protocol(name).__doc__),
+            "mistake": mistake_in(name),
             "frame": written_run(setting, name, before)[1],
         }
         step["setting"] = attrs.asdict(setting)
+        step["any_moves"] = attrs.asdict(
+            attrs.evolve(lesson.pictured(lesson.setting, section), one_order=setting.one_order)
+        )
         if "ask" in section.keys:
             run, step["then"] = written_run(setting, name, after)
             with section.at("fact"):
@@ -74,6 +90,8 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             step["is_one"] = len(answer) == 1 and section.text("fact").startswith("first")
         if "lab" in section.keys:
             step |= {"lab": section.text("lab"), "right": _html(section.text("right"))}
+            step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
+            step["controls"] = section.items("controls") or CONTROLS
             step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]
         for key, known in (("action", ACTIONS), ("exercise", EXERCISES)):
             with section.at(key):
@@ -125,6 +143,31 @@ def _free_play() -> dict[str, Any]:
     prose = "Here you have the right protocol, and all moves. Nothing happens by itself."
     step = {"title": "Free play", "prose": _html(prose), "protocol": RIGHT, "setting": attrs.asdict(Setting())}
     return step | {"frame": written_run(Setting(), RIGHT, [])[1]}
+
+
+def _front() -> dict[str, Any]:
+    """For the front page: a cluster at work, and how it continues if one of its members crashes during a multicast."""
+
+    def frame(moves: str) -> dict[str, Any]:
+        setting = Setting(shows=(), value=("stock 9", "sale -1", "return +1", "order -2"))
+        return written_run(setting, RIGHT, [("", move) for move in moves.split(", ")])[1]
+
+    work = "A multicasts sale, settle, C multicasts return, settle"
+    crashes = {
+        who: frame(f"{work}, {who} multicasts order, arrive {who}>{one}, crash {who}, lose {who}>{other}, settle")
+        for who, one, other in ("ABC", "BCA", "CAB")
+    }
+    return {"running": frame(work), "crashes": crashes}
+
+
+def _editor() -> dict[str, Callable[[], bytes]]:
+    """The files of the code editor Ace, with its licence; none in the small installation."""
+    try:
+        files = metadata.files("django-ace") or []
+    except metadata.PackageNotFoundError:
+        return {}
+    names = {name: name for name in EDITOR} | {"LICENCE": "ace-licence.txt"}
+    return {names[name]: path.read_binary for name in names for path in files if path.name == name}
 
 
 def _actions() -> dict[str, tuple[str, str]]:

@@ -25,7 +25,7 @@ from vsync.learn.pages import files_of
 
 GRADING_SECONDS = 90
 REQUEST_BYTES_MAX: Final = 1 << 18
-TYPES: Final = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
+TYPES: Final = {"html": "text/html", "css": "text/css", "js": "text/javascript", "txt": "text/plain"}
 
 
 def grade_in_subprocess(request: str) -> str:

@@ -39,7 +39,7 @@ class Player {
       const time = Math.min(this.end, from + speed * (performance.now() - began));
       this.show(prefersStills() ? this.stops.findLast(stop => stop <= time) : time);
       if (time < this.end) this.frame = requestAnimationFrame(() => (this.svg.isConnected ? next() : this.pause()));
-      else this.pause();
+      else { this.pause(); this.onended?.(); }
     };
     this.pause();
     this.button.textContent = "Pause";

@@ -59,7 +59,9 @@ class Narrator:
                 text = f"decides: {', '.join(map(self._name_of, variables['replies']))} voted"
             case "Abcast!Order" if message := self._texts.get(arguments["m"]):
                 numbers = [each["number"] for each in variables["proposals"] if each["id"] == arguments["m"]]
-                text = f"{message} gets max({','.join(map(str, numbers))})={max(numbers)}" if numbers else ""
+                final = variables["clock"]  # the sender's own clock may be ahead of all proposals
+                how = f"max({','.join(map(str, numbers))})=" if final == max(numbers, default=0) else ""
+                text = f"{message} gets {how}{final}"
         if text:
             is_minor = line["action"] != "SiteViews!Suspect"
             self.mechanism.steps.append(Note(process=self._name_of(line["site"]), text=text, is_minor=is_minor))

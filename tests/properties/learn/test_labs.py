@@ -1,21 +1,22 @@
 """Each lab can be won against its mutant, and not against the right protocol."""
 
 import json
+from itertools import combinations, permutations
 from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
 
-from support.lessons import ALL
+from support.lessons import ALL, LABS, solution_of
 from vsync import Trace
 from vsync.learn.answers import answer
 from vsync.learn.checking import faults_of
 from vsync.learn.facts import trace_of
 from vsync.learn.grading import winning_run
-from vsync.learn.mistakes import right
+from vsync.learn.mistakes import protocol, right
 from vsync.learn.pages import steps_of
 from vsync.learn.run import Setting
-from vsync.learn.schedules import played, random_run
+from vsync.learn.schedules import played, random_run, violated_in
 
 
 @pytest.fixture(autouse=True)
@@ -29,6 +30,37 @@ def test_a_search_beats_the_mutant_and_not_the_right_protocol(lesson):
     assert [*faults_of(lesson)] == []
 
 
+def wins(lesson, moves, *, may_skip=True):
+    """Moves that the lab does not offer are skipped, or else they lose."""
+    lab, moves = lesson.lab, [*lesson.lab.start, *moves]
+    run = played(lab.setting, protocol(lab.mutant), moves)
+    return lab.guarantee in violated_in(run) and (may_skip or run.made == moves)
+
+
+def with_messages_of(lesson, moves):
+    """The moves with the lab's own message in each multicast, so that no difference is only one of names."""
+    for move in moves:
+        who, verb, *_ = [*move.split(), ""]
+        own = [send for send in lesson.lab.setting.sends if send.split()[0] == who and verb.endswith("casts")]
+        yield from own or [move]
+
+
+@pytest.mark.slow
+def test_each_lab_needs_an_idea_of_its_own():
+    """No solution wins a later lab, even with its messages, and none can be played as it is to win an earlier one."""
+    for earlier, later in combinations(LABS, 2):
+        assert not wins(later, with_messages_of(later, solution_of(earlier))), (earlier.folder.name, later.folder.name)
+        assert not wins(earlier, solution_of(later), may_skip=False), (later.folder.name, earlier.folder.name)
+
+
+@pytest.mark.parametrize("lesson", LABS, ids=lambda lesson: lesson.folder.name)
+def test_no_lab_is_won_by_sending_and_letting_it_run(lesson):
+    assert wins(lesson, solution_of(lesson))
+    for sends in permutations(send.replace("* multicasts *", "A multicasts m1") for send in lesson.lab.setting.sends):
+        assert not wins(lesson, [*sends, "settle"])
+        assert not wins(lesson, [move for send in sends for move in (send, "settle")])
+
+
 @pytest.mark.slow
 def test_free_play_breaks_nothing():
     for seed in range(200):
@@ -38,15 +70,17 @@ def test_free_play_breaks_nothing():
 @pytest.mark.java
 def test_both_checkers_agree_on_each_lab(vsync):
     """The winning run breaks the lab's guarantee, and the same moves with the right protocol none."""
-    for lesson in ALL:
+    for lesson in LABS:
         lab = lesson.lab
         won = winning_run(lab)
         Path(f"{lesson.folder.name}-broken.jsonl").write_bytes(trace_of(won))
         Path(f"{lesson.folder.name}-right.jsonl").write_bytes(trace_of(played(lab.setting, right, won.made)))
     vsync("check", "--spec", "--json", ".")
     files = vsync.json["files"]
-    assert [(each["verdict"], each["disagreement"]) for each in files] == [("violated", None), ("holds", None)] * 11
-    for lesson, each in zip(ALL, files[::2], strict=True):
+    assert [(each["verdict"], each["disagreement"]) for each in files] == [("violated", None), ("holds", None)] * len(
+        LABS
+    )
+    for lesson, each in zip(LABS, files[::2], strict=True):
         assert lesson.lab.guarantee in [found["guarantee"] for found in each["spec"]["violated"]]
     trace = Trace("04-causal-broken.jsonl")
     assert "However" in "".join(ElementTree.fromstring(trace._repr_html_()).itertext())
@@ -57,13 +91,19 @@ def test_both_checkers_agree_on_each_lab(vsync):
     ("1.8", "forwards_nothing", "A multicasts update,arrive A>B,crash A,lose A>C,settle", "VirtualSynchrony"),
     ("6.6", "believes_every_time_out", "B suspects C,B suspects A,C suspects B,C suspects A",
      "PrimaryComponentMembership"),
+    ("4.5", "waits_for_no_predecessor", "A multicasts question,arrive A>B,B multicasts answer,arrive B>C,arrive A>C",
+     "Causal"),
+    ("5.6", "ignores_what_is_pending", "A abcasts add,B abcasts double,arrive A>B,arrive B>A,arrive A>B,arrive B>A",
+     "ReliableTotalOrder"),
+    ("8.6", "installs_at_once", "A multicasts update,crash A,lose A>B,settle", "VirtualSynchrony"),
+    ("11.4", "forwards_its_own_only", "A multicasts m1,crash A,lose A>C,settle", "VirtualSynchrony"),
     ("10.5", "takes_the_state_too_early", "join B,A multicasts update,settle", "StateAtJoin"),
 ])  # fmt: skip
 def test_a_saved_run_of_an_earlier_release_opens(place, name, moves, violated):
     """Links and files hold a step, a protocol and moves, so all three keep their meaning."""
     lesson, step = map(int, place.split("."))
     shown = steps_of(ALL[lesson - 1])[step - 1]
-    request = {"do": "play", "setting": shown["setting"], "protocol": name, "moves": moves.split(",")}
+    request = {"do": "play", "setting": shown["any_moves"], "protocol": name, "moves": moves.split(",")}
     frame = json.loads(answer(json.dumps(request)))
-    assert (shown["lab"], shown["protocol"], frame["moves"]) == (violated, name, request["moves"])
+    assert (shown["lab"], frame["moves"]) == (violated, request["moves"])
     assert violated in frame["violated"]

@@ -20,6 +20,7 @@ def in_a_folder(tmp_path, monkeypatch):
     ("do: arrive A>B", "do: arrive B>A"), ("> minutes", "> minuets"), ("lab: Virtual", "lab: Real"),
     ("protocol: forwards_nothing", "protocol: none"), ("choices: B, C", "choices: A, B"), ("who lacks", "who wants"),
     ("Flush!Forward", "Flush!Backward"), ("allow: crash", "allow: fire"), ("send: A multicasts", "send: A says"),
+    ("value: stock 5", "value: stock five"), ("controls: undo", "controls: redo"),
 ])  # fmt: skip
 def test_a_wrong_lesson_is_refused_with_its_line(vsync, correct, wrong):
     text = (LESSONS / "01-groups" / "lesson.md").read_text(encoding="utf-8")
@@ -41,5 +42,6 @@ def test_a_teacher_copies_changes_and_exports(vsync):
     names = zipfile.ZipFile(io.BytesIO(next(Path("site").glob("virtual*.whl")).read_bytes())).namelist()
     assert "vsync/learn/answers.py" in names
     assert not [name for name in names if "teacher" in name]
+    assert "Ajax.org" in Path("site/ace-licence.txt").read_text(encoding="utf-8")
     assert vsync("learn", "--export", "other", "--pyodide", "course") == 2
     assert not Path("other").exists()

@@ -11,15 +11,25 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
-from support.lessons import ALL, SOLUTIONS
+from support.lessons import ALL, LABS, SOLUTIONS, solution_of
 from vsync.check.checker import check_file
-from vsync.learn.lesson import sections_of
 from vsync.learn.server import Server
+from vsync.locate import traces_directory
 
 BROWSER = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
 PYODIDE, SCREENSHOTS = os.environ.get("VSYNC_PYODIDE"), os.environ.get("VSYNC_SCREENSHOTS")
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
 expect.set_options(timeout=90_000)
+UNREADABLE = """() => [...document.querySelectorAll("main svg.diagram")].flatMap(svg => {
+  const scale = svg.getScreenCTM().a, texts = [...svg.querySelectorAll("text")];
+  const boxes = texts.map(text => text.getBBox());
+  const points = [...svg.querySelectorAll("path.arrow")].flatMap(path =>
+    Array.from({ length: path.getTotalLength() / 6 }, (_, step) => path.getPointAtLength(6 * step)));
+  const isIn = (box, { x, y }) => box.x < x && x < box.x + box.width && box.y + 2 < y && y < box.y + box.height - 1;
+  return texts.filter((text, k) => scale * parseFloat(getComputedStyle(text).fontSize) < 11.99
+    || points.some(point => isIn(boxes[k], point))).map(text => text.textContent);
+})"""
+"""The labels that are smaller than 12 pixels on the screen, or that an arrow crosses."""
 
 
 class Student:
@@ -53,6 +63,7 @@ class Student:
 
     def looks(self, name):
         assert self.page.evaluate("document.documentElement.scrollWidth <= innerWidth"), f"{name} is cut off"
+        assert self.page.evaluate(UNREADABLE) == [], name
         if SCREENSHOTS:
             self.page.screenshot(
                 path=Path(SCREENSHOTS, f"{self.page.viewport_size['width']}-{name}.png"), full_page=True
@@ -79,15 +90,15 @@ class Student:
             self.makes("Check")
             self.sees("Not quite.")
         for choice in answer:
-            self.press(f'input[value="{choice}"]')
+            target = self.page.locator(selector := f'input[value="{choice}"]')
+            target.press("Space") if target.get_attribute("type") == "radio" else self.press(selector)
         self.makes("Check")
         self.sees("Right.")
 
     def takes_the_lab(self, lesson):
-        solution = next(each for each in sections_of(lesson.folder / "teacher.md") if "win" in each.keys)
-        self.makes(*solution.items("lose"))
+        self.makes(*solution_of(lesson, "lose"))
         self.sees("Not won yet")
-        self.makes("Reset", *solution.items("win"))
+        self.makes("Reset", *solution_of(lesson))
         self.sees(f"violated: {lesson.lab.guarantee}. You win", "#spoken")
         self.sees("However,", "#stage")
         self.looks(f"{lesson.folder.name}-lab")
@@ -123,6 +134,7 @@ class Student:
             self.page.get_by_text("Save this run").click()
         assert check_file(saved.value.path()).counts.crashes == 1
         self.goes_to("", "Virtual synchrony")
+        self.page.get_by_text("Open a saved run").click()
         self.page.set_input_files("input[type=file]", saved.value.path())
         self.sees("B2 installs")
         self.goes_to("1.8?moves=settle,A multicasts update,arrive A>B,crash A,lose A>C,settle", "Lab")
@@ -133,22 +145,28 @@ class Student:
         self.looks("dark")
         self.press("#large")
         self.looks("large")
+        self.goes_to("8.6?protocol=installs_at_once&moves=A multicasts update,crash A,lose A>B,settle", "A saved run")
+        self.sees("violated: VirtualSynchrony")
         self.goes_to("3.6", "Exercise")
         self.makes("Grade")
         self.sees("Wrong. It violates FIFO")
-        self.page.fill("textarea", SOLUTIONS["fifo"])
+        self.page.click(".editor")
+        self.page.keyboard.press("ControlOrMeta+a")
+        self.page.keyboard.insert_text(SOLUTIONS["fifo"])
+        expect(self.page.locator(".editor .ace_keyword").first).to_have_text("def")
         self.makes("Grade")
         self.sees("Solved.")
 
 
 @contextlib.contextmanager
-def student_at(address, *, by_keys=False):
+def student_at(address, *, by_keys=False, motion="reduce"):
     """The browser can resolve no name, so it has only this machine."""
     with sync_playwright() as driver:
         browser = driver.chromium.launch(
             executable_path=BROWSER, args=["--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
         )
-        page, errors = browser.new_page(viewport={"width": 400 if by_keys else 1280, "height": 800}), []
+        viewport = {"width": 400 if by_keys else 1280, "height": 800}
+        page, errors = browser.new_page(viewport=viewport, reduced_motion=motion), []
         page.on("pageerror", lambda error: errors.append(error))
         page.goto(address)
         yield Student(page, by_keys)
@@ -169,12 +187,59 @@ def serving(server):
 def test_each_lab_is_lost_and_won(by_keys):
     with serving(Server(ALL)) as server, student_at(server.address, by_keys=by_keys) as student:
         student.takes_the_course()
-        assert student.page.inner_text("main").count("lab won") == 11
+        assert student.page.inner_text("main").count("lab won") == len(LABS)
 
 
 def test_free_play_saved_runs_and_code():
     with serving(Server(ALL)) as server, student_at(server.address) as student:
         student.plays_and_programs()
+
+
+SHOWN = """() => {
+  const svg = document.querySelector(".picture > svg, .sheet > svg"), curtain = svg.querySelector(".curtain");
+  const dots = [...svg.querySelectorAll(".travelling")].map(dot => [dot.cx.baseVal.value, dot.cy.baseVal.value]);
+  return { time: curtain.style.display ? null : curtain.y.baseVal.value, dots };
+}"""
+
+
+def frames(page, count, milliseconds):
+    for _ in range(count):
+        page.clock.run_for(milliseconds)
+        yield page.evaluate(SHOWN)
+
+
+def test_a_move_is_animated_unless_the_reader_prefers_stills():
+    with serving(Server(ALL)) as server, student_at(server.address, motion="no-preference") as student:
+        page = student.page
+        page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 60)
+        student.makes("Crash A")
+        played = [*frames(page, 30, 150)]
+        times = [each["time"] for each in played if each["time"]]
+        assert len({*times}) > 15
+        assert times == sorted(times)
+        assert len({x for each in played for x, _ in each["dots"]}) > 3, "packets cross the picture"
+        assert played[-1] == {"time": None, "dots": []}
+
+        page.get_by_text("Play", exact=True).click()
+        *_, before = frames(page, 2, 500)
+        page.get_by_text("Pause").click()
+        assert [*frames(page, 2, 500)] == [before] * 2
+        page.get_by_label("Time").press("Home")
+        assert page.evaluate(SHOWN)["time"] < before["time"]
+
+        page.emulate_media(reduced_motion="reduce")
+        student.makes("Crash B")
+        assert page.evaluate(SHOWN)["time"] is None
+
+
+def test_the_page_of_a_trace_plays_it(vsync, tmp_path):
+    trace = traces_directory() / "good" / "service" / "virtual_synchrony.jsonl"
+    assert vsync("show", trace, "-o", tmp_path / "run.html") == 0
+    with student_at((tmp_path / "run.html").as_uri(), motion="no-preference") as student:
+        assert student.page.evaluate(UNREADABLE) == []
+        student.page.clock.pause_at(student.page.evaluate("Date.now()") / 1000 + 60)
+        student.page.get_by_text("Play", exact=True).click()
+        assert any(each["dots"] for each in frames(student.page, 10, 300))
 
 
 def test_from_disk_all_lessons_can_be_walked(vsync, tmp_path):

@@ -34,16 +34,17 @@ function folded(title, ...children) {
   return element("details", { open: unfolded.has(title), ontoggle }, element("summary", {}, title), children);
 }
 
-// The data in the script of this name.
-async function loaded(name) {
-  if (!DATA[name]) {
-    await new Promise((onload, fail) => {
-      const onerror = () => fail(new Error(`${name}.js cannot be loaded. Does the server still run?`));
-      document.head.append(element("script", { src: `${name}.js`, onload, onerror }));
-    });
-  }
-  return DATA[name];
+const scripts = new Map();
+function script(src) {
+  if (!scripts.has(src)) scripts.set(src, new Promise((onload, fail) => {
+    const onerror = () => { scripts.delete(src); fail(new Error(`${src} cannot be loaded. Does the server still run?`)); };
+    document.head.append(element("script", { src, onload, onerror }));
+  }));
+  return scripts.get(src);
 }
+
+// The data in the script of this name.
+const loaded = name => script(`${name}.js`).then(() => DATA[name]);
 
 // Reads a value, or writes it. A browser may refuse both.
 function remembered(key, value) {

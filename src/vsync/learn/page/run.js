@@ -3,14 +3,18 @@
 
 const protocolText = (name, step) => (name === "right" ? "The right protocol." : `A broken protocol. ${step.mistake}`);
 
+// Each with the control that it explains, if a lab may lack that.
 const HELP = [
-  "Arrive: this packet arrives. In the picture, click it, or pull it towards its receiver.",
-  "One step: some packet arrives. Let it run: all do, and crashes are noticed.",
-  "Hold a link: the way from one process to another becomes slow. In the picture, pull a packet back.",
-  "Back and Forward undo and redo a move. Fork keeps the run, so that you can come back to it.",
-  "Side by side makes your moves with both protocols. Shrink the run leaves out the moves that do not matter.",
-  "multicasts keeps causal order (lesson 4), and abcasts total order (lesson 5). gbcasts is ordered with all other messages.",
-  "crash stops a computer, and kill one process. join starts a new member on a computer. timers lets all timers fire.",
+  ["", "Arrive: this packet arrives. In the picture, click it, or pull it towards its receiver."],
+  ["", "Let it run: all packets arrive, and crashes are noticed."],
+  ["step", "One step: some packet arrives."],
+  ["hold", "Hold a link: the way from one process to another becomes slow. In the picture, pull a packet back."],
+  ["undo", "Back and Forward undo and redo a move."],
+  ["fork", "Fork keeps the run, so that you can come back to it."],
+  ["compare", "Side by side makes your moves with both protocols."],
+  ["", "Shrink the run leaves out the moves that do not matter."],
+  ["all", "multicasts keeps causal order (lesson 4), and abcasts total order (lesson 5). gbcasts is ordered with all other messages (lesson 12)."],
+  ["all", "crash stops a computer, and kill one process. join starts a new member on a computer. timers lets all timers fire."],
 ];
 
 class Run {
@@ -46,6 +50,10 @@ class Run {
     });
   }
 
+  has(control) {
+    return !control || !this.step.controls || this.step.controls.includes(control);
+  }
+
   get isWon() {
     return this.frame.violated.includes(this.step.lab);
   }
@@ -58,7 +66,8 @@ class Run {
     const beside = this.other && [this.other, protocolText(this.otherProtocol, this.step)];
     fill(byId("stage"), frameShown(this.frame, protocolText(this.protocol, this.step), { make: this.make, beside, before }));
     if (isOnDisk) return fill(controls, box("plain", ON_DISK), this.step.lab && prose(this.step.right));
-    fill(controls, this.protocols(), this.timeline(), this.offers(), this.labStatus(), folded("What the buttons do", list("ul", HELP)), this.record());
+    const help = HELP.filter(([control]) => this.has(control)).map(([, text]) => text);
+    fill(controls, this.labStatus(), this.offers(), this.timeline(), this.protocols(), folded("What the buttons do", list("ul", help)), this.record());
     if (focused) {
       const named = name => [...controls.querySelectorAll("button:enabled")].find(each => each.name === name);
       (named(focused) ?? named("settle")).focus({ preventScroll: true });
@@ -68,7 +77,8 @@ class Run {
   protocols() {
     const choice = (text, protocol) => button(text, () => this.go(() => ({ protocol })), { ariaPressed: protocol === this.protocol });
     const compare = () => this.go(() => ({ compares: !this.other }));
-    return this.step.protocol !== "right" && row(choice("Broken protocol", this.step.protocol), choice("Right protocol", "right"),
+    const isNeeded = this.has("compare") || this.isWon || this.protocol === "right" || this.other;
+    return this.step.protocol !== "right" && isNeeded && row(choice("Broken protocol", this.step.protocol), choice("Right protocol", "right"),
       button("Side by side", compare, { ariaPressed: !!this.other }));
   }
 
@@ -79,10 +89,10 @@ class Run {
     });
     const fork = () => { this.forks.push({ moves: this.frame.moves, protocol: this.protocol }); this.show(); };
     return row(
-      button("Back", cut(-1), { disabled: !this.frame.moves.length }),
-      button("Forward", cut(+1), { disabled: !this.ahead.length }),
+      this.has("undo") && button("Back", cut(-1), { disabled: !this.frame.moves.length }),
+      this.ahead.length && button("Forward", cut(+1)),
       button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))),
-      button("Fork", fork, { title: "Keep this run, to come back to it" }),
+      this.has("fork") && button("Fork", fork, { title: "Keep this run, to come back to it" }),
       this.forks.map((kept, number) => button(`To fork ${number + 1}`, () => this.go(() => kept), { title: kept.moves.join(", ") })));
   }
 
@@ -99,13 +109,14 @@ class Run {
       return offered(move, name.replace(">", "→"), { name, ariaPressed: verb === "release", ariaLabel: `hold ${name.replace(">", " to ")}` });
     };
     const like = pattern => offers.filter(move => pattern.test(move));
+    const links = like(this.has("hold") ? /^(hold|release) / : /^release /);
     const part = (title, ...children) => children.flat().length && [element("h2", {}, title), children];
     const buttons = (title, moves) => moves.length && part(title, row(moves.map(move => offered(move))));
     return [
       buttons("Send", like(/casts /)),
       buttons("Failures and changes", like(/^(crash|kill|leave|join|restart|timers)| (suspects|trusts) /)),
-      part("In flight", packets.map(packet), row(offered("settle", "Let it run"), offered("step", "One step"))),
-      part("Hold a link: “Let it run” leaves its packets where they are", row(like(/^(hold|release) /).map(link))),
+      part("In flight", packets.map(packet), row(offered("settle", "Let it run"), this.has("step") && offered("step", "One step"))),
+      part("Hold a link: “Let it run” leaves its packets where they are", links.length ? row(links.map(link)) : []),
     ];
   }
 
@@ -118,8 +129,8 @@ class Run {
       return box("good", `You win, with ${count} moves: ${lab} is violated.`, row(again, shorten));
     }
     if (this.protocol === "right") return box("plain", "No sequence of moves breaks this protocol.", prose(right));
-    return box("plain", "Not won yet.", ` Goal: make the checker report that ${lab} is violated.`,
-      count && !this.frame.packets.length && " If “Let it run” changes nothing, go back or reset, and try another order.");
+    return box("plain", "Not won yet.",
+      count > this.step.frame.moves.length && !this.frame.packets.length && " If “Let it run” changes nothing, go back or reset, and try another order.");
   }
 
   record() {

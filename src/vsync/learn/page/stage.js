@@ -15,8 +15,8 @@ const movesText = moves => moves.map(move => move
   .replace(/^settle$/, "let it run").replace(/^step$/, "one packet arrives")).join("; ");
 
 // The drawing of `vsync show`, with its player. With `make`, its packets can be picked up. What has happened since the
-// frame `before` is played at once.
-function picture(frame, { make, before, isNarrow }) {
+// frame `before` is played at once; with `repeats`, the whole run is played again and again.
+function picture(frame, { make, before, isNarrow, repeats }) {
   const innerHTML = isNarrow || matchMedia(NARROW).matches ? frame.narrow_picture : frame.picture;
   const holder = element("div.picture", { innerHTML }), svg = holder.firstChild, player = new Player(svg);
   svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
@@ -24,6 +24,7 @@ function picture(frame, { make, before, isNarrow }) {
   for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
   for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
   if (before && !prefersStills() && continues(frame, before)) player.play(before.rows, MOVE_SECONDS);
+  if (repeats && !prefersStills()) (player.onended = () => player.play(1))();
   return element("div", {}, player.controls, holder);
 }
 

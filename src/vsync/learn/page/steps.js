@@ -1,25 +1,10 @@
-// The course, and the steps of a lesson: prose, questions, labs and exercises. The address says where we are: #4.2
+// The steps of a lesson: prose, questions, labs and exercises. The address says where we are: #4.2
 "use strict";
 
 const runs = new Map();  // by place, so that a look at another step loses no moves
-const heading = text => element("h1", { tabIndex: -1 }, text);
-
-function showCourse() {
-  const lesson = (each, index) => [element("a", { href: `#${index + 1}.1` }, each.title),
-    ` (${each.minutes} min${remembered(`won ${index + 1}`) ? ", lab won" : ""}${remembered(`solved ${index + 1}`) ? ", exercise solved" : ""})`];
-  const chooser = element("input", { type: "file", onchange: () => chooser.files[0] && openRun(chooser.files[0]) });
-  byId("where").textContent = "";
-  fill(byId("text"), heading("Virtual synchrony"),
-    paragraph("Several computers keep copies of the same data. Messages are late, and computers crash. How do the copies stay the same?"),
-    paragraph("In these lessons you play the network against real protocols. You need to know a little Python, and nothing about distributed systems."),
-    paragraph(element("a", { href: "#free" }, "Free play"), " has all moves and no task."),
-    paragraph(element("label", {}, "Open a saved run: ", chooser)),
-    paragraph("Keys: ← and → turn the pages. Tab reaches every button."));
-  fill(byId("stage"), list("ol.course", DATA.course.lessons.map(lesson)));
-}
 
 function question(step, reveal) {
-  const boxes = step.choices.map(value => element("input", { type: "checkbox", value }));
+  const boxes = step.choices.map(value => element("input", { type: step.is_one ? "radio" : "checkbox", name: "choice", value }));
   const result = element("div", { role: "status" });
   const check = () => {
     const isRight = boxes.every(each => each.checked === step.answer.includes(each.value));
@@ -27,38 +12,48 @@ function question(step, reveal) {
       ` The run shows: ${step.answer.join(", ") || "none of them"}.`, prose(step.why)));
     reveal();
   };
-  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Tick one." : "Tick all that fit. It may be none.",
+  return [element("div.box", { role: "group", ariaLabel: "Question" }, prose(step.ask), step.is_one ? "Choose one." : "Tick all that fit. It may be none.",
     row(boxes.map(each => element("label", {}, each, ` ${each.value}`))), row(button("Check", check, { className: "main" }))), result];
 }
 
 function exercise(step, place) {
   const key = `code ${step.exercise}`, result = element("div", { role: "status" });
-  const editor = element("textarea", { value: remembered(key) || step.task, rows: step.task.split("\n").length + 3,
-    spellcheck: false, autocapitalize: "off", ariaLabel: "Your code", oninput: () => remembered(key, editor.value) });
+  const editor = codeEditor(remembered(key) || step.task, { language: "python", label: "Your code", onchange: text => remembered(key, text) });
   let isGrading = false;
   const grade = async () => {
     if (isGrading) return;
     isGrading = true;
     fill(result, box("plain", "Your code is tried on many runs. That can take half a minute…"));
-    const grading = await ask({ do: "grade", exercise: step.exercise, code: editor.value }).catch(error => ({ sentence: error.message }));
+    const grading = await ask({ do: "grade", exercise: step.exercise, code: editor.read() }).catch(error => ({ sentence: error.message }));
     const [mood, title] = { holds: ["good", "Solved. "], violated: ["bad", "Wrong. "] }[grading.verdict] ?? ["bad", "Not graded. "];
     fill(result, box(mood, title, grading.sentence, grading.frame && paragraph(`The smallest run that shows it: ${movesText(grading.frame.moves)}.`)),
       grading.printed && element("pre", {}, grading.printed), grading.frame && frameShown(grading.frame, "The run that your code gets wrong."));
     if (grading.verdict === "holds") remembered(`solved ${parseInt(place)}`, true);
     isGrading = false;
   };
-  const startOver = () => { if (confirm("Throw your code away?")) remembered(key, (editor.value = step.task)); };
-  return [editor, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), result];
+  const startOver = () => { if (confirm("Throw your code away?")) { editor.write(step.task); remembered(key, step.task); } };
+  return [editor.holder, row(button("Grade", grade, { className: "main" }), button("Start over", startOver)), result];
 }
 
 function steer(step, place, recorded) {
   if (!step.lab || !runs.has(place)) runs.set(place, new Run(step, place));
   const run = runs.get(place);
   run.show();
-  if (recorded?.has("moves")) {
-    const protocol = recorded.get("protocol") === "right" ? "right" : step.protocol;
-    run.go(() => ({ protocol, moves: recorded.get("moves").split(",").filter(Boolean) }));
-  }
+  if (!recorded?.has("moves")) return;
+  const protocol = recorded.get("protocol") || step.protocol, moves = recorded.get("moves").split(",").filter(Boolean);
+  enqueue(async () => {
+    const fits = ["right", step.protocol].includes(protocol) && (await run.asked(protocol, moves)).moves.length === moves.length;
+    (fits ? run : await savedEarlier(step, place, protocol, moves)).go(() => ({ protocol, moves }));
+  });
+}
+
+// A run that was saved when this step had another protocol, or other moves. It opens without the task.
+async function savedEarlier(step, place, protocol, moves) {
+  const frame = await ask({ do: "play", setting: step.any_moves, protocol, moves: [] });
+  const run = new Run({ protocol, frame, mistake: frame.mistake, setting: step.any_moves }, place);
+  fill(byId("text"), heading("A saved run"), paragraph("This run does not fit the step as it is today, so it opens without a task."));
+  run.show();
+  return run;
 }
 
 function showStep(step, place, recorded, turning, previous) {
@@ -68,9 +63,11 @@ function showStep(step, place, recorded, turning, previous) {
     fill(byId("stage"), frameShown(frame, protocolText(step.protocol, step), { before }));
     fill(byId("controls"), !isOnDisk && row(button("Make your own moves from here", takeOver)));
   };
-  fill(byId("text"), heading(step.title), prose(step.prose), step.ask && question(step, () => watch(step.then, step.frame)),
+  fill(byId("text"), heading(step.title), prose(step.prose), step.goal && box("goal", "Goal", prose(step.goal)),
+    step.ask && question(step, () => watch(step.then, step.frame)),
     step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), turning);
   if (step.exercise) fill(byId("stage"), exercise(step, place));
+  else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), element("pre", {}, each.text)]));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
   else watch(step.frame, previous?.protocol === step.protocol && (previous.then ?? previous.frame));
@@ -80,6 +77,7 @@ async function showPlace() {
   const address = location.hash, [place, query] = address.slice(1).split("?"), recorded = new URLSearchParams(query);
   const [number, at = 1] = place.split(".").map(Number), { lessons } = DATA.course, lesson = lessons[number - 1];
   const steps = lesson ? await loaded(`lesson-${number}`) : [], free = place === "free" && await loaded("free");
+  const front = !free && !steps[at - 1] && await loaded("cluster");
   if (address !== location.hash) return;
   const to = (text, goal, more) => button(text, () => { location.hash = goal; }, more);
   Run.shown = null;
@@ -93,7 +91,7 @@ async function showPlace() {
     const next = steps[at] ? ["Next", `${number}.${at + 1}`] : lessons[number] ? ["Next lesson", `${number + 1}.1`] : ["All lessons", ""];
     showStep(steps[at - 1], place, recorded,
       row(to("Previous", at > 1 ? `${number}.${at - 1}` : "", { id: "previous" }), to(...next, { id: "next" })), steps[at - 2]);
-  } else showCourse();
+  } else showCourse(front);
   const title = document.querySelector("h1");
   document.title = `${title.textContent} · vsync`;
   title.focus();
@@ -107,7 +105,7 @@ for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)")
 }
 
 onkeydown = event => {
-  if (event.target.matches("textarea, .picture") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  if (event.target.matches("textarea, .picture, input[type=range], input[type=radio], .editor *") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
   byId({ ArrowLeft: "previous", ArrowRight: "next" }[event.key])?.click();
 };
 onhashchange = () => showPlace().catch(error => notice(error.message));
