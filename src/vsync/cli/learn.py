@@ -23,6 +23,7 @@ from vsync.learn.exercises import EXERCISES
 from vsync.learn.export import exported
 from vsync.learn.lesson import LESSONS, Lesson, lessons_in
 from vsync.learn.pages import slides_of, steps_of
+from vsync.learn.rules import RECORDED
 from vsync.learn.server import Server, grade_in_subprocess
 from vsync.locate import docs_directory
 from vsync.traces.adapters.lines import lines_of
@@ -39,7 +40,7 @@ EXIT_CODES = {
     2: "invalid input, or your solution could not be graded",
 }
 EXAMPLES = ("vsync learn", "vsync learn exercise causal", "vsync learn --export site")
-MODES = ("--export", "--slides", "--copy", "--check")
+MODES = ("--export", "--slides", "--copy", "--check", "--record")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -54,12 +55,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--slides", type=Path, metavar="DIR", help="write the diagrams of all steps as SVG")
     parser.add_argument("--copy", type=Path, metavar="DIR", help="copy the sources of the lessons, to edit them")
     parser.add_argument("--lessons", type=Path, metavar="DIR", help="use the lessons in this directory")
+    parser.add_argument("--record", action="store_true", help="with --lessons: record what TLC says about their rules")
     parser.add_argument("--check", action="store_true", help="check that all lessons and their labs work")
 
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     refuse_alone(arguments, "--export", ("--pyodide",), why="lessons served from here run on the installed Python")
+    refuse_alone(arguments, "--lessons", ("--record",), why="the results are written into the folder of each lesson")
     for index, mode in enumerate(MODES, start=1):
         refuse_beside(arguments, mode, MODES[index:], why="run them one at a time")
     if arguments.exercise:
@@ -67,6 +70,14 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     lessons = lessons_in(arguments.lessons or LESSONS)
     if arguments.check:
         return _check(lessons, terminal)
+    if arguments.record:
+        from vsync.learn.model_checking import recording_of
+
+        top = arguments.lessons.absolute()
+        recorded = {
+            str(each.folder.relative_to(top) / RECORDED): data for each in lessons if (data := recording_of(each))
+        }
+        return _write_files(top, recorded, terminal, replacing=True)
     if arguments.export:
         exported_before = (arguments.export / "course.js").is_file()
         return _write_files(arguments.export, exported(lessons, arguments.pyodide), terminal, replacing=exported_before)
@@ -77,7 +88,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         files = {
             f"{each.folder.name}/{path.name}": path.read_bytes()
             for each in lessons
-            for path in each.folder.glob("*.md")
+            for path in (*each.folder.glob("*.md"), *each.folder.glob(RECORDED))
         }
         readme = (docs_directory() / "reference" / "lesson-format.md").read_bytes()
         return _write_files(arguments.copy, files | {"README.md": readme}, terminal)

@@ -23,7 +23,8 @@ from vsync.traces.adapters.lines import lines_of
 LESSONS: Final = Path(__file__).parent / "lessons"
 KEYS: Final = (
     "minutes", "sites", "allow", "protocol", "do", "ask", "fact", "choices", "then", "why", "lab", "send", "hint",
-    "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls",
+    "right", "seed", "action", "exercise", "win", "lose", "show", "value", "goal", "controls", "rule", "line", "model",
+    "try",
 )  # fmt: skip
 CONTROLS: Final = ("undo", "hold", "step", "fork", "compare")
 """What a lab can offer beside its moves. Without the key `controls`, it has all."""
@@ -31,6 +32,7 @@ FENCE: Final = "```"
 NEEDS: Final = {
     "ask": ("fact", "choices", "why"), "lab": ("protocol", "right"), "then": ("ask",), "fact": ("ask",),
     "hint": ("lab",), "send": ("lab",), "goal": ("lab",), "controls": ("lab",),
+    "line": ("rule",), "model": ("rule",), "try": ("model",),
 }  # fmt: skip
 
 
@@ -144,6 +146,7 @@ class Lesson:
         one_order = step.text("lab") in ("StrongTotalOrder", "ReliableTotalOrder")
         setting = attrs.evolve(self.setting, allows=step.items("allow"), sends=step.items("send"), one_order=one_order)
         setting = attrs.evolve(setting, sites=step.number("sites", setting.sites, range(2, 6)))
+        setting = attrs.evolve(setting, given=step.items("do"))
         return Lab(
             setting, step.text("protocol"), step.text("lab"), step.items("do"), step.number("seed", 0, range(10**9))
         )

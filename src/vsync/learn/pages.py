@@ -27,6 +27,7 @@ from vsync.learn.frames import frame_of
 from vsync.learn.lesson import CONTROLS, Lesson, Section, errors_at
 from vsync.learn.mistakes import RIGHT, mistake_in, planted, protocol
 from vsync.learn.pictures import picture_of
+from vsync.learn.rules import Rule, recorded_in
 from vsync.learn.run import LessonRun, Setting
 from vsync.locate import spec_text
 from vsync.show.markup import escape
@@ -93,6 +94,8 @@ def steps_of(lesson: Lesson) -> list[dict[str, Any]]:
             step["goal"] = _html(section.text("goal") or f"Make the checker report that {step['lab']} is violated.")
             step["controls"] = section.items("controls") or CONTROLS
             step["hints"] = [_html(hint) for _, hint in section.keys.get("hint", ())]
+        if "rule" in section.keys:
+            step["rule"] = _rule(Rule.of(section), lesson)
         for key, known in (("action", ACTIONS), ("exercise", EXERCISES)):
             with section.at(key):
                 if (value := section.text(key)) and value not in known:
@@ -143,6 +146,14 @@ def _free_play() -> dict[str, Any]:
     prose = "Here you have the right protocol, and all moves. Nothing happens by itself."
     step = {"title": "Free play", "prose": _html(prose), "protocol": RIGHT, "setting": attrs.asdict(Setting())}
     return step | {"frame": written_run(Setting(), RIGHT, [])[1]}
+
+
+def _rule(rule: Rule, lesson: Lesson) -> dict[str, Any]:
+    recorded = [
+        each for each in recorded_in(lesson.folder) if each["model"] == rule.model and each["text"] in rule.texts
+    ]
+    lines = [(line, _html(why)) for line, why in rule.lines]
+    return attrs.asdict(rule) | {"lines": lines, "recorded": recorded}
 
 
 def _front() -> dict[str, Any]:

@@ -43,6 +43,7 @@ class Setting:
 
     Each of the ``sends`` is a move like "A multicasts hello", and can be made once; "* multicasts *" allows any.
     With ``one_order``, the order of ABCASTs is checked at once, which is right as long as nobody fails.
+    A run may begin with the ``given`` moves, also if they are of other kinds.
     ``shows`` and ``value`` are the keys ``show`` and ``value`` of a lesson: they change only the picture.
     """
 
@@ -50,6 +51,7 @@ class Setting:
     allows: tuple[str, ...] = attrs.field(default=KINDS[1:], converter=tuple[str, ...])
     sends: tuple[str, ...] = attrs.field(default=tuple(f"* {verb} *" for verb in SENDS), converter=tuple[str, ...])
     one_order: bool = False
+    given: tuple[str, ...] = attrs.field(default=(), converter=tuple[str, ...])
     shows: tuple[str, ...] = attrs.field(default=("packets",), converter=tuple[str, ...])
     value: tuple[str, ...] = attrs.field(default=(), converter=tuple[str, ...])
 
@@ -85,9 +87,9 @@ class LessonRun:
         """The processes that are in a view, by name."""
         return {name_of(process): process for process, _ in self.world.memberships()}
 
-    def offers(self) -> Iterator[str]:
-        """The moves that can be made now."""
-        world, allows, members = self.world, self.setting.allows, self._staying()
+    def offers(self, kinds: tuple[str, ...] = ()) -> Iterator[str]:
+        """The moves that can be made now, with the kinds that the setting allows, or with these."""
+        world, allows, members = self.world, kinds or self.setting.allows, self._staying()
         for who, verb, text in map(str.split, self.setting.sends):
             text = f"m{len(self._sent) + 1}" if text == "*" else text
             yield from (f"{name} {verb} {text}" for name in members if who in (name, "*") and text not in self._sent)
@@ -119,7 +121,8 @@ class LessonRun:
         match move.split():
             case [who, verb, text] if f"* {verb} *" in self.setting.sends:
                 return who in self._staying() and text not in self._sent
-        return move in self.offers()
+        is_given = (*self.made, move) == self.setting.given[: len(self.made) + 1]
+        return move in self.offers(KINDS if is_given else ())
 
     def make(self, move: str) -> None:
         """Make a move. Raises ``InputError`` if it is not possible now."""

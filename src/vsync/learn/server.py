@@ -18,7 +18,7 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any, Final
 
-from vsync.errors import InputError
+from vsync.errors import EngineError, InputError
 from vsync.learn.answers import answer
 from vsync.learn.lesson import Lesson
 from vsync.learn.pages import files_of
@@ -39,6 +39,16 @@ def grade_in_subprocess(request: str) -> str:
     except (IndexError, ValueError):
         sentence = "Your code ended the Python process that ran it."
     return json.dumps({"verdict": "not judged", "sentence": sentence, "frame": None, "printed": ""})
+
+
+def _check_with_tlc(request: str) -> str:
+    """Answer {"do": "check", "rule": ..., "model": ..., "text": ...} as `model_checked` does."""
+    from vsync.learn.model_checking import model_checked
+
+    try:
+        return json.dumps(model_checked(*(str(json.loads(request).get(key)) for key in ("rule", "model", "text"))))
+    except (EngineError, InputError) as error:
+        return json.dumps({"error": f"{error}. The suggested changes work all the same: their results are recorded."})
 
 
 class Server(ThreadingTCPServer):
@@ -80,11 +90,11 @@ class _Handler(BaseHTTPRequestHandler):
             if name != "ask" or not 0 < int(size) <= REQUEST_BYTES_MAX:
                 raise ValueError(size)
             request = json.loads(self.rfile.read(int(size)))
-            is_code = request["do"] == "grade"
+            respond = {"grade": grade_in_subprocess, "check": _check_with_tlc}.get(request["do"], answer)
         except (ValueError, LookupError, TypeError, RecursionError):
             return self.send_error(HTTPStatus.BAD_REQUEST)
-        with contextlib.nullcontext() if is_code else self.server.playing:
-            body = (grade_in_subprocess if is_code else answer)(json.dumps(request))
+        with self.server.playing if respond is answer else contextlib.nullcontext():
+            body = respond(json.dumps(request))
         self._send(body.encode(), "application/json")
 
     def log_message(self, *_: Any) -> None:

@@ -72,7 +72,8 @@ def wrapped(text: str, width: int) -> list[str]:
         if lines and width_of(f"{lines[-1]} {word}") <= width:
             lines[-1] += f" {word}"
         elif width < width_of(word) < 3 * width // 2:
-            lines += (cut(f"{word[: len(word) // 2]}-", width), cut(word[len(word) // 2 :], width))
+            half = word.find("-", 1) if "-" in word[1:-1] else len(word) // 2
+            lines += (cut(f"{word[:half]}-", width), cut(word[half:].removeprefix("-"), width))
         else:
             lines.append(cut(word, width))
     return lines if len(lines) <= LINES_MAX else [*lines[: LINES_MAX - 1], "…"]

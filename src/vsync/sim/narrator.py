@@ -17,6 +17,7 @@ from vsync.types import Address, MessageId
 
 _LABELS: Final[dict[type, str]] = {
     packets.Commitment: "Commit", packets.Interrogation: "Take-over", packets.Accepted: "Vote",
+    packets.Response: "Answer",
     packets.Delivered: "Ack", packets.GroupChanges: "Change", packets.JoinAsked: "Join", packets.JoinRequest: "Join",
     packets.DirectoryShown: "Groups", packets.StateAsked: "State?", packets.StateBlock: "State",
     packets.TransferDone: "Got it", packets.BlockReceived: "Got it", packets.NumberNoted: "Noted",

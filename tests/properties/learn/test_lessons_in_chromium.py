@@ -76,7 +76,11 @@ class Student:
                 self.sees(step.title, "h1")
                 if "ask" in step.keys:
                     self.answers(self.page.evaluate(f"DATA['lesson-{number}'][{place}].answer"))
-                if "action" in step.keys:
+                if "rule" in step.keys:
+                    self.sees(step.text("rule").partition("!")[2] + "(", "pre >> nth=0")
+                    self.makes("Try")
+                    self.sees("TLC finds a run")
+                elif "action" in step.keys:
                     self.sees(step.text("action").partition("!")[2] + "(", "pre >> nth=0")
                 if "lab" in step.keys and labs:
                     self.takes_the_lab(lesson)

@@ -89,7 +89,7 @@ class Run {
     });
     const fork = () => { this.forks.push({ moves: this.frame.moves, protocol: this.protocol }); this.show(); };
     return row(
-      this.has("undo") && button("Back", cut(-1), { disabled: !this.frame.moves.length }),
+      this.has("undo") && button("Back", cut(-1), { disabled: this.frame.moves.length <= (this.step.lab ? this.step.frame.moves.length : 0) }),
       this.ahead.length && button("Forward", cut(+1)),
       button("Reset", () => this.go(() => ({ moves: this.step.frame.moves }))),
       this.has("fork") && button("Fork", fork, { title: "Keep this run, to come back to it" }),

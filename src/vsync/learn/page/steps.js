@@ -67,7 +67,8 @@ function showStep(step, place, recorded, turning, previous) {
     step.ask && question(step, () => watch(step.then, step.frame)),
     step.hints?.map((hint, number) => element("details", {}, element("summary", {}, `Hint ${number + 1}`), prose(hint))), turning);
   if (step.exercise) fill(byId("stage"), exercise(step, place));
-  else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), element("pre", {}, each.text)]));
+  else if (step.code?.length) fill(byId("stage"), step.code.map(each => [element("h2", {}, each.title), element("pre.program", { tabIndex: 0 }, each.text)]));
+  else if (step.rule) fill(byId("stage"), ruleShown(step.rule), step.action && folded("The action that uses it, beside its Python", action(step.action)));
   else if (step.action) fill(byId("stage"), action(step.action));
   else if (step.lab || place === "free" || recorded.has("moves")) steer(step, place, recorded);
   else watch(step.frame, previous?.protocol === step.protocol && (previous.then ?? previous.frame));
@@ -105,7 +106,7 @@ for (const [look, usual] of [["dark", matchMedia("(prefers-color-scheme: dark)")
 }
 
 onkeydown = event => {
-  if (event.target.matches("textarea, .picture, input[type=range], input[type=radio], .editor *") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  if (event.target.matches("textarea, .picture, .program, input[type=range], input[type=radio], .editor *") || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
   byId({ ArrowLeft: "previous", ArrowRight: "next" }[event.key])?.click();
 };
 onhashchange = () => showPlace().catch(error => notice(error.message));

@@ -1,0 +1,91 @@
+"""Has TLC check a student's change of one definition of the specification.
+
+The model is that of a planted bug, without the bug. So it is small, and checks the one guarantee that the rule is for.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import tempfile
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.check.checker import check_file
+from vsync.check.explain import explanations
+from vsync.engines.findings import described_steps, write_counterexample
+from vsync.engines.models import Model, ModelResult, load_models, select
+from vsync.engines.pruned import definitions_in
+from vsync.engines.tlc import Verdict, run_tlc
+from vsync.errors import EngineTimeout
+from vsync.learn.lesson import Lesson
+from vsync.learn.rules import FORMAT, Rule, definition_of, module_of
+from vsync.locate import module_folders, spec_directory
+from vsync.show.layout import laid_out
+from vsync.show.svg import drawn
+from vsync.traces.record import record_of
+
+SECONDS_MAX: Final = 60
+WIDTH: Final = 384
+_REPLACEMENT: Final = re.compile(r"\w+\s*<-\s*(\w+)")
+
+
+def model_checked(rule: str, model_name: str, text: str, seconds: float | None = SECONDS_MAX) -> dict[str, Any]:
+    """Check a model with this text in place of a definition.
+
+    The result has a `verdict` ("holds", "violated" or "not judged") and a `sentence`. For a violation it also has the
+    `violated` property, the `steps` of the counterexample, and, if that has service events, a `picture` and the
+    checker's `violations`. Raises ``EngineError`` if TLC cannot run.
+    """
+    (model,), module = select(load_models(spec_directory()), [model_name])[:1], module_of(rule)
+    with tempfile.TemporaryDirectory(prefix="vsync-rule-") as directory:
+        folder = Path(directory)
+        changed = module.read_text(encoding="utf-8").replace(f"\n{definition_of(rule)}", f"\n{text.rstrip()}\n", 1)
+        (folder / module.name).write_text(changed, encoding="utf-8")
+        (folder / "model.cfg").write_text(_without_its_bug(model), encoding="utf-8")
+        model, library = attrs.evolve(model, config=folder / "model.cfg"), (folder, *module_folders())
+        try:
+            tlc = run_tlc(model.module, model.config, library=library, timeout_seconds=seconds, brief=True)
+        except EngineTimeout:
+            return {"verdict": "not judged", "sentence": f"TLC has found no violation in {seconds} s, but is not done."}
+        if tlc.verdict is Verdict.HOLDS:
+            sentence = f"TLC has tried all {tlc.distinct:,} states of this small system, and found no violation."
+            return {"verdict": "holds", "sentence": sentence}
+        if not (tlc.violated and tlc.counterexample):
+            return {"verdict": "not judged", "sentence": f"TLC cannot use this: {tlc.message.replace(directory, '')}"}
+        result = ModelResult(model=model, tlc=tlc, reasons=())
+        steps = [[step.action, *step.changes] for step in described_steps(result, library=library)[1:]]
+        sentence = f"TLC finds a run of {len(steps)} steps that violates {tlc.violated}."
+        found = {"verdict": "violated", "sentence": sentence, "violated": tlc.violated, "steps": steps}
+        return found | _pictured(write_counterexample(result, folder, library=library)[1:])
+
+
+def recording_of(lesson: Lesson) -> bytes | None:
+    """Return the file with TLC's results for the rules of a lesson and their suggested changes, if it has any."""
+    checks = [
+        {"model": rule.model, "text": text, "result": model_checked(rule.name, rule.model, text, None)}
+        for rule in (Rule.of(step) for step in lesson.steps if "model" in step.keys)
+        for text in rule.texts
+    ]
+    return (json.dumps(FORMAT | {"checks": checks}, indent=1) + "\n").encode() if checks else None
+
+
+def _without_its_bug(model: Model) -> str:
+    """Return the configuration without the replacements that the module of a planted bug defines."""
+    planted = definitions_in(model.module.read_text(encoding="utf-8")) if model.kind == "planted bug" else {}
+    return _REPLACEMENT.sub(
+        lambda found: "" if found[1] in planted else found[0], model.config.read_text(encoding="utf-8")
+    )
+
+
+def _pictured(traces: tuple[Path, ...]) -> dict[str, Any]:
+    if not traces:
+        return {}
+    record = record_of(traces[0])[1]
+    found = explanations(record, check_file(traces[0]))[:1]
+    diagram = laid_out(
+        record, record.events, marked=[event.line for each in found for event in each.events], width=WIDTH
+    )
+    return {"picture": drawn(diagram, record, "TLC's counterexample"), "violations": [*map(attrs.asdict, found)]}

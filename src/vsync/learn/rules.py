@@ -1,0 +1,102 @@
+"""Steps on the specification: one definition, explained line by line, which the student may change.
+
+What TLC says about the definition and about the suggested changes is recorded in the lesson's folder, for pages that
+have no Java behind them. `vsync.learn.model_checking` asks TLC.
+"""
+
+from __future__ import annotations
+
+import json
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+
+from vsync.engines.pruned import definitions_in
+from vsync.errors import InputError
+from vsync.learn.lesson import Section, errors_at
+from vsync.locate import spec_directory
+
+RECORDED: Final = "recorded.json"
+FORMAT: Final = {"format": "vsync-recorded-checks", "version": 1}
+ARROW: Final = " => "
+
+
+@attrs.frozen(kw_only=True)
+class Rule:
+    """A definition, such as `Flush!Confirm`; the model that checks it; its lines with their explanations; and changes.
+
+    Each change is the text that it replaces, its replacement, and the whole definition that results.
+    """
+
+    name: str
+    model: str
+    text: str
+    lines: list[tuple[str, str]]
+    changes: list[tuple[str, str, str]]
+
+    @classmethod
+    def of(cls, step: Section) -> Rule:
+        """Read the rule of a step. Raises ``InputError`` with the line that is wrong."""
+        with step.at("rule"):
+            text = definition_of(step.text("rule"))
+        explained = dict(_pairs(step, "line", text))
+        return cls(
+            name=step.text("rule"),
+            model=step.text("model"),
+            text=text,
+            lines=[
+                (line, " ".join(why for part, why in explained.items() if part in line)) for line in text.splitlines()
+            ],
+            changes=[(old, new, text.replace(old, new, 1)) for old, new in _pairs(step, "try", text)],
+        )
+
+    @property
+    def texts(self) -> list[str]:
+        """The definition, and each suggested change of it."""
+        return [self.text, *(text for _, _, text in self.changes)]
+
+
+def module_of(name: str) -> Path:
+    """Return the file of the module in a name such as `Flush!Confirm`."""
+    modules = {path.stem: path for path in spec_directory().glob("*.tla")}
+    if (module := name.partition("!")[0]) not in modules:
+        raise InputError(f"the specification has no module {module!r}: write a rule like Flush!Confirm")
+    return modules[module]
+
+
+def definition_of(name: str) -> str:
+    """Return the text of a definition, without the comment that gives its type."""
+    definitions, wanted = definitions_in(module_of(name).read_text(encoding="utf-8")), name.partition("!")[2]
+    if wanted not in definitions:
+        raise InputError(
+            f"there is no {name}. Did you mean {' or '.join(get_close_matches(wanted, definitions, 2, 0))}?"
+        )
+    return "".join(line for line in definitions[wanted].splitlines(keepends=True) if not line.startswith("\\*"))
+
+
+def recorded_in(folder: Path) -> list[dict[str, Any]]:
+    """Return the recorded checks of a lesson: each has a `model`, a `text`, and TLC's `result`."""
+    if not (path := folder / RECORDED).is_file():
+        return []
+    try:
+        content = json.loads(path.read_bytes())
+        if FORMAT.items() <= content.items():
+            return [{key: each[key] for key in ("model", "text", "result")} for each in content["checks"]]
+    except (ValueError, AttributeError, LookupError, TypeError):
+        pass
+    raise InputError(
+        f"{path}: these are not recorded checks of version 1: write them again with `vsync learn --record`"
+    )
+
+
+def _pairs(step: Section, key: str, text: str) -> list[tuple[str, str]]:
+    pairs = []
+    for place, value in step.keys.get(key, ()):
+        part, arrow, rest = value.rpartition(ARROW)
+        with errors_at(place):
+            if not arrow or part not in text:
+                raise InputError(f"write `> {key}: PART{ARROW}...`, with a part of this definition:\n{text}")
+        pairs.append((part, rest))
+    return pairs

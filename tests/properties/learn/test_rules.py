@@ -1,0 +1,57 @@
+"""The steps on the specification: what is recorded is what TLC says, and a student's own changes are checked."""
+
+import json
+import threading
+from urllib.request import urlopen
+
+import pytest
+
+from support.lessons import ALL
+from vsync.learn.model_checking import model_checked
+from vsync.learn.rules import Rule, recorded_in
+from vsync.learn.server import Server
+
+RULES = {
+    lesson.folder.name: (Rule.of(step), {each["text"]: each["result"] for each in recorded_in(lesson.folder)})
+    for lesson in ALL
+    for step in lesson.steps
+    if "rule" in step.keys
+}
+
+
+@pytest.mark.parametrize("name", RULES)
+def test_each_rule_is_explained_and_its_checks_are_recorded(name):
+    """If a definition has changed, run `vsync learn --lessons src/vsync/learn/lessons --record`."""
+    rule, recorded = RULES[name]
+    assert [*recorded] == rule.texts
+    assert [result["verdict"] for result in recorded.values()] == ["holds", "violated"]
+    assert sum(bool(why) for _, why in rule.lines) > len(rule.lines) // 2
+
+
+@pytest.mark.java
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["04-causal", "08-flush"])
+def test_tlc_still_finds_the_recorded_counterexample(name):
+    rule, recorded = RULES[name]
+    found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
+    assert (found["violated"], len(found["steps"])) == (expected["violated"], len(expected["steps"]))
+    assert found["violations"][0]["guarantee"] == found["violated"]
+
+
+@pytest.mark.java
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_the_server_explains_a_change_that_is_no_tla():
+    rule, _ = RULES["04-causal"]
+    request = {
+        "do": "check",
+        "rule": rule.name,
+        "model": rule.model,
+        "text": rule.text.replace("rank THEN", "rnak THEN"),
+    }
+    with Server(ALL) as server:
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        with urlopen(f"{server.address}ask", json.dumps(request).encode()) as response:
+            answer = json.load(response)
+    assert answer["verdict"] == "not judged"
+    assert "rnak" in answer["sentence"]
