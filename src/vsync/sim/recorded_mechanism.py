@@ -20,6 +20,8 @@ def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
         InputError: The trace has no moves, its packets travel over links, or its replay differs from it.
     """
 
+    number = 0  # of the last line within its move
+
     def name_of(site: Address | str) -> str:
         return next((name for name in processes if f"{name}.".startswith(f"{site}.")), str(site))
 
@@ -34,7 +36,7 @@ def mechanism_of(path: Path | str, processes: list[str]) -> Mechanism:
     with open_trace(path) as reader:
         if reader.header.configuration.get("links"):
             raise InputError(f"{reader.name}: its packets are hidden in datagrams: record the run without --links")
-        replay, number = Replay(reader, on_line=observe), 0
+        replay = Replay(reader, on_line=observe)
         narrator = Narrator(replay.world, name_of, lambda m: str(m.id))
         for step in replay:
             if not step.exact:
