@@ -228,7 +228,7 @@ def test_a_move_is_animated_unless_the_reader_prefers_stills():
         *_, before = frames(page, 2, 500)
         page.get_by_text("Pause").click()
         assert [*frames(page, 2, 500)] == [before] * 2
-        page.get_by_label("Time").press("Home")
+        page.get_by_role("slider").press("Home")
         assert page.evaluate(SHOWN)["time"] < before["time"]
 
         page.emulate_media(reduced_motion="reduce")
