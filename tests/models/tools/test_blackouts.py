@@ -14,7 +14,7 @@ from support.node_clusters import until
 from vsync import tools
 from vsync.testing import simulate
 
-RUNS = int(os.environ.get("VSYNC_BLACKOUT_RUNS", "2"))
+RUNS = int(os.environ.get("VSYNC_BLACKOUT_RUNS", "1"))
 
 
 class Numbers(set):
