@@ -20,6 +20,7 @@ from vsync.node.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.peers import Peers
 from vsync.node.roster import Roster, node_at, numbers_of
 from vsync.node.settings import is_loopback, split
+from vsync.node.watermarks import logged_services
 from vsync.types import ListedNode, NodeList
 
 NODES_MAX: Final = 128
@@ -126,6 +127,7 @@ class NodeChanges:
                 return not any(roster.address_of(number) == request.address for number in in_view)
             self._check_key(request.successor or request.address)
             wanted = after_removing(listed, node, running)
+            self._check_states(node, driver)
         elif node:
             return True
         else:
@@ -135,6 +137,19 @@ class NodeChanges:
         if wanted:
             _ask_for(wanted, driver)
         return False
+
+    def _check_states(self, node: ListedNode, driver: Driver) -> None:
+        """Refuse to remove the only node that has the state of a logged service, or one for which a joiner waits."""
+        hellos = [self._peers.hello, *self._peers.heard.values()]
+        awaiting = {each for hello in hellos for each in hello.awaiting}
+        needed = {*logged_services(self._peers.hello.watermarks), *(name for name, _ in awaiting)}
+        for group in driver.site.all_groups():
+            holders = {process.site for process in group.sharing if (group.name, process) not in awaiting}
+            if group.name in needed and holders == {node.number}:
+                raise InputError(
+                    f"only {node.address} has the state of {group.name!r}: "
+                    "start a member at another node, and wait until `vsync status` shows that node as ready"
+                )
 
     def _check_key(self, address: str) -> None:
         settings = self._roster.settings

@@ -47,5 +47,5 @@ async def test_memory_and_files_stay_flat(live: Live):
         logging.disable(logging.NOTSET)
     assert member.log == ["kept"]
     (blocks, size), (last_blocks, last_size) = samples[-2], samples[-1]
-    assert last_blocks - blocks < 1000
+    assert last_blocks - blocks < 250
     assert last_size <= max(size, 1 << 14)

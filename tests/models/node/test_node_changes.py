@@ -1,11 +1,13 @@
 """The list of nodes changes while the cluster runs, and a node that stops cleanly gives up its vote."""
 
 import asyncio
+import contextlib
 
 import pytest
 
 import vsync
 from support.node_clusters import VIRTUAL, Live, Member, cluster_test, until
+from vsync import tools
 from vsync.errors import InputError
 from vsync.node import discovery, frames, supervisor
 from vsync.node.local import free_addresses
@@ -161,6 +163,29 @@ async def test_a_removal_that_would_cost_the_majority_is_refused(live: Live):
     await admin(live).remove(3)
     await admin(live).remove(2)
     await works(a)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_the_only_member_of_a_logged_service_is_not_removed(live: Live):
+    """Once another node has the state, it is."""
+    one, _, three = await live.start()
+    services = [tools.Service(node, "ledger") for node in (three, one)]
+    tools.Recovery(services[0], nodes=[three.address])
+    tools.Recovery(services[1])
+
+    async def serve(service: tools.Service) -> None:
+        with contextlib.suppress(vsync.Excluded):
+            async with service:
+                await service.serve()
+
+    tasks = [asyncio.create_task(serve(services[0]))]
+    await until(lambda: "ledger" in one.status()["groups"])
+    await asyncio.sleep(0.5)
+    with pytest.raises(InputError, match="has the state of 'ledger'"):
+        await admin(live).remove(3)
+    tasks.append(asyncio.create_task(serve(services[1])))
+    await asyncio.sleep(0.5)
+    assert len(await admin(live).remove(3)) == 2
 
 
 @cluster_test(2, worlds=VIRTUAL)
