@@ -64,8 +64,9 @@ transferVars == <<eventsHeard, stateAsked, stateNet, complete, state, origin, bu
                   donor, sources, snapshots, pending, foundings>>
 vars         == <<siteVars, groupVars, events, transferVars>>
 
-(* A process in a group with a state.                                       *)
-Membership == Process \X Shared
+(* A process in a group with a state. (TLC would not tabulate a function on *)
+(* a product of sets, but evaluate it at each use.)                         *)
+Membership == {<<p, g>> : p \in Process, g \in Shared}
 
 Home(m) == SiteOf[m[1]]
 
