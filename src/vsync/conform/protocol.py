@@ -143,6 +143,9 @@ class _Envelope(Struct):
 
 _read_envelope = msgspec.json.Decoder(_Envelope).decode
 _read_body = msgspec.json.Decoder(Body).decode
+_read_whole_numbers = msgspec.json.Decoder(
+    float_hook=lambda text: int(n) if (n := float(text)).is_integer() else n
+).decode
 encode = msgspec.json.Encoder().encode
 
 
@@ -171,7 +174,10 @@ def read_output(line: bytes, node: str) -> Output:
 
 def _body_of(text: bytes) -> Body:
     try:
-        body: Body = _read_body(text)
+        try:
+            body: Body = _read_body(text)
+        except msgspec.ValidationError:  # as in JSON Schema, 20.0 is an integer
+            body = msgspec.convert(_read_whole_numbers(text), Body)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         raise Misbehaviour(_what_is_wrong(text, error)) from None
     if isinstance(body, Error):

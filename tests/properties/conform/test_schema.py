@@ -70,3 +70,9 @@ def test_the_schema_and_the_harness_reject_the_same(body):
     assert not is_valid(line, "output")
     with pytest.raises(protocol.Misbehaviour):
         protocol.read_output(line, "n1")
+
+
+def test_both_take_a_whole_number_with_a_fraction_for_an_integer():
+    line = b'{"src": "n1", "dest": "c1", "body": {"type": "set_timer", "timer": "t", "after_ms": 20.0}}'
+    assert is_valid(line, "output")
+    assert protocol.read_output(line, "n1") == protocol.SetTimer(timer="t", after_ms=20)
