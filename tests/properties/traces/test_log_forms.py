@@ -201,3 +201,14 @@ def test_lists_of_names_with_brackets_in_them():
     """Brackets around the list are dropped; those of an IPv6 address are not."""
     assert names_in("[[::1]:1, [::2]:1]") == names_in("[::1]:1 [::2]:1") == ["[::1]:1", "[::2]:1"]
     assert names_in("[a] [b]") == ["[a]", "[b]"]
+
+
+def test_rotated_files_that_overlap_are_refused():
+    """Otherwise the repeated line would be a second delivery."""
+    lines = [f"{line}\n" for line in PRINTED["a"]]
+    Path("a.log.1").write_text("".join([*lines[:5], "idle\n"]))
+    Path("a.log").write_text("".join(["idle\n", *lines[5:]]))
+    assert [event["event"] for event in events_of("jgroups", ["a.log", "a.log.1"])].count("deliver") == 2
+    Path("a.log").write_text("".join(lines[4:]))
+    with pytest.raises(InputError, match=r"a\.log:1 repeats a\.log\.1:5"):
+        list(events_of("jgroups", ["a.log", "a.log.1"]))

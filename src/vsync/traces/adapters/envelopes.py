@@ -12,7 +12,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -22,6 +23,8 @@ from vsync.traces.adapters.lines import decoded, raw_lines_of
 from vsync.traces.adapters.rotation import LogFile
 from vsync.traces.files import LINE_BYTES_MAX
 
+OVERLAP_LINES_MAX: Final = 1000
+_DISTINCT: Final = re.compile(r"\d\d:\d\d:\d\d|vsync:")
 _COLOURS: Final = re.compile(r"\x1b(?:\[[0-?]{0,64}[ -/]{0,4}[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[()][0-B])|\x0f")
 _ESCAPED_COLOURS: Final = re.compile(r"#033\[[0-9;]{0,64}m")
 """As rsyslog writes them."""
@@ -66,12 +69,30 @@ def log_lines(files: Sequence[LogFile], *, plain: bool = False) -> Iterator[LogL
 
     A missing file and an unterminated last line count as gaps. Raises InputError for what cannot be read.
     """
-    reader = _Reader()
+    reader, last = _Reader(), deque[LogLine](maxlen=OVERLAP_LINES_MAX)
     for file in files:
         if file.after_gap:
             yield LogLine(f"{file.path}:1", None, None)
-        yield from reader.plain(file.path) if plain else reader.unwrapped(file.path)
+        for number, line in enumerate(reader.plain(file.path) if plain else reader.unwrapped(file.path)):
+            if not number:
+                _refuse_overlap(line, last)
+            last.append(line)
+            yield line
     yield from (LogLine(origin, None, stream) for (stream, _), (origin, _) in reader.partial.items())
+
+
+def _refuse_overlap(first: LogLine, last: Iterable[LogLine]) -> None:
+    """Raises InputError if a file begins with a line that the previous one has, as when it was copied while growing.
+
+    Only a line with a time or a note counts: a program may print any other one twice.
+    """
+    if first.text and (first.time or _DISTINCT.search(first.text)):
+        for line in last:
+            if (line.text, line.stream, line.time) == (first.text, first.stream, first.time):
+                raise InputError(
+                    f"{first.origin} repeats {line.origin}: if the rotated files overlap, remove the repeated lines "
+                    "from one; if the line was printed twice, join the files with cat"
+                )
 
 
 def _without_colours(text: str) -> str:
