@@ -43,4 +43,6 @@ AtRestInv ==
         \A p, q \in Members(LastView) :
             /\ current[p] = Len(views) /\ time[p] = time[q] /\ net[p][q] = <<>>
             /\ Len(views) = 1 => received[p] = {}
+
+SometimesForgetsInv == \A p \in Process : Places(p, "deliver") = {} \/ received[p] # {}
 =============================================================================

@@ -10,7 +10,7 @@ EXTENDS MCDiscovery
 (* The same steps as Next, but a node may try to pledge itself at any time. *)
 RandomNext ==
     \/ TRUE /\ \E n \in Node : \E S \in {T \in SUBSET Lives : Cardinality(T) <= Cardinality(Node)} :
-            Pledge(n, S) /\ (pledges = {} \/ \E p \in pledges : p[2] = S \/ \A x \in S : x = Life(x[1]))
+            Pledge(n, S) /\ (pledges = {} \/ \E p \in pledges : p[2] = S \/ \A x \in S : Life(x[1]) \in S)
     \/ \E n \in Node :
         \/ Found(n) \/ Join(n)
         \/ Cardinality(grants) < MaxGrants /\ \E x \in Lives : Grant(n, x)

@@ -48,5 +48,16 @@ CallsProp ==
                 /\ \/ Has(lines', s) \cap failed' # {}
                    \/ o \in told' /\ \A q \in Has(lines', s) : <<call'[1], q>> \in {<<"P", call'[2]>>, <<"Await", 1>>} \/ IsBlocked(q)]_<<vars, call>>
 
+(* Only the owner of a claim that holds another up is told of a deadlock:   *)
+(* it, or a task that awaits it, has a semaphore.                           *)
+BystandersProp ==
+    [][\A o \in told' : \E s \in Name :
+        \/ o \in Has(lines, s) \cup Has(lines', s)
+        \/ 1 \in Has(lines, s) \cup Has(lines', s) /\ (call' = <<"Await", o, 0>> \/ IsBlocked(1))]_<<vars, call>>
+
+(* A task that is not blocked can ask for another semaphore.                *)
+AbleInv ==
+    \A o \in Owner \ failed, s \in Name : ~ IsBlocked(o) /\ o \notin Has(lines, s) => ENABLED P(o, s, TRUE)
+
 SometimesToldInv == told = {}
 =============================================================================

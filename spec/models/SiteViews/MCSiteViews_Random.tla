@@ -102,9 +102,9 @@ NoNeedlessChangeProp ==
 OwnSuspicionsProp ==
     [][\A s \in Site : spent' = spent /\ crashed' = crashed => Suspected(s)' \subseteq Suspected(s) \cup crashed]_mcVars
 
-(* A site stops only if it crashes, or is excluded.                         *)
+(* A site with a view stops only if it crashes, or is excluded.             *)
 StopsProp ==
-    [][\A s \in crashed' \ crashed : spent' = spent => s \notin Sites(LastDecided)]_mcVars
+    [][\A s \in crashed' \ crashed : spent' = spent /\ known[s] # <<>> => s \notin Sites(LastDecided)]_mcVars
 
 (* A free proposal removes the members that its owner knows to have stopped.*)
 RemovesProp ==

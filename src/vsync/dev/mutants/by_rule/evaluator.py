@@ -28,7 +28,7 @@ from vsync.errors import EngineError
 State = Any
 """A state of TLC."""
 
-_OPTIONS: Final = ("-Xmx2g", "-Xss16m", "-XX:+UseSerialGC", "-Dtlc2.value.impl.LazyValue.off=true")
+_OPTIONS: Final = ("-Xmx2g", "-Xss2m", "-XX:+UseSerialGC", "-Dtlc2.value.impl.LazyValue.off=true")
 
 
 class EvaluationError(Exception):

@@ -214,7 +214,9 @@ class _Search:
                 return DEADLOCK
             fresh = [each for each in successors if each not in visited]
             choices = [each for each in fresh if each not in original] or fresh or sorted(successors.keys() - {here})
-            if not choices or self.errors > ERRORS_MAX:
+            if self.errors > ERRORS_MAX:
+                return None
+            if not choices:
                 if violated := self._violated_with_mutant(run[-1]):
                     return violated
                 break
@@ -265,6 +267,8 @@ class _Search:
         """The mutant's successors by one action. After an error the search continues: it may still find a violation."""
         if key in self.graph.successors and action not in self.affected.get(key, ()):
             return {each: self.graph.states[each] for each in self.graph.successors[key].get(action, ())}
+        if self.errors > ERRORS_MAX:
+            return {}
         if (key, action) not in self.computed:
             try:
                 self.computed[key, action] = self.evaluator.successors(state, action, self.mutant)
