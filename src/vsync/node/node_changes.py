@@ -21,7 +21,7 @@ from vsync.node.peers import Peers
 from vsync.node.roster import Roster, node_at, numbers_of
 from vsync.node.settings import is_loopback, split
 from vsync.node.watermarks import logged_services
-from vsync.types import ListedNode, NodeList
+from vsync.types import Address, ListedNode, NodeList
 
 NODES_MAX: Final = 128
 PROMOTION_SECONDS: Final = 2
@@ -92,6 +92,7 @@ class NodeChanges:
         self._roster = roster
         self._peers = peers
         self._ready_seconds = 0
+        self._earlier_holders: list[dict[str, set[Address]]] = [{}, {}]  # at the last two ticks
 
     def answer(self, request: Nodes, driver: Driver | None) -> NodesAnswer:
         """Take the next step towards the goal of a request, and report how things stand."""
@@ -112,6 +113,8 @@ class NodeChanges:
     def tick(self, driver: Driver | None) -> None:
         """Ask for a vote if this node is a learner that has its states. Called once a second."""
         me = self._roster.me
+        holders = self._holders(driver) if driver and driver.is_active else {}
+        self._earlier_holders = [self._earlier_holders[1], holders]
         is_ready = driver and driver.is_active and not any(client.awaited() for client in driver.clients.values())
         self._ready_seconds = self._ready_seconds + 1 if is_ready else 0
         if driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS:
@@ -127,7 +130,7 @@ class NodeChanges:
                 return not any(roster.address_of(number) == request.address for number in in_view)
             self._check_key(request.successor or request.address)
             wanted = after_removing(listed, node, running)
-            self._check_states(node, driver)
+            wanted = None if self._may_lose_states(node, driver) else wanted
         elif node:
             return True
         else:
@@ -138,18 +141,29 @@ class NodeChanges:
             _ask_for(wanted, driver)
         return False
 
-    def _check_states(self, node: ListedNode, driver: Driver) -> None:
-        """Refuse to remove the only node that has the state of a logged service, or one for which a joiner waits."""
+    def _holders(self, driver: Driver) -> dict[str, set[Address]]:
+        """Return the processes that have the state of each logged service, and of each group with a waiting joiner."""
         hellos = [self._peers.hello, *self._peers.heard.values()]
         awaiting = {each for hello in hellos for each in hello.awaiting}
         needed = {*logged_services(self._peers.hello.watermarks), *(name for name, _ in awaiting)}
-        for group in driver.site.all_groups():
-            holders = {process.site for process in group.sharing if (group.name, process) not in awaiting}
-            if group.name in needed and holders == {node.number}:
+        groups = [group for name in sorted(needed) if (group := driver.site.group_named(name))]
+        return {group.name: {p for p in group.sharing if (group.name, p) not in awaiting} for group in groups}
+
+    def _may_lose_states(self, node: ListedNode, driver: Driver) -> bool:
+        """Whether the others have only just got a state of this node. Raise ``InputError`` if none has it.
+
+        A joiner of a logged service starts over if the older members go before they have logged a view with it.
+        """
+        is_early = False
+        for name, holders in self._holders(driver).items():
+            others = {process for process in holders if process.site != node.number}
+            if holders and not others:
                 raise InputError(
-                    f"only {node.address} has the state of {group.name!r}: "
+                    f"only {node.address} has the state of {name!r}: "
                     "start a member at another node, and wait until `vsync status` shows that node as ready"
                 )
+            is_early |= others != holders and others.isdisjoint(self._earlier_holders[0].get(name, ()))
+        return is_early
 
     def _check_key(self, address: str) -> None:
         settings = self._roster.settings
