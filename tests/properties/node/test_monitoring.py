@@ -96,7 +96,7 @@ def test_a_daemon_tells_systemd_what_it_waits_for_and_when_it_is_ready() -> None
 def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyPatch, caplog) -> None:
     """The log says so, once."""
 
-    def full(path: Path, mode: int):
+    def full(self, path: Path):
         raise OSError(errno.ENOSPC, "No space left on device")
 
     async def echo(node: vsync.Node) -> object:
@@ -104,6 +104,6 @@ def test_a_full_disk_ends_the_trace_and_not_the_node(monkeypatch: pytest.MonkeyP
             await group.abcast("on")
             return [await anext(group) for _ in range(2)][1].body
 
-    monkeypatch.setattr(append_file, "new_file", full)
+    monkeypatch.setattr(append_file.AppendFile, "_create", full)
     assert simulate(echo, nodes=1).results == {1: "on"}
     assert [r.fields["reason"] for r in caplog.records if r.levelno == logging.ERROR] == ["No space left on device"]
