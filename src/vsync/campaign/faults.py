@@ -312,7 +312,8 @@ class Faults:
             self.premises.slow([first, second])
             await self._cut_for([link for link in permutations(self.numbers, 2) if first in link or second in link])
         else:
-            await self._separate(self.chance.sample(self._targets, (len(self.numbers) - 1) // 2), "two sides")
+            size = min(len(self._targets), (len(self.numbers) - 1) // 2)  # nodes may have been added since
+            await self._separate(self.chance.sample(self._targets, size), "two sides")
 
     async def bridge(self) -> None:
         """Two sides reach each other only through one node."""
