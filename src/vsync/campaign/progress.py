@@ -144,7 +144,9 @@ class Progress:
             before, driver = self._in_views.get(number, (None, None))
             if before is site and driver and (driver.ended or self.is_excluded(number, driver.site.who)):
                 del self._in_views[number]
-                if self.premises.is_healthy(number):
+                view = driver.site.views.view  # sites without votes cannot continue alone
+                has_no_voter = view and all(each.site in self.premises.failed for each in view.voters)
+                if self.premises.is_healthy(number) and not has_no_voter:
                     self.check(
                         "NoWrongExclusion", f"node {number} always worked, but is excluded. {driver.ended}".strip()
                     )
