@@ -169,6 +169,8 @@ EndsInv ==
 
 (* What the configurations steer to.                                        *)
 SometimesFaultWhileClosingInv == \A p \in Process : ~ (closing[p] /\ (p \in crashed \/ Blocked(p)))
+SometimesCrashesHoldingInv == \A p \in crashed : received[p] = {}
+SometimesInterruptedInv == \A p \in Process : closing[p] => proposals[p] = {}
 SometimesEarlyMarkInv == \A p \in Process : \A x \in closes[p] : x[2] <= current[p] \/ current[p] = 0
 SometimesNamesNumberInv == \A p \in Process : \A m \in received[p] : \A x \in m.time.after : x.number = 0
 SometimesOrphanInv == ~ (MayInstall(p3) /\ Holds(p3, <<p2, 1>>) /\ ~ Holds(p3, <<p1, 1>>) /\ Got(p3) = 0)

@@ -315,7 +315,7 @@ AppliesInv ==
             => ENABLED (GroupsReact(s) /\ applied'[s] > applied[s]))
 
 (* A newcomer has events waiting besides its first view.                    *)
-SometimesWaitsInv == \A p \in Process : Len(waiting[p]) < 2
+SometimesNewcomerWaitsInv == \A p \in Process : Len(waiting[p]) < 2
 
 (* A GBCAST carries several changes.                                        *)
 SometimesBatchInv == \A e \in Range(agreed) : Len(e.changes) < 2

@@ -51,7 +51,7 @@ CallsProp ==
 (* Only the owner of a claim that holds another up is told of a deadlock:   *)
 (* it, or a task that awaits it, has a semaphore.                           *)
 BystandersProp ==
-    [][\A o \in told' : \E s \in Name :
+    [][\A o \in told' : (IsBlocked(o) \/ (call'[1] = "P" /\ o \notin Claims(lines', call'[3]))) /\ \E s \in Name :
         \/ o \in Has(lines, s) \cup Has(lines', s)
         \/ 1 \in Has(lines, s) \cup Has(lines', s) /\ (call' = <<"Await", o, 0>> \/ IsBlocked(1))]_<<vars, call>>
 

@@ -56,7 +56,8 @@ CallsProp ==
         IN  /\ kept \subseteq held' /\ held' \subseteq kept \cup asked /\ Requests' \subseteq asked
             /\ name = "ask" /\ new \in held' => \A x \in Requests \cap Requests' : ~ Behind(new, x)
             /\ \A x \in asked \ (held' \cup Requests') :
-                /\ \E y \in kept \cup asked : Clash(x, y)
+                /\ IF x = new THEN (\E y \in held : Clash(x, y)) \/ \E y \in Requests : Behind(x, y)
+                              ELSE \E y \in kept \cup asked : Clash(x, y)
                 /\ \E z \in asked \ {x}, y \in kept \cup asked : y.of[1] = x.of[1] /\ Clash(z, y)
             /\ name = "ask" => /\ \A x \in Requests \ (Requests' \cup held') : Younger(x, new)
                                /\ new \notin Requests' \cup held' => \E x \in Requests : ~ Younger(x, new)]_<<vars, committed, call>>
