@@ -84,6 +84,12 @@ class LogWriter:
             yield
             await self._write_the_rest()
 
+    async def compact(self) -> None:
+        """Wait until a checkpoint that is taken after this call has replaced the log."""
+        taken = self._taken
+        self._is_long.set()
+        await self.service.until(lambda: self._replaced > taken)
+
     # -- Events ---------------------------------------------------------------------------------
 
     def _clear(self) -> None:
@@ -92,6 +98,7 @@ class LogWriter:
         self._staged: Staging | None = None  # a checkpoint that the next write puts in the place of the log
         self._written: Mark | None = None
         self._needs_flush = True
+        self._taken = self._replaced = 0  # checkpoints
         self._logged_bytes, self._checkpoint_bytes = 0, 0
         self._has_work, self._is_long, self._is_replaced = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
@@ -144,11 +151,11 @@ class LogWriter:
         if needs_flush:
             await self.service.group.flush()
         await (staged.commit(mark, changes) if staged else file.in_thread(partial(file.append, mark, changes)))
-        self._written = mark
+        self._written, self._replaced = mark, self._replaced + bool(staged)
         self._member.waiters.wake()
         if staged:
             self._is_replaced.set()
-        if self._logged_bytes > max(self._log_bytes, self._checkpoint_bytes):
+        if self._tail is None and self._logged_bytes > max(self._log_bytes, self._checkpoint_bytes):
             self._is_long.set()
 
     async def _write_the_rest(self) -> None:
@@ -177,7 +184,7 @@ class LogWriter:
         snapshots: dict[str, AsyncIterator[bytes]] = {}
 
         async def take(note_progress: Callable[[], None]) -> None:
-            self._tail, self._logged_bytes = [], 0
+            self._tail, self._logged_bytes, self._taken = [], 0, self._taken + 1
             self._is_long.clear()
             for name, item in self.items.items():
                 chunks, is_snapshot = await item.checkpoint()
@@ -191,8 +198,6 @@ class LogWriter:
         for name, chunks in snapshots.items():
             await staging.add_item(name, chunks)
         self._checkpoint_bytes = staging.size
-        if self._logged_bytes <= max(self._log_bytes, self._checkpoint_bytes):
-            self._is_long.clear()
         for _ in range(2):  # the second round has what came during the first; the rest goes with the commit
             tail, self._tail = self._tail or [], []
             await staging.add_changes(tail)

@@ -16,8 +16,9 @@ from attrs import evolve
 
 import vsync
 from vsync.cli import main
-from vsync.dev.live import compared, paired, peers, speed, transfer, transfer_member
+from vsync.dev.live import compared, paired, peers, speed, table, transfer, transfer_member
 from vsync.dev.live.hosts import Hosts
+from vsync.dev.live.large_map import measure_large_map
 from vsync.dev.live.paired import Ratio
 from vsync.dev.tools.live import rates
 from vsync.errors import EngineError, InputError
@@ -135,6 +136,25 @@ def test_the_tools_are_measured_beside_raw_multicasts() -> None:
     samples = asyncio.run(rates(0.01, rounds=2))
     assert {"raw ABCAST until its delivery", "the same, logged", "P and V of one semaphore"} <= samples.keys()
     assert all(len(each) == 2 and min(each) > 0 for of_call in samples.values() for each in of_call)
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_the_table_is_measured_and_its_leader_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each load has a rate. Without trust in refused connections, the gap includes the rest of a lease."""
+    monkeypatch.setattr(table, "WORKLOADS", dict.fromkeys(table.WORKLOADS, ("", (2,))))
+    (figures,) = asyncio.run(table.measure([table.VSYNC], 0.01, 1, print)).values()
+    assert figures.keys() == {"gap", *(f"{workload} 2" for workload in table.WORKLOADS)}
+    assert all(figure > 0 for (figure,) in figures.values())
+    assert figures["gap"][0] > 0.1
+
+
+@pytest.mark.slow
+@pytest.mark.sockets
+def test_a_map_is_measured_in_a_checkpoint_and_a_join() -> None:
+    """Puts go on in both."""
+    found = asyncio.run(measure_large_map(3000))
+    assert all(0 < phase.put_seconds <= phase.seconds for phase in (found.checkpoint, found.join))
 
 
 @pytest.mark.slow

@@ -13,6 +13,8 @@
   turns with them.
 - `transfer`: a streamed state of `--megabytes` goes to a joiner, embedded and at daemons, while another group
   multicasts: the time, exclusions, the longest pause of that group, and the peak memory of each process.
+- `map`: a logged map of `--keys` keys on three real nodes is checkpointed, and goes to a member that joins again: the
+  longest pause of an event loop, the slowest put, and the peak memory.
 - `tools`: RPCs, updates, logged updates and locks on four real nodes, beside raw ABCASTs that are measured alike.
   With `--peers`, instead a table with three members, beside etcd and PySyncObj: puts, reads, locks, transactions and
   failover. That needs `etcd` and `go` on the path, and `pysyncobj` in this Python or in the folder.
@@ -26,7 +28,8 @@ is not a violation. If a part cannot be measured, the others still are.
 JSON: `host` names the processor. `judge`, `tlc`, `simulate`, `hypothesis`, `conform` and `machines`, as far as they
 were measured: objects with the fields of the classes in `vsync.dev.bench`, and their ratios and rates; of `conform`,
 one for `playing` and one for `search`; of `machines`, a list of them.
-`live` and `transfer` have lists, too, of the classes in `vsync.dev.live`. With `--beside`, each entry of `live` has the
+`live` and `transfer` have lists, too, of the classes in `vsync.dev.live`, and `map` one object.
+With `--beside`, each entry of `live` has the
 median `ratios` and their 95% confidence `intervals`, and `live_overall` has both over all cases. `tools` has the median
 rates with 1 and 32 calls in flight, and `tools_ranges` the least and greatest of each. With `--peers`,
 `table` has the figure of each round, by system and load.
@@ -69,6 +72,7 @@ from vsync.dev.conformance.survey import REFERENCE
 from vsync.dev.live import peers
 from vsync.dev.live import table as tables
 from vsync.dev.live.compared import FIGURES, Figures, compare, overall_ratios
+from vsync.dev.live.large_map import measure_large_map
 from vsync.dev.live.paired import Ratio
 from vsync.dev.live.transfer import describe, measure_transfer
 from vsync.dev.live.transfer_member import FORMS
@@ -78,8 +82,8 @@ from vsync.errors import EngineError
 DESCRIPTION = (
     "Measure the speed of the trace checker, of TLC, of the simulator, of a Hypothesis state machine, of the "
     "conformance harness, of three sites "
-    "without a network, of three real nodes, of a state transfer, and of the tools beside raw multicasts. The report "
-    "names the processor."
+    "without a network, of three real nodes, of a state transfer, of a large map, and of the tools beside raw "
+    "multicasts. The report names the processor."
 )
 EXAMPLES = (
     "vsync dev bench live tools --rounds 3",
@@ -165,6 +169,9 @@ def add_arguments(command: argparse.ArgumentParser) -> None:
         default=64,
         metavar="N",
         help="size of the state that is transferred (default: 64)",
+    )
+    command.add_argument(
+        "--keys", type=positive, default=100_000, metavar="N", help="number of keys in the map (default: 100000)"
     )
     command.add_argument(
         "--examples",
@@ -354,6 +361,15 @@ def _transfer(arguments: argparse.Namespace, meter: Meter) -> Part:
     return rows, {"transfer": fields}
 
 
+def _map(arguments: argparse.Namespace, meter: Meter) -> Part:
+    found = asyncio.run(measure_large_map(arguments.keys))
+    rows: list[Row] = []
+    for what, phase in (("checkpoint", found.checkpoint), ("join", found.join)):
+        details = f"longest pause: {1000 * phase.pause_seconds:,.0f} ms, put: {1000 * phase.put_seconds:,.0f} ms"
+        rows.append((f"{what}, {found.keys:,} keys", f"{phase.seconds:.1f} s", details))
+    return [*rows, ("peak memory of a member", f"{found.peak_megabytes:,.0f} MB", "")], {"map": attrs.asdict(found)}
+
+
 def _tools(arguments: argparse.Namespace, meter: Meter) -> Part:
     if arguments.peers:
         return _table(arguments, meter)
@@ -424,5 +440,6 @@ PARTS: dict[str, Callable[[argparse.Namespace, Meter], Part]] = {
     "machines": _machines,
     "live": _live,
     "transfer": _transfer,
+    "map": _map,
     "tools": _tools,
 }

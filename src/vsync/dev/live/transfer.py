@@ -118,10 +118,12 @@ async def _ask(members: LocalCluster, command: str, *numbers: int) -> list[Any]:
 
 def _peaks(cluster: LocalCluster, suffix: str) -> dict[str, float]:
     """The peak resident memory of each process in megabytes, where the system reports it."""
-    peaks = {}
-    for number, process in cluster.processes.items():
-        status = Path(f"/proc/{process.pid}/status")
-        for line in status.read_text(encoding="ascii", errors="replace").splitlines() if status.is_file() else ():
-            if line.startswith("VmHWM:"):
-                peaks[ROLES[number] + suffix] = int(line.split()[1]) / 1024
-    return peaks
+    peaks = {ROLES[number] + suffix: peak_megabytes(process.pid) for number, process in cluster.processes.items()}
+    return {role: peak for role, peak in peaks.items() if peak is not None}
+
+
+def peak_megabytes(pid: int) -> float | None:
+    """The peak resident memory of a process, if the system reports it."""
+    status = Path(f"/proc/{pid}/status")
+    lines = status.read_text(encoding="ascii", errors="replace").splitlines() if status.is_file() else ()
+    return next((int(line.split()[1]) / 1024 for line in lines if line.startswith("VmHWM:")), None)
