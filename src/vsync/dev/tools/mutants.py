@@ -25,7 +25,7 @@ def the_oldest_coordinates(plant: Planting) -> None:
 @_mutant("CoordinatorCohort", "cohorts", "two results")
 def ignores_the_copy(plant: Planting) -> None:
     """A cohort keeps watching a coordinator that has replied."""
-    plant.setattr(cohorts._Cohort, "copied", lambda self, answer: None)
+    plant.setattr(cohorts._Cohort, "copied", lambda self, answer, sender: None)
 
 
 @_mutant("CoordinatorCohort", "cohorts", "a participant is alive")
