@@ -147,6 +147,7 @@ AbleInv ==
 (* What the configurations steer to.                                        *)
 SometimesCeasesInv == Cardinality(crashed) = spent.crashes
 SometimesWitnessAheadInv == \A w \in Witnesses, s \in Live : \A a \in Range(net[s][w]) : Len(a.views) >= Len(known[w])
+SometimesSummonsInv == \A w \in Witnesses, s \in Site : net[s][w] = <<>>
 SometimesEvictsInv == \A s \in Site : Cardinality(replies[s]) < 4 \/ WrittenOff = {}
 SometimesReturnsInv == \A v \in decided : s4 \notin Sites(v)
 =============================================================================
