@@ -10,11 +10,12 @@ Spec: Rollout.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final
 
 from vsync.messages import Primitive
 from vsync.node import Refused
+from vsync.node.watermarks import TOKENS
 from vsync.tools.entries import Entry
 from vsync.tools.envelopes import OWN
 from vsync.tools.replies import ALL, CallFailed
@@ -33,6 +34,7 @@ class Rollout:
     def __init__(self, member: Member) -> None:
         self.pending: set[str] = set()
         self.withheld: dict[str, Primitive | None] = {}  # the entries of the pending tools
+        self.on_enable: dict[str, Callable[[int], None]] = {}  # each gets a number that covers all fencing tokens
         self._member = member
         self._entries: dict[str, list[str]] = {}  # of each tool that can be added
         member.add_entry(TOOLS, Entry(handler=self._asked, body=None), None)
@@ -81,12 +83,15 @@ class Rollout:
                 with contextlib.suppress(CallFailed):  # an older release has no such entry
                     replies = await member.caller.ask(member.watch, TOOLS, None, "cbcast", ALL, list[str])
                     if len(replies) == len(view.members) and (common := self.pending.intersection(*replies.bodies)):
-                        self._send_enable((view.number, sorted(common)))
+                        tokens = await member.process.raise_watermark(TOKENS, 0)
+                        self._send_enable((view.number, sorted(common), max(tokens.value, tokens.clock)))
             await member.until(lambda asked=view.number: member.group.view.number != asked or not self.pending)  # type: ignore[misc]
 
-    def _enable(self, request: Request[tuple[int, list[str]]]) -> None:
+    def _enable(self, request: Request[tuple[int, list[str], int]]) -> None:
         """Spec: Rollout!Enable."""
-        view, names = request.body
+        view, names, tokens = request.body
         if view == self._member.group.view.number:
+            for name in self.pending.intersection(names, self.on_enable):
+                self.on_enable[name](tokens)
             self._set_pending(self.pending - set(names))
             self._member.watch.entries |= self._member.entries.required

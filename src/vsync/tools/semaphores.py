@@ -153,6 +153,7 @@ class _Replica:
         member.expendable.add("semaphores")
         member.service.states["semaphores"] = self.machine
         member.rollout.guard("semaphores", P, V, REVOKE, BLOCK, BEQUEATH, SUCCEED)
+        member.rollout.on_enable["semaphores"] = lambda tokens: setattr(self.machine, "tokens", tokens)
 
     def _p(self, request: Request[tuple[str, int, int, bool]]) -> None:
         name, task, permits, frees = request.body

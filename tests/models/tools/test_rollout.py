@@ -56,7 +56,7 @@ async def test_a_tool_is_not_enabled_in_a_later_view(live: Live) -> None:
     """A member without it may have joined since all were asked.  Spec: Rollout!Enable."""
     (a, b), _ = await services(live, old, 2)
     b = await replace(b, new)
-    b._member.rollout._send_enable((b.group.view.number - 1, ["item notes"]))
+    b._member.rollout._send_enable((b.group.view.number - 1, ["item notes"], 0))
     await b.caught_up()
     assert b._member.rollout.pending == {"item notes"}
     a.stop()
@@ -82,3 +82,19 @@ async def test_the_state_of_the_application_cannot_be_added(live: Live) -> None:
     old(service)
     with pytest.raises(vsync.Refused, match="cannot be added to a running service"):
         await service.serve()
+
+
+@cluster_test(worlds=("virtual",))
+async def test_added_semaphores_continue_after_all_earlier_fencing_tokens(live: Live) -> None:
+    """An earlier start of the service may have had semaphores, too."""
+    (a, b), client = await services(live, old, 2)
+    async with tools.Election(client.node, "e").lead() as earlier:
+        pass
+
+    def locked(service):
+        return old(service) and tools.Semaphores(service)
+
+    b = await replace(b, locked)
+    acquiring = asyncio.create_task(b.tool.acquire("door"))
+    await replace(a, locked)
+    assert await acquiring > earlier

@@ -125,6 +125,18 @@ CASES = {
         [(1, 2, "n1/0", "ticket", "a", "id 1"), (3, 4, "n1/1", "ticket", "b", "id 2")],
         [(1, 2, "n1/0", "ticket", "a", "id 1"), (3, 4, "n1/1", "ticket", "b", "id 1")],
     ),
+    "a revision has two changes": (
+        "map",
+        "agreement of watches",
+        [(1, 1, "n1/0", "change", ["a", "x"], 7), (2, 2, "n2/0", "change", ["a", "x"], 7)],
+        [(1, 1, "n1/0", "change", ["a", "x"], 7), (2, 2, "n2/0", "change", ["a", "y"], 7)],
+    ),
+    "a job is handed out when it is done": (
+        "queue",
+        "delivery of jobs",
+        [(1, None, "n1/0", "done", None, None, "j"), (3, 3, "n2/0", "acquire", None, 2, "j")],
+        [(1, 2, "n1/0", "done", None, None, "j"), (3, 3, "n2/0", "acquire", None, 2, "j")],
+    ),
     "donor is excluded": (
         "state",
         "survival of the state",
