@@ -60,7 +60,7 @@ APPLICATIONS: Final = {
 
 PROTOCOLS: Final = {
     "vsync.sim.scenario_runner": "ScenarioRunner",
-    "vsync.types": "Address Group Kind MessageId Natural Ordinal SiteView Unknown View",
+    "vsync.types": "Address Group Kind ListedNode MessageId Natural NodeList Ordinal Role SiteView Unknown View",
     "vsync.symbol_table": "Field FieldType ItemType Scalar SymbolTable Value",
     "vsync.actions": "ActionTaken",
     "vsync.effects": (

@@ -107,7 +107,7 @@ class Live:
     patch: pytest.MonkeyPatch
 
     def __init__(self, folder: Path, wires: Wires | None, size: int, settings: dict) -> None:
-        self.folder, self.wires, self.settings = folder, wires, settings
+        self.folder, self.wires, self.settings = folder, wires, dict(settings)
         self.addresses = [f"127.0.0.1:{7001 + k}" for k in range(size)] if wires else free_addresses(size)
         self.nodes: dict[int, vsync.Node] = {}
         self.daemons: dict[int, Daemon] = {}

@@ -42,7 +42,6 @@ MODULES: dict[str, str] = {
     "check.names": "traces.message_numbers",
     "engines.clocked": "engines.node_steps",
     "show.chart": "dev.bench.chart",
-    "show.under_way": "show.in_flight",
 }
 
 NAMES: dict[str, dict[str, object]] = {

@@ -28,7 +28,7 @@ for words in json.loads(sys.argv[1]):
 """
 """Runs commands; only those that are about traces with violations may find any."""
 SLOW = {"dev", "demo", "verify", "models", "learn", "--spec", "--minimise"}
-NEED_A_NODE = {"node", "status", "backup", "restore", "evict", "force-quorum", "force-recovery"}
+NEED_A_NODE = {"node", "status", "member", "backup", "restore", "evict", "force-quorum", "force-recovery"}
 WITHOUT_CHECKOUT = (
     ("dev", "bench", "--only", "hypothesis", "--examples", "1"),
     ("dev", "mutants", "--list", "--full"),
