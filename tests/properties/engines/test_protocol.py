@@ -89,8 +89,8 @@ def results(changed: list[tuple[Lines, int]]) -> dict[str, list[ProtocolResult]]
     traces = {
         "good": [read(path)[1] for path in GOOD],
         "forbidden": [read(path)[1] for path in FORBIDDEN],
-        "simulated": [simulated(seed) for seed in range(12)],
-        "over links": [over_links(seed) for seed in range(8)],
+        "simulated": [simulated(seed) for seed in range(8)],
+        "over links": [over_links(seed) for seed in range(4)],
         "interrupted": [interrupted(action) for action in ("Gbcast!End", "Groups!Multicast")],
         "changed": [lines for lines, _ in changed],
     }

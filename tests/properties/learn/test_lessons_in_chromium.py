@@ -1,4 +1,4 @@
-"""A script takes the lessons as a student would: with the mouse on a wide screen, with keys on a narrow one."""
+"""A script takes the lessons as a student would: with the mouse on a wide screen, also with keys on a narrow one."""
 
 import contextlib
 import os
@@ -20,6 +20,8 @@ BROWSER = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "
 PYODIDE, SCREENSHOTS = os.environ.get("VSYNC_PYODIDE"), os.environ.get("VSYNC_SCREENSHOTS")
 pytestmark = [pytest.mark.browser, pytest.mark.sockets]
 expect.set_options(timeout=90_000)
+WITH_EVERY_CONTROL = (1, 4, 9)
+"""These lessons have each kind of control. Tabbing is slow, so the others are taken with the mouse."""
 UNREADABLE = """() => [...document.querySelectorAll("main svg.diagram")].flatMap(svg => {
   const scale = svg.getScreenCTM().a, texts = [...svg.querySelectorAll("text")];
   const boxes = texts.map(text => text.getBBox());
@@ -71,7 +73,9 @@ class Student:
 
     def takes_the_course(self, *, labs=True):
         self.page.get_by_text(ALL[0].head.title).press("Enter")
+        by_keys = self.by_keys
         for number, lesson in enumerate(ALL, start=1):
+            self.by_keys = by_keys and number in WITH_EVERY_CONTROL
             for place, step in enumerate(lesson.steps):
                 self.sees(step.title, "h1")
                 if "ask" in step.keys:
@@ -84,7 +88,7 @@ class Student:
                     self.sees(step.text("action").partition("!")[2] + "(", "pre >> nth=0")
                 if "lab" in step.keys and labs:
                     self.takes_the_lab(lesson)
-                elif labs:
+                else:
                     self.looks(f"{number:02}-{place + 1}")
                 self.page.keyboard.press("ArrowRight") if self.by_keys else self.page.click("#next")
         self.sees("Free play")
@@ -187,9 +191,8 @@ def serving(server):
             server.shutdown()
 
 
-@pytest.mark.parametrize("by_keys", [False, True], ids=["mouse", "keyboard"])
-def test_each_lab_is_lost_and_won(by_keys):
-    with serving(Server(ALL)) as server, student_at(server.address, by_keys=by_keys) as student:
+def test_each_lab_is_lost_and_won_on_a_narrow_screen():
+    with serving(Server(ALL)) as server, student_at(server.address, by_keys=True) as student:
         student.takes_the_course()
         assert student.page.inner_text("main").count("lab won") == len(LABS)
 
@@ -248,7 +251,7 @@ def test_the_page_of_a_trace_plays_it(vsync, tmp_path):
 
 def test_from_disk_all_lessons_can_be_walked(vsync, tmp_path):
     assert vsync("learn", "--export", tmp_path) == 0
-    with student_at((tmp_path / "index.html").as_uri(), by_keys=True) as student:
+    with student_at((tmp_path / "index.html").as_uri()) as student:
         student.takes_the_course(labs=False)
 
 

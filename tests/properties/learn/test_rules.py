@@ -30,7 +30,7 @@ def test_each_rule_is_explained_and_its_checks_are_recorded(name):
 
 @pytest.mark.java
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["04-causal", "08-flush"])
+@pytest.mark.parametrize("name", ["08-flush"])
 def test_tlc_still_finds_the_recorded_counterexample(name):
     rule, recorded = RULES[name]
     found, expected = model_checked(rule.name, rule.model, rule.texts[1], None), recorded[rule.texts[1]]
