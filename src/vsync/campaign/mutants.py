@@ -7,6 +7,8 @@ import math
 from collections.abc import Callable
 from typing import Any
 
+from msgspec.structs import replace
+
 from vsync.learn.mutants.planting import Mutant, Patch, Planting, mutant
 from vsync.node.client.outbox import Route
 from vsync.node.client.process import Process
@@ -15,7 +17,7 @@ from vsync.node.client_connection import ClientConnection
 from vsync.node.driver import Driver
 from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders
-from vsync.node.settings import Settings
+from vsync.node.roster import Roster
 from vsync.testing import virtual_loop
 from vsync.tools import boards, caller, elections, queues, restart
 from vsync.tools.client import Client
@@ -58,7 +60,8 @@ def acts_without_a_lease(plant: Planting) -> None:
 @_mutant("A minority acts", "NoSplitBrain|mutual exclusion|freshness of plain reads|linearizability")
 def trusts_a_firewall(plant: Planting) -> None:
     """A refused connection ends the promise to a node, whatever the setting ``trust_refusals`` says."""
-    plant.setattr(Settings, "trusts_refusals", True)
+    create = Roster.__init__
+    plant.setattr(Roster, "__init__", lambda self, settings: create(self, replace(settings, trust_refusals=True)))
 
 
 @_mutant("Work continues after an exclusion", "membership|serializability")

@@ -254,9 +254,10 @@ def test_a_scenario_finds_the_bug_that_it_is_for(scenario, sites, bug, broken, m
 
     Nodes mask some bugs of the protocols, by their own timeouts and connections. Tests of sites find those: a joiner
     that gets no answer in test_stranded, missing probes in test_heartbeats, blocks of two donors in
-    test_state_transfer.
+    test_state_transfer. After a failing switch, nodes with directories would mask the bug by restarting the cluster.
     """
-    configuration = NodeConfiguration(sites=sites, scenario=scenario, workload="standby", directories=True)
+    directories = scenario != "failing_switch"
+    configuration = NodeConfiguration(sites=sites, scenario=scenario, workload="standby", directories=directories)
     with monkeypatch.context() as planted:
         planted.setattr(*bug)
         seed = seed_that_violates(configuration, [broken])
