@@ -83,14 +83,14 @@ Remembers(s) == FALSE
 WrittenOff == {}
 
 (* The sites of a view that vote; whether a new list of nodes may follow a  *)
-(* view; and the next view with its list. (The list is fixed here, and all  *)
-(* sites vote. SiteViewsNodes overrides these.)                             *)
+(* view; and the next view with each list that it may have. (The list is    *)
+(* fixed here, and all sites vote. SiteViewsNodes overrides these.)         *)
 \* @type: $siteView => Set(PROCESS);
 Voters(view) == Sites(view)
 \* @type: ($siteView, $change) => Bool;
 MayRelist(view, c) == FALSE
-\* @type: ($siteView, $siteView, Set($change)) => $siteView;
-WithNodes(next, view, changes) == next
+\* @type: ($siteView, $siteView, Set($change)) => Set($siteView);
+WithNodes(next, view, changes) == {next}
 
 (* A witness whose host is down, or whose state is lost, never answers.     *)
 Witnesses == {s \in crashed : Remembers(s)}
@@ -222,9 +222,9 @@ Successors(view, changes) ==
         failing == Members(view) # {} /\ gone = Members(view)
         started == {x \in Whom(changes, "start") : SiteOf[x] \notin failed /\ ~ failing}
         group   == IF gone = {} /\ started = {} THEN view.group ELSE view.group + 1
-    IN  {WithNodes(SiteView(view.id + 1, Aged(view.sites, failed, list),
-                            group, Aged(view.members, gone, members)), view, changes) :
-            list \in Orders(Whom(changes, "join") \ failed), members \in Orders(started)}
+    IN  UNION {WithNodes(SiteView(view.id + 1, Aged(view.sites, failed, list),
+                                  group, Aged(view.members, gone, members)), view, changes) :
+                  list \in Orders(Whom(changes, "join") \ failed), members \in Orders(started)}
 
 (* The coordinator, for a site that wants these changes: the oldest site    *)
 (* that is not gone.                                                        *)

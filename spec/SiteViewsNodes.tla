@@ -26,9 +26,11 @@
 (****************************************************************************)
 EXTENDS SiteViews
 
-CONSTANTS
-    NodeOf,        \* the node of each site
-    FirstVoters    \* the nodes that vote in view 1
+(* The node of each site, and the nodes that vote in view 1. (Here each     *)
+(* site is a node of its own, and all vote. Models and traces override      *)
+(* these.)                                                                  *)
+NodeOf(s)   == s
+FirstVoters == {NodeOf(s) : s \in Range(Founders)}
 
 (* A list: its version, and its nodes, of which some vote. Addresses are    *)
 (* left out.                                                                *)
@@ -43,20 +45,20 @@ Relist(list) == Change("relist", list)
 
 ListedFirstView ==
     Listing(SiteView(1, Founders, 0, <<>>),
-            NodeList(0, {NodeOf[s] : s \in Range(Founders)}, FirstVoters))
+            NodeList(0, {NodeOf(s) : s \in Range(Founders)}, FirstVoters))
 
-VotersBy(list, view) == {s \in Sites(view) : NodeOf[s] \in list.voters}
+VotersBy(list, view) == {s \in Sites(view) : NodeOf(s) \in list.voters}
 ListedVoters(view)   == VotersBy(view.nodes, view)
 
 (* The request is based on the list of this view, and leaves it a voter.    *)
 FollowsList(view, c) == c.who.version = view.nodes.version + 1 /\ VotersBy(c.who, view) # {}
 
-(* The next view has one of the lists that are asked for (in Python, the    *)
-(* first to arrive), unless its last voter fails in the same view.          *)
+(* The next view has any one of the lists that are asked for (in Python,    *)
+(* the first to arrive), unless its last voter fails in the same view.      *)
 (* Otherwise it keeps the list.                                             *)
 WithNextList(next, view, changes) ==
     LET asked == {list \in Whom(changes, "relist") : VotersBy(list, next) # {}}
-    IN  Listing(next, IF asked = {} THEN view.nodes ELSE CHOOSE list \in asked : TRUE)
+    IN  {Listing(next, list) : list \in IF asked = {} THEN {view.nodes} ELSE asked}
 
 (****************************************************************************)
 (* Guarantees, besides all those of SiteViews                               *)

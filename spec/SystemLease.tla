@@ -41,12 +41,13 @@ Committed == [k \in 1..Cardinality(decided) |-> Views!Sites(CHOOSE v \in decided
 (* The proposals that the agreement layer of s reports as accepted.         *)
 Voted(s) == IF accepted[s] = Views!NoProposal THEN {} ELSE {Views!Sites(accepted[s].view)}
 
-(* The sites that SiteViews does not count as voters, each with the number  *)
-(* of the view. A model that replaces Voters replaces this, too.            *)
-NonVoters == {}
+(* The voters of view k, as the agreement layer reports them. Lease takes   *)
+(* those for given, so a model in which not all sites vote puts this in     *)
+(* place of Lease!Voters.                                                   *)
+ReportedVoters(k) == UNION {Views!Voters(v) : v \in {w \in decided : w.id = k}}
 
 Leases == INSTANCE Lease WITH
-    Firewalled <- {}, views <- Committed, installed <- followed, net <- leaseNet,
+    Firewalled <- {}, NonVoters <- {}, views <- Committed, installed <- followed, net <- leaseNet,
     accepted <- [s \in Site |-> Voted(s)], unwanted <- [s \in Site |-> {}]
 
 LeaseInit == Leases!LeaseInit(Range(FirstSites)) /\ waited = {}

@@ -62,8 +62,9 @@ gbcastVars    == <<closes, settles, awaited>>
 orderVars     == <<cbcastVars, abcastVars, gbcastVars>>
 siteVars      == <<crashed, lists, agreementVars, agreedViews, flushVars, orderVars>>
 
-(* The agreement layer.                                                     *)
-Views == INSTANCE SiteViews WITH
+(* The agreement layer: SiteViews, with the definitions for a list of nodes *)
+(* that changes.                                                            *)
+Views == INSTANCE SiteViewsNodes WITH
     Process <- Site, Founders <- FirstSites, Guarantee <- "fifo",
     known <- knownViews, net <- viewNet, history <- viewHistory
 
@@ -234,6 +235,15 @@ Suspect(s, Q)  == InViews(s, Views!Suspect(s, Q))
 Trust(s, Q)    == InViews(s, Views!Trust(s, Q))
 AskToAdd(s, t) == InViews(s, Views!Ask(s, Views!Join(t)))
 
+(* An operator, or a learner that has its states, asks s for the next list  *)
+(* of nodes. The layers above see a view with the same sites, and flush. A  *)
+(* node that is removed then stops its site, which is a Crash.              *)
+AskToRelist(s, list) == InViews(s, Views!Ask(s, Views!Relist(list)))
+
+NodeLists ==
+    LET nodes == {Views!NodeOf(s) : s \in Site}
+    IN  [version : 1..Cardinality(decided), nodes : SUBSET nodes, voters : SUBSET nodes]
+
 (* s continues without the sites that an operator has evicted. There are    *)
 (* none unless a model says so, because the assumptions below do not        *)
 (* survive that.                                                            *)
@@ -243,6 +253,7 @@ ForceQuorum(s) == InViews(s, Views!Overrule(s))
 SiteStep(s) ==
     \/ Agree(s) \/ Forget(s) \/ Forward(s) \/ Exchange(s) \/ Acknowledge(s) \/ ForceQuorum(s)
     \/ \E Q \in SUBSET Site : Suspect(s, Q) \/ Trust(s, Q)
+    \/ \E list \in NodeLists : AskToRelist(s, list)
     \/ \E q \in Site :
         \/ AskToAdd(s, q) \/ Contact(s, q) \/ Lose(s, q)
         \/ \E i \in DOMAIN viewNet[s][q] : Overtake(s, q, i)

@@ -22,6 +22,9 @@ NoFounders == <<>>
 (* Each trace also tells which site is an earlier incarnation of which.     *)
 EarlierHere(t) == {u \in Site : <<u, t>> \in Traces[trace].earlier}
 
+(* And the node of each site.                                               *)
+NodeOfHere(s) == Traces[trace].nodeOf[s]
+
 (* And which sites have left a witness, or were evicted.                    *)
 RemembersHere(s) == s \in Traces[trace].witnesses
 WrittenOffHere   == Traces[trace].writtenOff
@@ -37,9 +40,7 @@ TraceInit ==
     /\ trace \in DOMAIN Traces
     /\ line = 0
     /\ crashed  = {}
-    /\ known    = [s \in Site |-> IF s \in Range(Traces[trace].founders)
-                                  THEN <<SiteView(1, Traces[trace].founders, 0, <<>>)>>
-                                  ELSE <<>>]
+    /\ known    = [s \in Site |-> IF s \in Sites(Traces[trace].first) THEN <<Traces[trace].first>> ELSE <<>>]
     /\ wanted   = [s \in Site |-> {}]
     /\ promised = [s \in Site |-> FirstBallot]
     /\ accepted = [s \in Site |-> NoProposal]

@@ -5,7 +5,19 @@
 (*                                                                          *)
 (* Part of: TraceSiteViews.                                                 *)
 (****************************************************************************)
-EXTENDS SiteViews
+EXTENDS SiteViewsNodes
+
+(* A recorded view has no list of nodes until that first changes. It stands *)
+(* for one with version 0, in which all nodes vote. These are the           *)
+(* definitions of SiteViewsNodes for such views, too.                       *)
+WithList(view) ==
+    IF "nodes" \in DOMAIN view THEN view
+    ELSE LET all == {NodeOf(s) : s \in Sites(view)} IN Listing(view, NodeList(0, all, all))
+
+RecordedVoters(view)       == ListedVoters(WithList(view))
+RecordedMayRelist(view, c) == FollowsList(WithList(view), c)
+RecordedWithNodes(next, view, changes) ==
+    {IF v.nodes.version = 0 THEN next ELSE v : v \in WithNextList(next, WithList(view), changes)}
 
 (* A witness has answered the recorded question, of those in flight.        *)
 AnswersAsRecorded(e) ==

@@ -13,6 +13,7 @@
 (*   - the parameters that the modules leave to their models: which sites   *)
 (*     are incarnations of one host, store their votes or are evicted, and  *)
 (*     the names of the groups;                                             *)
+(*   - those of SiteViewsNodes, so that the list of nodes may change;       *)
 (*   - NoCauses for CausalPast, which only fills a field of the histories;  *)
 (*   - a faster way to sort the GBCASTs of an epoch, for InTurn.            *)
 (*                                                                          *)
@@ -65,7 +66,13 @@ AdmitsHere     == RightOnes
 EarlierHere(t)   == {u \in Site : <<u, t>> \in facts.earlier}
 RemembersHere(s) == s \in facts.witnesses
 WrittenOffHere   == facts.writtenOff
+NodeOfHere(s)    == facts.nodeOf[s]
+FirstViewHere    == facts.first
 NamedHere(g)     == IF g - FirstGroup \in DOMAIN facts.names THEN facts.names[g - FirstGroup] ELSE g
+
+VotersHere(view)                   == OfViews!RecordedVoters(view)
+MayRelistHere(view, c)             == OfViews!RecordedMayRelist(view, c)
+WithNodesHere(next, view, changes) == OfViews!RecordedWithNodes(next, view, changes)
 
 NoCauses(p)      == {}
 InTurnByPlace(p) == OfCasts!InTurnByPlace(p)
@@ -80,7 +87,7 @@ TraceInit ==
     /\ trace \in DOMAIN Traces
     /\ line = 0
     /\ facts = [Traces[trace] EXCEPT !.lines = Len(@)]
-    /\ \E founders \in {facts.founders} : From(founders)!GroupsInit(Groups!EmptyDirectory)
+    /\ \E founders \in {facts.first.sites} : From(founders)!GroupsInit(Groups!EmptyDirectory)
 
 (****************************************************************************)
 (* The recorded step of site s, by its layer, name and arguments            *)

@@ -22,7 +22,7 @@ IgnoresVersion(view, c) == c.who # view.nodes /\ VotersBy(c.who, view) # {}
 (* A list is taken although its last voter fails in the same view, and      *)
 (* nothing checks that.                                                     *)
 AnyList(next, view, changes) ==
-    Listing(next, IF Whom(changes, "relist") = {} THEN view.nodes
-                  ELSE CHOOSE list \in Whom(changes, "relist") : TRUE)
+    {Listing(next, list) :
+        list \in IF Whom(changes, "relist") = {} THEN {view.nodes} ELSE Whom(changes, "relist")}
 NeedsNoVoter(view, next) == Majority(Sites(next), Voters(view))
 =============================================================================

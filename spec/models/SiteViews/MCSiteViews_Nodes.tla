@@ -5,8 +5,6 @@
 (****************************************************************************)
 EXTENDS MCSiteViews, SiteViewsNodes
 
-OwnNode == [s \in Site |-> s]
-
 (* Two operators act at once. One removes the first two nodes, which leaves *)
 (* a majority that has nothing in common with theirs. The other removes the *)
 (* third.                                                                   *)

@@ -52,6 +52,20 @@ ABAndA == g :> View(1, <<a, b>>) @@ h :> View(1, <<a>>)
 (* In place of SiteViews!Remembers, in the models with persistent votes.    *)
 StoresVotes(s) == s \in Durable
 
+(* In place of FirstView, Voters, MayRelist and WithNodes of SiteViews, in  *)
+(* the models whose list of nodes changes.                                  *)
+ListedFirstView                   == Views!ListedFirstView
+ListedVoters(view)                == Views!ListedVoters(view)
+FollowsList(view, change)         == Views!FollowsList(view, change)
+WithNextList(next, view, changes) == Views!WithNextList(next, view, changes)
+
+NoLostChangeInv == Views!NoLostChangeInv
+SomeVoterInv    == Views!SomeVoterInv
+
+(* Pairs <<s, list>>: s may be asked for this list. Those models replace    *)
+(* it.                                                                      *)
+Relists == {}
+
 (* A call of process p about group x; `what` names the call, or the         *)
 (* primitive of a multicast.                                                *)
 Does(p, what, x) == [process |-> p, what |-> what, group |-> x]
@@ -132,7 +146,15 @@ CrashSome ==
         /\ Cardinality(crashed) < MaxCrashes /\ knownViews[s] # <<>>
         /\ Quietly(Stopping(s, Crash(s)))
 
-Environment == MakeCall \/ Doubt \/ Admit \/ CrashSome
+(* An operator asks for a list; a site that finds its node removed stops.   *)
+Relist == \E x \in Relists : Quietly(Below(AskToRelist(x[1], x[2])))
+
+Retire ==
+    \E s \in Views!Live :
+        /\ "nodes" \in DOMAIN Views!Current(s) /\ s \notin Views!Current(s).nodes.nodes
+        /\ Quietly(Stopping(s, Crash(s)))
+
+Environment == MakeCall \/ Doubt \/ Admit \/ CrashSome \/ Relist \/ Retire
 
 (* No layer above keeps s from this step. (One does in MCSystemNode.)       *)
 Allowed(s) == TRUE
@@ -184,6 +206,12 @@ ThirdJoins   == {<<s1, s3>>}
 SecondJoins  == {<<s1, s2>>}
 TwoJoin      == {<<s1, s2>>, <<s1, s3>>}
 
+(* The first node is the only voter. It passes its vote to the second, and  *)
+(* stays or is removed.                                                     *)
+OnlyFirst    == {s1}
+VotePasses   == {<<s1, Views!NodeList(1, {s1, s2}, {s2})>>}
+FirstRemoved == {<<s1, Views!NodeList(1, {s1, s2}, {s1, s2})>>, <<s2, Views!NodeList(2, {s2}, {s2})>>}
+
 (****************************************************************************)
 (* Reachability. Each formula says that a case never occurs, and            *)
 (* models.toml names those that a model must violate.                       *)
@@ -230,6 +258,9 @@ SometimesWelcomedInv == \A s \in Site \ Range(FirstSites) : \A m \in Arrived(s) 
 
 (* A site has forgotten a view.                                             *)
 SometimesForgottenInv == \A s \in Site : \A v \in Range(knownViews[s]) : ~ Views!IsForgotten(v)
+
+(* The groups have been told of a view with none of the first voters.       *)
+SometimesReplacedInv == \A s \in Site : applied[s] > 0 => Members(siteView[s]) \cap Views!FirstVoters # {}
 
 (* A minority has installed a view, with the votes of witnesses.            *)
 SometimesWitnessedInv ==

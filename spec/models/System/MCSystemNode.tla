@@ -42,7 +42,6 @@ LeasesSpec == MCNodeInit /\ [][Lifted(UNCHANGED mcVars \/ AheadNext)]_allVars
 
 (* Only the third site votes.                                               *)
 ThirdVotes(view) == {view.sites[k] : k \in DOMAIN view.sites} \cap {s3}
-AllButThird      == (Site \ {s3}) \X (1..3)
 
 (* The calls of the models.                                                 *)
 CJoinsALeaves == {Does(c, "join", g), Does(a, "leave", g)}
@@ -94,6 +93,10 @@ ReportsOwnProposal(s) ==
 (* MCSystemNode_AloneInOldView: a site needs no lease until its lease layer *)
 (* has followed it into a larger view.                                      *)
 AloneInOldView(s) == followed[s] > 0 /\ Leases!View(s) = {s}
+
+(* MCSystemNode_ReportsFirstVoters: the lease layer counts the voters of    *)
+(* the first list for ever.                                                 *)
+ReportsFirstVoters(k) == Committed[k] \cap Views!FirstVoters
 
 (* MCSystemNode_AllSave: every member that takes a snapshot for             *)
 (* StateTransfer also saves.                                                *)

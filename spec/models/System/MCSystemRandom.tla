@@ -77,6 +77,23 @@ RandomNext ==
 
 RandomSpec == MCInit /\ dice \in 1..20 /\ [][RandomNext]_<<mcVars, dice>>
 
+(* The same runs, while sites lose and get their votes. At least three      *)
+(* running voters remain.                                                   *)
+RandomRelist ==
+    /\ Running # <<>>
+    /\ \E s \in {Picked(Running)} \cap Views!Live, t \in {Running[Throw(Len(Running)) + 1]} :
+        \E list \in {Views!Current(s).nodes}, voters \in {Range(Running) \ {t}} :
+            /\ Cardinality(voters) >= 3
+            /\ Quietly(Below(AskToRelist(s, Views!NodeList(list.version + 1, Site, voters))))
+
+RandomListsNext == RandomNext \/ (Thrown /\ Rarely(4, Observed(RandomRelist)))
+RandomListsSpec == MCInit /\ dice \in 1..20 /\ [][RandomListsNext]_<<mcVars, dice>>
+
+(* Reachability: a site that has joined votes, and one of the first sites   *)
+(* has been excluded.                                                       *)
+SometimesNewVoterInv ==
+    \A v \in decided : Views!Voters(v) \subseteq Range(FirstSites) \/ Range(FirstSites) \subseteq Views!Sites(v)
+
 (* Reachability: a site has installed view 8.                               *)
 SometimesEightViewsInv == \A s \in Site : current[s] < 8
 

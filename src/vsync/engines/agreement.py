@@ -183,7 +183,7 @@ def _check_protocol(
                 has_steps = any("action" in fields for _, objects in reader.chunks() for fields in objects)
             with open_trace(path) as reader:
                 lines = as_one_run(list(reader.objects())) if has_steps else []
-            foreign.append(of_other_protocols(reader.header) or _changed_list(path) if has_steps else "")
+            foreign.append(of_other_protocols(reader.header) if has_steps else "")
             numbers.append([number for number, _ in lines])
             yield [fields for _, fields in lines] if has_steps and not foreign[-1] else []
 
@@ -199,20 +199,6 @@ def _check_protocol(
         (_at_line_of_file(check_result, lines) if check_result.steps + check_result.unchecked else None, reason)
         for check_result, lines, reason in zip(results, numbers, foreign, strict=True)
     ]
-
-
-def _changed_list(path: Path | str) -> str:
-    """Says from where on the list of nodes differs from the first, if it does. TLC would reject a correct step."""
-    with open_trace(path) as reader:
-        for line, fields in reader.objects():
-            change = arguments.get("c") if isinstance(arguments := fields.get("arguments"), dict) else None
-            if fields.get("relisted") or (isinstance(change, list) and change[:1] == ["relist"]):
-                earlier = "" if fields.get("relisted") else f" To check the steps before, pass --prefix {line - 2}."
-                return (
-                    f"The list of nodes has been changed (line {line}), and TLC follows only runs with a fixed list. "
-                    f"So the protocol events are not checked, but the service events are.{earlier}"
-                )
-    return ""
 
 
 def _missing_argument(path: Path | str) -> str:

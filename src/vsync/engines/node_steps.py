@@ -42,7 +42,7 @@ def _stops(lines: list[dict[str, Any]]) -> dict[int, list[dict[str, Any]]]:
             line.get("arguments", {}),
             line.get("site") or line.get("process"),
         )
-        named.update(line.get("sites", ()), arguments["c"][1:] if action == "SiteViews!Ask" else ())
+        named.update(line.get("sites", ()), arguments["c"][1:2] if action == "SiteViews!Ask" else ())
         if action.startswith("Flush!Receive"):
             heard.add(arguments["q"])
         if who and action != "SiteViews!Testify":

@@ -21,9 +21,9 @@ class Change(WireStruct, frozen=True, kw_only=True):
     who: Address
     nodes: NodeList | None = None
 
-    def as_json(self) -> list[str]:
+    def as_json(self) -> list[object]:
         """The value as it appears in a trace."""
-        return [self.change, str(self.who)]
+        return [self.change, str(self.who), *([self.nodes.as_json()] if self.nodes else [])]
 
 
 class Proposal(WireStruct, frozen=True, kw_only=True):

@@ -13,7 +13,6 @@ Spec: the events of VSProperties.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -30,22 +29,14 @@ from vsync.node.settings import Settings
 from vsync.traces.format import GAP, PROMISED, Header
 from vsync.traces.rotated import RESTATED, ROTATED
 from vsync.traces.writer import encoded, header_fields
-from vsync.types import Address, View
+from vsync.types import Address, SiteView, View
 
 
 class SiteRecorder(AppendFile):
-    """The trace of one site, which has begun with these ``nodes``; ``is_relisted`` if the list is not the first."""
+    """The trace of one site. ``first`` is the first view of the system, as far as this node knows."""
 
     def __init__(
-        self,
-        settings: Settings,
-        system: str,
-        site: Address,
-        log: Log,
-        clock: Clock | None,
-        nodes: Iterable[int],
-        *,
-        is_relisted: bool = False,
+        self, settings: Settings, system: str, site: Address, log: Log, clock: Clock | None, first: SiteView
     ) -> None:
         rotation = Rotation(settings.rotate_bytes, settings.rotate_files)
         super().__init__(Path(settings.trace), "trace", log, rotation, private=bool(clock))
@@ -55,8 +46,8 @@ class SiteRecorder(AppendFile):
         self.unwritten.append(self._header())
         self._views: dict[tuple[Address, Address], View] = {}  # by process and group
         if clock:
-            found = {"move": "found", "sites": [str(Address.of_site(number)) for number in nodes]}
-            self._line(found | ({"relisted": True} if is_relisted else {}))
+            found = {"move": "found", "sites": list(map(str, first.sites))}
+            self._line(found | ({"nodes": first.nodes.as_json()} if first.nodes else {}))
 
     def record(self, process: Address, effect: ToProcess) -> None:
         """Record an event of a process."""

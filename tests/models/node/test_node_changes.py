@@ -296,21 +296,22 @@ async def test_the_only_latest_log_is_not_removed_while_its_service_is_stopped(l
     assert len(await admin(live).remove(3)) == 4
 
 
+@pytest.mark.java
 @cluster_test(1, worlds=VIRTUAL, remember=True, steps=True)
-async def test_steps_with_a_changed_list_are_reported_as_not_checked(live: Live):
-    """Those of the run in which it changes, and of the next run. TLC would reject them."""
-
-    def reasons() -> list[str]:
-        runs = joined_by_run(sorted(live.folder.glob("*.jsonl")))
-        return [reason for _, reason in _check_protocol(runs, threading.Event(), None, 1)]
-
+async def test_tlc_follows_changes_of_the_list(live: Live):
+    """In the run in which the voter is replaced, and in the next. A commit without a new voter's vote is rejected."""
     await live.members()
-    await (await join(live, voting=False)).ready()
+    second = await join(live)
+    await until(lambda: roles(second) == ["voter", "voter"])
+    await admin(live, 2).remove(1)
     live.crash(1, 2)
-    await works(Member(*await live.start(1, trace=live.folder / "later.jsonl")))
-    first, later = reasons()
-    assert "list of nodes has been changed" in later
-    assert "pass --prefix" in first
+    await works(Member(await join(live, 2, trace=live.folder / "later.jsonl")))
+    first, later = joined_by_run(sorted(live.folder.glob("*.jsonl")))
+    wrong = live.folder / "wrong"
+    wrong.write_text(first.read_text().replace('"voters": [1]', '"voters": [1, 2]'))
+    results = [result for result, _ in _check_protocol([first, later, wrong], threading.Event(), None, 1)]
+    assert [(each.accepted, each.unchecked) for each in results[:2]] == [(True, 0)] * 2
+    assert "SiteViews!Commit" in wrong.read_text().splitlines()[results[2].line - 1]
 
 
 @cluster_test(worlds=VIRTUAL)

@@ -14,6 +14,7 @@ from vsync.engines.recorded.writing import (
     Steps,
     Writer,
     actions,
+    counts,
     initial_sites,
     record,
     set_of,
@@ -43,11 +44,17 @@ def _site_steps(trace: Sequence[Line]) -> Steps:
 
 
 def prologue(trace: Sequence[Line], names: Names) -> str:
-    """The fields that say which sites are the first ones, witnesses, evicted, or incarnations of one host."""
+    """The fields with the first view, the witnesses, the evicted sites, and the node and incarnation of each site."""
+    listed = next((line.get("nodes") for line in trace if line.get("move") == "found"), None)
+    first = {"id": 1, "sites": initial_sites(trace) or (), "group": 0, "members": (), "nodes": listed}
+    try:
+        view = _site_view(first, names)
+    except (KeyError, TypeError, ValueError) as error:
+        raise InputError(f"the move `found` is not valid: {what_is_wrong(error)}") from error
     return (
-        f"founders |-> {names.sequence(initial_sites(trace) or ())}, "
-        f"witnesses |-> {names.set(marked(trace, WITNESSES))}, "
-        f"writtenOff |-> {names.set(marked(trace, EVICTED))}, earlier |-> {_earlier(names)}"
+        f"first |-> {view}, witnesses |-> {names.set(marked(trace, WITNESSES))}, "
+        f"writtenOff |-> {names.set(marked(trace, EVICTED))}, earlier |-> {_earlier(names)}, "
+        f"nodeOf |-> {counts(Address.parse(name).site for name in names.numbers)}"
     )
 
 
@@ -93,7 +100,11 @@ def _member(name: str, names: Names) -> int:
     return names(site) * 1000 + int(number)
 
 
-def _change(change: Sequence[str], names: Names) -> str:
+def _change(change: Sequence[Any], names: Names) -> str:
+    """A change. A request for a list also names the site that asks, since two may ask for the same."""
+    if change[:1] == ["relist"]:
+        _, site, nodes = change
+        return record({"change": '"relist"', "who": _node_list(nodes), "by": names(site)})
     kind, who = change
     number = names(who) if kind in ("fail", "join") else _member(who, names)
     return f'[change |-> "{kind}", who |-> {number}]'
@@ -110,7 +121,12 @@ def _site_view(view: Mapping[str, Any] | None, names: Names) -> str:
         "group": int(view["group"]),
         "members": f"<<{members}>>",
     }
-    return record(fields)
+    return record(fields | ({"nodes": _node_list(view["nodes"])} if view.get("nodes") else {}))
+
+
+def _node_list(listed: Mapping[str, Any]) -> str:
+    numbers = {key: set_of(str(int(number)) for number in listed[key]) for key in ("nodes", "voters")}
+    return record({"version": int(listed["version"]), **numbers})
 
 
 def _proposal(proposal: Mapping[str, Any] | None, names: Names) -> str:
@@ -129,6 +145,10 @@ TRACE_SITE_VIEWS: Final = Writer(
         "Earlier": "EarlierHere",
         "Remembers": "RemembersHere",
         "WrittenOff": "WrittenOffHere",
+        "NodeOf": "NodeOfHere",
+        "Voters": "RecordedVoters",
+        "MayRelist": "RecordedMayRelist",
+        "WithNodes": "RecordedWithNodes",
         "Arriving": "ArrivingHere",
     },
     view="Position",
