@@ -55,8 +55,8 @@ class Embedded:
             supervisor.load_state()
             if settings.metrics:
                 respond = partial(http_response, self.status, supervisor.latencies)
-                http = Network(connections_max=HTTP_CONNECTIONS_MAX)
-                opened.callback(await http.listen(settings.metrics, lambda: HttpResponder(respond)))
+                http = Network(connections_max=2 * HTTP_CONNECTIONS_MAX)  # room for those that are being closed
+                opened.callback(await http.listen(settings.metrics, partial(HttpResponder, respond, [])))
             opened.callback(
                 await supervisor.network.listen(settings.listen or settings.address, supervisor.peers.accept)
             )

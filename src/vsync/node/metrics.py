@@ -99,15 +99,22 @@ def http_response(
 
 
 class HttpResponder(asyncio.Protocol):
-    """Answers one HTTP request with the status code, content type and body that ``respond`` returns for it."""
+    """Answers one HTTP request with the status code, content type and body that ``respond`` returns for it.
 
-    def __init__(self, respond: Callable[[bytes], tuple[str, str, str]]) -> None:
+    All responders of a port share ``connected``. The oldest gives way, so that idle connections cannot fail a probe.
+    """
+
+    def __init__(self, respond: Callable[[bytes], tuple[str, str, str]], connected: list[asyncio.Transport]) -> None:
         self.respond = respond
+        self.connected = connected
         self.request = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         asyncio.get_running_loop().call_later(REQUEST_SECONDS_MAX, self.transport.close)
+        self.connected[:] = [*(each for each in self.connected if not each.is_closing()), self.transport]
+        if len(self.connected) > HTTP_CONNECTIONS_MAX:
+            self.connected.pop(0).abort()
 
     def data_received(self, data: bytes) -> None:
         self.request += data

@@ -41,7 +41,10 @@ def test_status_and_metrics(capsys: pytest.CaptureFixture[str], tmp_path: Path) 
         async with vsync.Node(address=one, cluster=[one, two], metrics=metrics, directory=tmp_path) as node:
             assert await asyncio.to_thread(main, ["status", one]) == 1
             assert " 503 " in await get("/ready")
+            idle = [await asyncio.open_connection(*metrics.split(":")) for _ in range(150)]
             assert " 200 " in await get("/live")
+            for _, writer in idle:
+                writer.close()
             assert " 404 " in await get("/readiness")
             async with vsync.Node(address=two, cluster=[one, two]), node.join("g") as group:
                 await group.abcast(1)
