@@ -1,6 +1,6 @@
 """`vsync backup ADDRESS FILE`: writes a backup of a running cluster.
 
-JSON: `services`, the number of updates of each logged service; `watermarks`.
+JSON: `services`, the number of updates of each logged service; `watermarks`; `unlogged`, the other groups.
 
 Spec: Recovery.
 """
@@ -55,4 +55,6 @@ def report(headline: str, contents: Contents, terminal: Terminal) -> Outcome:
     terminal.show(Text(f"{headline}:" if contents.services else f"{headline}, with watermarks but no logged service."))
     for name, updates in contents.services.items():
         terminal.show(Text(f"  {name}: {updates:,} update{'s' * (updates != 1)}"))
+    if contents.unlogged:
+        terminal.show(Text(f"Left out, because they are not known to be logged: {', '.join(contents.unlogged)}"))
     return Outcome(exit=Exit.HOLDS, fields=attrs.asdict(contents))

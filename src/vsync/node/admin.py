@@ -18,7 +18,7 @@ from vsync.node.frames import NAME_MAX, Nodes, NodesAnswer
 from vsync.node.network import Network
 from vsync.node.requests import answer_of, status_of
 from vsync.node.roster import node_at
-from vsync.node.settings import PREFIX, expanded, normalized, split_list
+from vsync.node.settings import key_files, normalized, split_list
 from vsync.types import ListedNode, Role
 
 POLL_SECONDS: Final = 0.05
@@ -71,12 +71,10 @@ class Admin:
         timeout_seconds: float = 30,
         network: Network | None = None,
     ) -> None:
-        files = split_list(os.environ.get(PREFIX + "KEYS", "")) if keys is None else keys
-        files = [files] if isinstance(files, str | os.PathLike) else files
         self._contacts = [*map(normalized, split_list(address) if isinstance(address, str) else address)]
         if not self._contacts:
             raise InputError("no address: pass that of any node, such as 127.0.0.1:7001")
-        self._network = network or Network([expanded(os.fspath(file)) for file in files])
+        self._network = network or Network(key_files(keys))
         self._timeout_seconds = timeout_seconds
 
     async def nodes(self) -> list[NodeInfo]:

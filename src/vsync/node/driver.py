@@ -67,6 +67,7 @@ class Client(Protocol):
     address: Address
     listener: NoticeListener
     calls: deque[Call]
+    version: int
 
     def process_calls(self) -> bool: ...
 

@@ -31,6 +31,7 @@ class Enrolment:
     """The enrolment of one node. ``problem`` says why its last try has failed.
 
     ``learn`` gets each list that a contact has, with the name of its cluster, and ``found`` each possible first list.
+    ``stop`` gets the reason if the node must not start.
     """
 
     def __init__(
@@ -39,6 +40,7 @@ class Enrolment:
         network: Network,
         learn: Callable[[str, NodeList], None],
         found: Callable[[str, NodeList], None],
+        stop: Callable[[str], None],
     ) -> None:
         self.problem = ""
         self._roster = roster
@@ -46,6 +48,7 @@ class Enrolment:
         self._network = network
         self._learn = learn
         self._found = found
+        self._stop = stop
         self._foreign: set[str] = set()  # the contacts that were reported
         self._log = Log(roster.settings.address)
 
@@ -71,7 +74,7 @@ class Enrolment:
                 task.cancel()
         if self._settings.names_nodes and others and others != addresses:
             settings = replace(self._settings, cluster=(self._settings.address, *others), machines=())
-            self._found(settings.digest, first_list(settings))
+            self._found(self._roster.name_for(settings.digest), first_list(settings))
         elif not others and addresses:
             self.problem = f"{', '.join(self._settings.contacts)} has no address but that of this node"
 
@@ -90,7 +93,9 @@ class Enrolment:
         if node_at(answer.nodes, own := normalized(settings.address)) or (was_listed and roster.is_removed):
             self.problem = ""
         elif was_listed:
-            await self._ask(address, Nodes("move", own, roster.number, settings.machine, settings.voting))
+            _, moved = await self._ask(address, Nodes("move", own, roster.number, settings.machine, settings.voting))
+            if moved and moved.refusal:  # a copy that kept asking would replace the original at its next restart
+                self._stop(f"cannot become the address of node {roster.number}, because {moved.refusal}")
         else:
             await self._ask(address, Nodes("add", own, 0, settings.machine, settings.voting))
 
@@ -100,7 +105,7 @@ class Enrolment:
         except InputError as error:
             self.problem = str(error).replace("pass the key of its cluster with --key or VSYNC_KEYS", _OTHER_KEY)
             return address, None
-        if answer is None or (self._roster.is_bound and answer.cluster != self._roster.cluster):
+        if answer is None or ((self._roster.is_bound or answer.running) and not self._roster.may_enter(answer.cluster)):
             self.problem = f"{address} is in another cluster than this node's data directory: correct the address"
             if address not in self._foreign:
                 self._foreign.add(address)
@@ -113,6 +118,8 @@ class Enrolment:
             self.problem = f"{address} refuses, because {answer.refusal}"
         elif not answer.running:
             self.problem = f"{address} is not ready"
+            if self._roster.last_restore and not self._roster.listed.nodes and self._settings.join:
+                self.problem += "; to bootstrap a restored cluster, set cluster instead of join"
         return address, answer
 
 

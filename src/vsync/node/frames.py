@@ -85,10 +85,11 @@ class Hello(_Frame, frozen=True, kw_only=True):
     a state, each with the name of the group. ``generation`` is that of the last system that it has been in, and it
     announces a ``record`` while it is willing to restart the cluster.
 
-    From version 6 on, it has its ``address``, and once the list of nodes has been changed, the latest ``nodes`` that it
-    knows. While it bootstraps a system, ``founding`` is the list of the first view. It is ``durable`` if it has a data
-    directory, and ``logs`` has the greatest position that each service's log has had at this node.
-    ``has_majority`` is set in a view with a changed list, while the site suspects less than half of its voters.
+    From version 6 on, it has its ``address``, and once the list of nodes has been changed or the cluster restored, the
+    latest ``nodes`` that it knows. While it bootstraps a system, ``founding`` is the list of the first view. It is
+    ``durable`` if it has a data directory, and ``logs`` has the greatest position of each service's log at this node.
+    ``has_majority`` is set in a view with a changed list, while the site suspects less than half of its voters, and
+    ``has_old_processes`` while a process speaks version 1 of the calls.
     """
 
     versions: tuple[int, int]
@@ -116,6 +117,7 @@ class Hello(_Frame, frozen=True, kw_only=True):
     durable: bool = False
     logs: dict[str, int] = {}
     has_majority: bool = False
+    has_old_processes: bool = False
 
 
 class Datagrams(_Frame, frozen=True):

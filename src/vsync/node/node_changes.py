@@ -1,7 +1,7 @@
 """Changes of the list of nodes, at the node that is asked for one: the next list, or why there must be none.
 
-A request names a goal, and is repeated until the answer says that it is reached. So the node keeps nothing about it,
-and a request that another change has overtaken is checked again against the new list.
+A request names a goal, and is repeated until the answer says that it is reached. So a request that another change
+has overtaken is checked again against the new list.
 
 Spec: SiteViewsNodes (Relist), NodeListRestart (MayRelist).
 """
@@ -20,6 +20,7 @@ from vsync.node.frames import NODES_VERSION, Nodes, NodesAnswer
 from vsync.node.peers import Peers
 from vsync.node.roster import Roster, node_at, numbers_of
 from vsync.node.settings import is_loopback, split
+from vsync.node.site_services import SiteServices
 from vsync.node.watermarks import VIEW, logged_services
 from vsync.types import ListedNode, NodeList
 
@@ -77,14 +78,16 @@ def after_removing(listed: NodeList, node: ListedNode, running: Collection[int])
     return with_nodes(listed, [each for each in listed.nodes if each != node])
 
 
-def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int]) -> NodeList:
-    """Return the list in which a node has a new address. Raise ``InputError`` while it runs at the old one."""
+def after_moving(listed: NodeList, request: Nodes, in_view: Collection[int], answering: Collection[int]) -> NodeList:
+    """Return the list in which a node has a new address. Raise ``InputError`` if it answers at the old one."""
     node = next((node for node in listed.nodes if node.number == request.number), None)
-    if node is None or node.number in in_view:
+    if node is None or node.number in answering:
         raise InputError(
             f"node {request.number} is {f'still running at {node.address}' if node else 'not in the list'}: "
             "give each node its own data directory"
         )
+    if node.number in in_view:
+        raise _NotYet(f"{node.address} is still in the view")
     machine = request.machine or split(request.address)[0]
     return with_changed(listed, replace(node, address=request.address, machine=machine))
 
@@ -96,18 +99,19 @@ class NodeChanges:
         self._roster = roster
         self._peers = peers
         self._ready_seconds = 0
+        self._asked_ms: dict[tuple[str, int], int] = {}  # when each address was first named, for a version of the list
 
-    def answer(self, request: Nodes, driver: Driver | None) -> NodesAnswer:
+    def answer(self, request: Nodes, services: SiteServices | None) -> NodesAnswer:
         """Take the next step towards the goal of a request, and report how things stand."""
         roster, refusal = self._roster, ""
-        if driver is None or not driver.check_activity() or not (view := driver.site.agreed_view()):
+        if not services or not (driver := services.driver).check_activity() or not (view := driver.site.agreed_view()):
             return NodesAnswer(roster.cluster, roster.listed)
         if (view.nodes.version if view.nodes else 0) != roster.listed.version:  # the site lags behind
             return NodesAnswer(roster.cluster, roster.listed)
         in_view = [site.site for site in view.sites]
         running = tuple(site.site for site in view.sites if site not in driver.site.suspects())
         try:
-            is_reached = request.action == "list" or self._advance(request, driver, in_view, running)
+            is_reached = request.action == "list" or self._advance(request, services, in_view, running)
         except InputError as error:
             is_reached, refusal = False, str(error)
         except _NotYet as reason:
@@ -117,15 +121,22 @@ class NodeChanges:
 
     def tick(self, driver: Driver | None) -> None:
         """Ask for a vote if this node is a learner that has its states. Called once a second."""
-        me = self._roster.me
+        me, settings = self._roster.me, self._roster.settings
         is_ready = driver and driver.is_active and not any(client.awaited() for client in driver.clients.values())
         self._ready_seconds = self._ready_seconds + 1 if is_ready else 0
-        if driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS:
-            _ask_for(with_changed(self._roster.listed, replace(me, role="voter")), driver)
+        if not (driver and me and me.role == "learner" and self._ready_seconds >= PROMOTION_SECONDS):
+            return
+        if settings.directory or not settings.voting:
+            promoted = replace(me, role="voter" if settings.voting else "non-voter")
+            _ask_for(with_changed(self._roster.listed, promoted), driver)
+        elif self._ready_seconds == PROMOTION_SECONDS:
+            self._peers.log.warning("staying a learner", remedy="a new voter needs a data directory: set directory")
 
-    def _advance(self, request: Nodes, driver: Driver, in_view: Collection[int], running: Collection[int]) -> bool:
+    def _advance(
+        self, request: Nodes, services: SiteServices, in_view: Collection[int], running: Collection[int]
+    ) -> bool:
         """Return whether the list is as requested; otherwise ask for one that is. Raise ``InputError`` to refuse."""
-        roster = self._roster
+        roster, driver = self._roster, services.driver
         listed, node = roster.listed, node_at(roster.listed, request.address)
         wanted: NodeList | None
         if request.action == "remove":
@@ -137,17 +148,31 @@ class NodeChanges:
             if node.role != "non-voter":
                 self._check_directories([number for number in running if number != node.number])
             self._check_states(node, driver)
+            if node.role == "voter" and node.number in running:
+                voters = numbers_of(wanted, "voter")
+                if 2 * len(silent := voters - self._answering(request, services)) >= len(voters):
+                    raise _NotYet(f"there is no answer from {', '.join(map(roster.address_of, sorted(silent)))}")
         elif node:
             return True
         else:
             self._check_key(request.address)
-            wanted = (after_adding if request.action == "add" else after_moving)(listed, request, in_view)
+            if request.action == "add":
+                wanted = after_adding(listed, request, in_view)
+            else:
+                wanted = after_moving(listed, request, in_view, self._answering(request, services))
             self._check_releases(in_view)
             if request.voting:
                 self._check_directories(running)
         if wanted:
             _ask_for(wanted, driver)
         return False
+
+    def _answering(self, request: Nodes, services: SiteServices) -> set[int]:
+        """Return the nodes that have answered since a request first came. A silent one may not be suspected yet."""
+        key = request.address, self._roster.listed.version
+        if key not in self._asked_ms:
+            self._asked_ms = dict([*self._asked_ms.items(), (key, services.driver.now_ms())][-NODES_MAX:])
+        return {self._roster.number, *(site.site for site in services.leases.granted_since(self._asked_ms[key]))}
 
     def _check_states(self, node: ListedNode, driver: Driver) -> None:
         """Refuse to remove a running node that alone has a logged or awaited state, or the latest log of a service.
@@ -158,7 +183,10 @@ class NodeChanges:
         staying = self._roster.addresses.keys() - {node.number}
         awaiting = {each for hello in hellos.values() for each in hello.awaiting}
         watermarks = self._peers.hello.watermarks
-        for name in sorted({*logged_services(watermarks), *(name for name, _ in awaiting)}):
+        needed = {*logged_services(watermarks), *(name for name, _ in awaiting)}
+        if node.number in hellos and hellos[node.number].has_old_processes:  # they raise no watermarks
+            needed.update(group.name for group in driver.site.all_groups())
+        for name in sorted(needed):
             group = driver.site.group_named(name)
             holders = {p.site for p in group.sharing if (name, p) not in awaiting} if group else set()
             latest = {n for n, hello in hellos.items() if hello.logs.get(name, 0) >= watermarks.get(VIEW + name, 0)}

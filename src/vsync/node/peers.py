@@ -20,7 +20,7 @@ from vsync.errors import InputError, RemoteProtocolError
 from vsync.node.frames import LEASES_VERSION, Datagrams, Frame, Hello, LeaseFrame, Ping, Status
 from vsync.node.log import Log
 from vsync.node.network import Connection, Network, describe_error
-from vsync.node.roster import Roster
+from vsync.node.roster import Roster, restored_at
 from vsync.node.settings import normalized
 from vsync.types import Address
 
@@ -65,6 +65,7 @@ class Peers:
 
     ``heard`` has the last ``Hello`` of each connected node, and ``last`` that of each node that ever was connected.
     ``errors`` says why a node cannot be dialled, and ``refused`` has the nodes whose port refuses connections.
+    ``incompatible`` has those of the errors that come from a node's ``Hello``.
     """
 
     def __init__(self, roster: Roster, network: Network, listener: Listener, hello: Hello, log: Log) -> None:
@@ -78,6 +79,7 @@ class Peers:
         self.last: dict[int, Hello] = {}
         self.refused: set[int] = set()
         self.errors: dict[int, str] = {}
+        self.incompatible: dict[int, str] = {}
         self.statuses: dict[int, dict[str, Any]] = {}  # the last answers to ``Status``
         self._extra_seconds = max(0, 2 * roster.settings.failure_seconds - SILENT_SECONDS_MAX)
         self._progressed_at: dict[int, float] = {}
@@ -205,7 +207,7 @@ class Peers:
                 self._accepted[connection] = None
                 connection.close()
         tables = self.heard, self.last, self.errors, self.statuses, self._dialled, self._rejected_since
-        for table in (*tables, self._progressed_at):
+        for table in (*tables, self.incompatible, self._progressed_at):
             table.pop(number, None)
         self.refused.discard(number)
 
@@ -227,7 +229,10 @@ class Peers:
             nonlocal has_worked
             if isinstance(frame, Hello):
                 self.listener.learn_from(frame)
-                self._check(frame)
+                if problem := self._incompatibility(frame):
+                    self.incompatible[number] = problem
+                    raise RemoteProtocolError(problem)
+                self.incompatible.pop(number, None)
                 if connection.closed.done():
                     return
                 if frame.number != number:
@@ -256,6 +261,7 @@ class Peers:
             if reason or not (has_worked or may_be_dying):
                 self._report_error(number, reason or self._rejection(number))
         except OSError as error:
+            self.incompatible.pop(number, None)
             self._rejected_since.pop(number, None)
             if not (may_be_dying and isinstance(error, ConnectionResetError)):
                 self._report_error(number, describe_error(error))
@@ -323,9 +329,7 @@ class Peers:
         if not self.hello.number:
             connection.close()
             return False
-        try:
-            self._check(hello)
-        except RemoteProtocolError:
+        if self._incompatibility(hello):
             connection.send(self.hello)
             return False
         if hello.number in self.heard and hello.attempt != self.heard[hello.number].attempt:
@@ -342,23 +346,30 @@ class Peers:
             self.heard.pop(hello.number, None)
             self.listener.reconsider()
 
-    def _check(self, hello: Hello) -> None:
-        """Raise ``RemoteProtocolError`` if that node cannot be in a cluster with this one."""
+    def _incompatibility(self, hello: Hello) -> str:
+        """Return why that node cannot be in a cluster with this one; empty if it can."""
         (oldest, newest), (its_oldest, its_newest) = self.hello.versions, hello.versions
         if max(oldest, its_oldest) > min(newest, its_newest):
-            raise RemoteProtocolError(
+            return (
                 f"it speaks wire versions {its_oldest} to {its_newest}, and this node {oldest} to {newest}: "
                 f"upgrade {'it' if its_newest < oldest else 'this node'}"
             )
+        if (restored := restored_at(hello.cluster)) != restored_at(self.hello.cluster):
+            old = "it" if restored < restored_at(self.hello.cluster) else "this node"
+            return (
+                f"{old} belongs to the cluster from before a restore: to enter the restored one, "
+                f"{old} needs a new data directory"
+            )
         if hello.cluster != self.hello.cluster:
-            raise RemoteProtocolError(
+            return (
                 "it has another list of nodes: set the same cluster and machines at all nodes, "
                 "or to change the list of a running cluster, see `vsync member`"
             )
         if hello.number == self.hello.number and hello.address in ("", self.hello.address):
-            raise RemoteProtocolError("it has the same address as this node: give each node its own")
+            return "it has the same address as this node: give each node its own"
         if hello.number not in self.others or hello.address not in ("", normalized(self.others[hello.number])):
-            raise RemoteProtocolError("it is not in this node's list of nodes")
+            return "it is not in this node's list of nodes"
+        return ""
 
 
 async def _close_in_turn(connections: Iterable[Connection]) -> None:

@@ -43,6 +43,8 @@ def waits_for(
         cause = _not_admitted(peers.statuses.get(number), address, settings, peers)
         return f"admission by {address}{cause}"
     if absent := [address for number, address in peers.others.items() if number in discovery.members - {*peers.heard}]:
+        if number := min(discovery.members.intersection(peers.incompatible), default=0):
+            return f"{_listed(absent)}, but cannot work with {peers.others[number]}: {peers.incompatible[number]}"
         return _no_restart(absent, settings, peers, stored)
     return "the other nodes to bootstrap the cluster"
 

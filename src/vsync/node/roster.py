@@ -4,7 +4,8 @@ The list is agreed as a part of the site view. Nodes outside the view learn it f
 replaces the one that they have. The settings only give the first list, or the nodes to ask for it.
 
 A cluster is identified by the digest of its first list, and a node by its number and the version that added it. Neither
-changes with an address.
+changes with an address. A restored cluster may have the same list as the one that it replaces, but must never work with
+its nodes. So its name also has the time of the restore; of the latest, if several of its directories were restored.
 
 Spec: SiteViewsNodes (NoLostChangeInv).
 """
@@ -25,6 +26,11 @@ def first_list(settings: Settings) -> NodeList:
     """Return the list that the setting ``cluster`` gives."""
     nodes = [ListedNode(number=n, address=at, machine=settings.machine_of(at)) for n, at in settings.nodes.items()]
     return NodeList(version=0, nodes=tuple(nodes))
+
+
+def restored_at(cluster: str) -> int:
+    """Return the time of the restore in the name of a cluster; 0 if it has none."""
+    return int(time) if (time := cluster.partition("-")[2]).isdecimal() else 0
 
 
 def node_at(listed: NodeList, address: str) -> ListedNode | None:
@@ -56,6 +62,7 @@ class Roster:
         self.known: dict[int, ListedNode] = {}
         self.former: dict[int, Former] = {}
         self.is_bound = False
+        self._restored_at = 0  # when its own data directory was restored
         self.trusts_refusals = bool(settings.trust_refusals)
         if not settings.contacts:
             self.adopt(settings.digest, first_list(settings))
@@ -64,6 +71,11 @@ class Roster:
     def addresses(self) -> dict[int, str]:
         """The addresses of the listed nodes, by number."""
         return {node.number: node.address for node in self.listed.nodes}
+
+    @property
+    def last_restore(self) -> int:
+        """When the node's data directory or its cluster was last restored; 0 if neither ever was."""
+        return max(self._restored_at, restored_at(self.cluster))
 
     @property
     def moved_from(self) -> str:
@@ -97,7 +109,20 @@ class Roster:
         """Whether another node's list is news. That of another cluster is, if it has this node, which has never run."""
         if cluster == self.cluster:
             return listed.version > self.listed.version or not self.listed.nodes
-        return not self.is_bound and node_at(listed, self.settings.address) is not None
+        return self.may_enter(cluster) and node_at(listed, self.settings.address) is not None
+
+    def may_enter(self, cluster: str) -> bool:
+        """Whether the node is in this cluster, or has never run and knows of no later restore."""
+        return cluster == self.cluster or (not self.is_bound and restored_at(cluster) >= self.last_restore)
+
+    def note_restore(self, time: int) -> None:
+        """Take into account when the data directory was restored; 0 if it never was."""
+        self._restored_at = time
+        self.cluster = self.cluster and self.name_for(self.settings.digest)
+
+    def name_for(self, digest: str) -> str:
+        """Return the name of the cluster that this node would bootstrap with a list of this digest."""
+        return f"{digest}-{self.last_restore}" if self.last_restore else digest
 
     def restore(self, cluster: str, listed: NodeList, number: int, added: int, founders: int) -> None:
         """Take what an earlier start has stored."""

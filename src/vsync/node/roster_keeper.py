@@ -16,6 +16,7 @@ from vsync.node.events import REMOVED
 from vsync.node.frames import Hello
 from vsync.node.majority_restart import is_superseded
 from vsync.node.readiness import running_node
+from vsync.node.roster import restored_at
 from vsync.types import NodeList, SiteView
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ class RosterKeeper:
         self._is_listening = False
         self._supervisor = supervisor
         self._roster = supervisor.roster
-        self._enrolment = Enrolment(self._roster, supervisor.network, self._learn, self._found)
+        self._enrolment = Enrolment(self._roster, supervisor.network, self._learn, self._found, self._stop)
         self._followed: SiteView | None = None
 
     def open(self) -> None:
@@ -48,7 +49,7 @@ class RosterKeeper:
             supervisor.start(
                 self._enrolment.run(lambda: not supervisor.discovery.system and running_node(supervisor.peers) is None)
             )
-        elif not roster.listed.version and roster.cluster != roster.settings.digest:
+        elif not roster.listed.version and roster.cluster != roster.name_for(roster.settings.digest):
             supervisor.log.warning("ignoring the changed setting cluster; to change the list, see `vsync member`")
 
     @property
@@ -60,6 +61,8 @@ class RosterKeeper:
     def waits_for(self) -> str:
         """Return what the node waits for while it is not in the list; empty if it is."""
         asked = "it was removed, and asks whether it is back" if self._roster.is_removed else "it has asked for one"
+        if (other := self._roster.moved_from) and not self._roster.settings.contacts:
+            asked = f"{other} has taken its place, with a copy of its data directory. Use a new one here, and set join"
         problem = self._enrolment.problem or asked
         return "" if self._roster.me else f"an entry in the list of nodes: {problem}"
 
@@ -84,7 +87,7 @@ class RosterKeeper:
                 f"has bootstrapped a second cluster, while the first runs at {hello.address}. Keep its data "
                 "directory, and start it with an empty one and the setting join"
             )
-        elif is_ahead:
+        elif is_ahead and (hello.nodes.version or restored_at(hello.cluster) > restored_at(self._roster.cluster)):
             self._learn(hello.cluster, hello.nodes)
 
     def _has_outgrown(self, hello: Hello, listed: NodeList) -> bool:
@@ -101,7 +104,7 @@ class RosterKeeper:
     def _learn(self, cluster: str, listed: NodeList) -> None:
         roster = self._roster
         if roster.may_adopt(cluster, listed) and (cluster == roster.cluster or not self._supervisor.discovery.system):
-            self._adopt(cluster, listed)
+            self._adopt(cluster, listed, new=self._supervisor.discovery.new and listed == roster.listed)
         elif roster.is_removed and (cluster, listed) == (roster.cluster, roster.listed):
             self._stop()
 

@@ -240,6 +240,12 @@ def settings_of(given: Mapping[str, Any], environment: Mapping[str, str] = os.en
         raise InputError(f"invalid setting: {error}. The settings are {', '.join(names)}") from None
 
 
+def key_files(keys: Sequence[str | os.PathLike[str]] | None) -> list[str]:
+    """Return the key files that a caller has named; by default, those in ``VSYNC_KEYS``."""
+    files = split_list(os.environ.get(PREFIX + "KEYS", "")) if keys is None else keys
+    return [expanded(os.fspath(file)) for file in ([files] if isinstance(files, str | os.PathLike) else files)]
+
+
 def split_list(text: str) -> list[str]:
     """Return the elements of a setting that is written with commas."""
     return [each.strip() for each in text.split(",") if each.strip()]

@@ -69,6 +69,7 @@ class SiteServices:
             congested=self.flow.local,
             awaiting=self.holders.awaiting(),
             has_majority=bool(view and view.nodes) and self.driver.has_majority,
+            has_old_processes=any(client.version == 1 for client in self.driver.clients.values()),
         )
 
     def review(self) -> None:

@@ -9,6 +9,7 @@ Spec: Recovery (logged).
 
 from __future__ import annotations
 
+import contextlib
 import json
 import struct
 import zlib
@@ -98,6 +99,15 @@ class BackupReader:
             raise StorageError(f"cannot read {self.path} ({error.strerror}): check the path") from None
         except UNREADABLE as error:
             raise StorageError(f"{self.path} is damaged ({error}): use another copy of the backup") from None
+
+    def names(self) -> list[str]:
+        """Return the names of the services, as far as the file exists and can be read."""
+        names = []
+        with contextlib.suppress(OSError, *UNREADABLE), self.path.open("rb") as file:
+            for record in self._records(file) if version_of(file) == VERSION else ():
+                if isinstance(record, Begin):
+                    names.append(record.service)
+        return names
 
     def _check_header(self, file: IO[bytes]) -> None:
         if (version := version_of(file)) is None:

@@ -15,7 +15,7 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import IO, Final
 
-from attrs import frozen
+from attrs import field, frozen
 
 from vsync.errors import InputError
 from vsync.node import Excluded, Node, Refused
@@ -25,11 +25,11 @@ from vsync.node.database import StorageError
 from vsync.node.events import T
 from vsync.node.network import Network
 from vsync.node.requests import status_of
-from vsync.node.settings import settings_of
+from vsync.node.settings import key_files, settings_of
 from vsync.node.tunnel import TunnelNetwork
 from vsync.node.watermarks import TOKENS, VIEW, logged_services
 from vsync.tools.background import RETRY_SECONDS, in_background
-from vsync.tools.backup_format import HEADER, End, RecordWriter, version_of
+from vsync.tools.backup_format import HEADER, BackupReader, End, RecordWriter, version_of
 from vsync.tools.backup_source import BEGIN, FETCH, Order, Taken
 from vsync.tools.caller import Caller
 from vsync.tools.file_thread import off_loop
@@ -50,10 +50,12 @@ class Contents:
     Attributes:
         services: For each logged service, the number of updates that its state includes.
         watermarks: The watermarks, by name. That of the fencing tokens is ``"tokens"``.
+        unlogged: The groups that a backup has left out, because they are not known to be logged.
     """
 
     services: dict[str, int]
     watermarks: dict[str, int]
+    unlogged: list[str] = field(factory=list)
 
 
 async def backup(
@@ -62,7 +64,7 @@ async def backup(
     *,
     without: Collection[str] = (),
     credentials: str = "",
-    keys: Sequence[str] = (),
+    keys: Sequence[str | os.PathLike[str]] | None = None,
 ) -> Contents:
     """Write a backup of all logged services of a running cluster, and of its watermarks.
 
@@ -71,21 +73,21 @@ async def backup(
 
     Args:
         node: An open node, or the address of any node of the cluster.
-        path: The file. It may exist if it is a backup, and is then replaced.
+        path: The file. It may exist if it is a backup, and is then replaced, unless that would lose a service.
         without: The names of services to leave out, such as those that are no longer used.
         credentials: The credentials for services that require them of a joiner.
-        keys: With an address, the files with the keys of the cluster.
+        keys: With an address, the files with the keys of the cluster. By default they come from ``VSYNC_KEYS``.
 
     Returns:
         The contents of the backup.
 
     Raises:
         InputError: The node cannot be reached, or has no majority.
-        Refused: A logged service is not running, or refuses the backup.
+        Refused: A logged service is not running, refuses the backup, or is only in the file to be replaced.
         StorageError: The file cannot be written, or is something other than a backup.
     """
     if isinstance(node, str):
-        return await backup_through(node, Network(keys), Path(path), without, credentials)
+        return await backup_through(node, Network(key_files(keys)), Path(path), without, credentials)
     return await _backup(node.spawn(), Path(path), without, credentials)
 
 
@@ -108,6 +110,7 @@ async def _backup(node: Node, path: Path, without: Collection[str], credentials:
         with replacing(path) as partial, open(partial, "xb", opener=_private) as file:
             async with node, in_background(lambda: _fail_when_stalled(node)):
                 contents = await _write(node, file, without, credentials)
+            _check_none_lost(path, await off_loop(BackupReader(path).names), {*contents.services, *without})
             file.flush()
             await off_loop(lambda: os.fsync(file.fileno()))
     except Excluded as error:
@@ -121,6 +124,14 @@ def _check_replaceable(path: Path) -> None:
             return
     if path.exists():
         raise StorageError(f"{path} exists, and is not a backup: name a new file")
+
+
+def _check_none_lost(path: Path, before: list[str], known: set[str]) -> None:
+    if lost := [name for name in before if name not in known]:
+        raise Refused(
+            f"{path} was not replaced, because it has the service {lost[0]!r}, which this cluster does not know: "
+            "check the address and the node's data directory, or name a new file"
+        )
 
 
 def _private(path: str, flags: int) -> int:
@@ -149,8 +160,10 @@ async def _write(node: Node, file: IO[bytes], without: Collection[str], credenti
     await process.confirm()
     answers = {name: await process.raise_watermark(name, 0) for name in sorted({*names, *node.status()["watermarks"]})}
     watermarks = {name: answer.value for name, answer in answers.items() if answer.value}
+    for name in without:  # otherwise a restored cluster would wait for its log
+        del watermarks[VIEW + name]
     RecordWriter(file).write(End(wanted, watermarks, answers[TOKENS].clock))
-    return Contents(services, watermarks)
+    return Contents(services, watermarks, sorted(set(status["groups"]).difference(services, without)))
 
 
 async def _copy_service(node: Node, caller: Caller, name: str, credentials: str, file: IO[bytes]) -> int:

@@ -22,6 +22,7 @@ from msgspec.structs import replace
 from vsync.node import Refused, persistent_state
 from vsync.node.atomic import replacing
 from vsync.node.database import StorageError
+from vsync.node.persistent_state import RESTORED
 from vsync.node.watermarks import STARTS, TOKENS, VALUE_MAX, VIEW, logged_services
 from vsync.tools import restart
 from vsync.tools.backup_format import BackupReader
@@ -84,7 +85,8 @@ async def restore(
         The contents of the new directory.
 
     Raises:
-        Refused: There is no source, ``min_token`` is out of range, or acknowledged updates may be missing.
+        Refused: There is no source, ``min_token`` is out of range, acknowledged updates may be missing, or the
+            sources are from before and after an earlier restore.
         StorageError: A source is damaged or in use, or the directory is not empty or cannot be written.
     """
     listed = [_Source(Path(each)) for each in ([sources] if isinstance(sources, str | os.PathLike) else sources)]
@@ -95,10 +97,12 @@ async def restore(
     with replacing(_new_directory(Path(directory))) as partial:
         partial.mkdir(mode=0o700)
         marks = await _copy_logs(listed, partial)
+        _check_one_history(listed)
         if not accept_loss:
             _check_not_behind(marks, listed)
         watermarks = _greatest(source.watermarks for source in listed)
         watermarks[TOKENS] = max(min_token, *(_tokens_after(source) for source in listed))
+        watermarks[RESTORED] = max(time.time_ns() // 1000, watermarks.get(RESTORED, 0) + 1)
         for name, mark in marks.items():
             watermarks |= _set_position(log_path(partial, name), name, mark, watermarks)
         persistent_state.store_restored(partial, watermarks)
@@ -138,6 +142,16 @@ def _greatest(watermarks: Iterable[dict[str, int]]) -> dict[str, int]:
     for each in watermarks:
         greatest |= {name: max(value, greatest.get(name, 0)) for name, value in each.items()}
     return greatest
+
+
+def _check_one_history(sources: list[_Source]) -> None:
+    """After a restore, the old logs and the new ones continue differently, so their lengths say nothing."""
+    paths = {source.watermarks.get(RESTORED, 0): source.path for source in sources if source.watermarks}
+    if len(paths) > 1:
+        raise Refused(
+            f"nothing was restored, because {paths[min(paths)]} is from before a restore and {paths[max(paths)]} "
+            "from after it, so each may have updates that the other lacks: name sources of one cluster only"
+        )
 
 
 def _check_not_behind(marks: dict[str, Mark], sources: list[_Source]) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import shutil
 import threading
 
 import pytest
@@ -15,7 +16,6 @@ from vsync.node import discovery, frames, supervisor
 from vsync.node.force_quorum import find_quorum_loss
 from vsync.node.local import free_addresses
 from vsync.node.log import Log as NodeLog
-from vsync.node.persistent_state import store_restored
 from vsync.testing.cluster import joined_by_run
 from vsync.tools.log_writer import LogWriter
 from vsync.types import SITE_MAX, SiteView
@@ -450,21 +450,12 @@ async def test_a_founder_that_has_lost_its_directory_does_not_split_the_cluster(
 
 
 @cluster_test(2, worlds=VIRTUAL, remember=True)
-async def test_directories_of_another_cluster_are_reported(live: Live):
-    """One is beside a restored directory, and one at a node that is told to join another cluster."""
+async def test_a_directory_of_another_cluster_is_reported(live: Live):
+    """Its node is told to join that cluster."""
     warnings: list[str] = []
     live.patch.setattr(NodeLog, "warning", lambda self, event, **fields: warnings.append(event))
-
-    async def is_restore_undone(*directories: str) -> bool:
-        store_restored(live.folder / directories[0], {"tokens": 1})
-        for number, name in enumerate(directories, start=1):
-            await live.start(number, directory=live.folder / name)
-        await works(*map(Member, live.nodes.values()))
-        live.crash(1, 2)
-        return any("may replace the restored" in each for each in warnings)
-
-    assert not await is_restore_undone("restored", "2")
-    assert await is_restore_undone("restored again", "2")
+    await live.members()
+    live.crash(1, 2)
     host = new_host(live)
     await live.start(host, cluster=live.addresses[-1:])
     await join(live, 2, through=host)
@@ -586,3 +577,50 @@ async def test_a_site_that_has_used_all_process_numbers_is_succeeded(live: Live)
         async with one.spawn() as other:
             started.append(await other.ready())
     assert [each.number for each in started] == [1, 2, 3, 1, 2]
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_a_removal_does_not_count_on_a_voter_that_has_just_fallen_silent(live: Live):
+    """Nobody suspects it yet when the request comes."""
+    a, b, _ = await live.members()
+    live.cut(3)
+    with pytest.raises(InputError, match="would cost the majority"):
+        await admin(live).remove(2)
+    await works(a, b)
+
+
+@cluster_test(1, worlds=VIRTUAL, remember=True)
+async def test_a_learner_votes_only_if_it_wants_to_and_has_a_directory(live: Live):
+    """So the failure of the others costs no majority."""
+    (a,) = await live.members()
+    await (await join(live, directory="")).ready()
+    await admin(live).add(live.addresses[(host := new_host(live)) - 1])
+    await join(live, host, voting=False)
+    await asyncio.sleep(6)
+    assert roles(live.nodes[1]) == ["voter", "learner", "non-voter"]
+    live.crash(2, 3)
+    await works(a)
+
+
+@cluster_test(worlds=VIRTUAL, remember=True, trace="")
+async def test_a_copy_of_a_running_node_stops(live: Live):
+    """It does not wait to take the place of the original."""
+    a, b, _ = await live.members()
+    shutil.copytree(live.folder / "3", live.folder / "4")
+    copy = await join(live)
+    with pytest.raises(InputError, match="node 3 is still running"):
+        await copy.ready()
+    live.crash(3)
+    await asyncio.sleep(3)
+    await works(a, b, Member(*await live.start(3)))
+
+
+@cluster_test(worlds=VIRTUAL, remember=True)
+async def test_any_state_of_an_old_process_may_be_logged(live: Live):
+    """So its only holder is not removed."""
+    await live.members(1)
+    for client in live.supervisor(1).clients():
+        client.version = 1
+    await asyncio.sleep(1.5)
+    with pytest.raises(InputError, match="has the state of"):
+        await admin(live, 2).remove(1)

@@ -11,7 +11,7 @@ import pytest
 
 from support.node_clusters import VIRTUAL, Live, cluster_test, until
 from support.services import serving
-from vsync import Refused, tools
+from vsync import Admin, Refused, tools
 from vsync.errors import InputError
 from vsync.node.watermarks import STARTS, TOKENS, VIEW
 from vsync.testing.virtual_network import Plug
@@ -215,6 +215,60 @@ async def test_a_cluster_is_restored_from_the_directories_that_are_left(live: Li
         shutil.rmtree(live.folder / str(number))
     await tools.restore(old[3], live.folder / "1", accept_loss=True)
     assert [each.tool.data for each in await members(live)] == [[1]] * 3
+
+
+@pytest.mark.slow
+@cluster_test(remember=True, worlds=VIRTUAL, trace="")
+async def test_a_restored_cluster_rejects_the_nodes_of_the_old_one(live: Live) -> None:
+    """They have its addresses, and later logs, watermarks and lists. An empty node meets one of them first."""
+    a, *_ = await members(live)
+    await a.tool.update(1)
+    await operator(live, 1, live.folder / "backup")
+    await Admin(live.addresses[0], keys=(), network=live.plug("an operator")).add("127.0.0.1:7009", voting=False)
+    for _ in range(3):
+        live.crash(1, 2, 3)
+        await asyncio.sleep(0.1)
+        await (await members(live))[0].tool.update(-1)
+    addresses = live.addresses
+    move(live)
+    live.addresses = addresses
+    await tools.restore(live.folder / "backup", live.folder / "1")
+
+    async def meets_the_old_node() -> None:
+        (old,) = await live.start(3, directory=live.folder / "old3")
+        for number in (2, 1):
+            await live.start(number)
+            await asyncio.sleep(2)
+        assert "this node belongs to the cluster from before a restore" in old.status()["waits_for"]
+        live.crash(1, 2, 3)
+
+    for expected in ([1, 2], [1, 2, 2]):
+        await meets_the_old_node()
+        services = await members(live)
+        await services[0].tool.update(2)
+        assert [each.tool.data for each in services] == [expected] * 3
+        assert all(len(node.cluster) == 3 for node in live.nodes.values())
+        live.crash(1, 2, 3)
+        await asyncio.sleep(0.1)
+    with pytest.raises(Refused, match="old3 is from before a restore"):
+        await tools.restore([live.folder / "1", live.folder / "old3"], live.folder / "mixed")
+
+
+@cluster_test(1, remember=True, worlds=VIRTUAL, trace="")
+async def test_a_backup_loses_no_service_in_silence(live: Live) -> None:
+    """It names the groups that it leaves out, and replaces no file that has more. A retired service is forgotten."""
+    await members(live)
+    path = live.folder / "backup"
+    async with live.nodes[1].join("plain"):
+        assert (await operator(live, 1, path)).unlogged == ["plain"]
+    earlier = path.read_bytes()
+    await operator(live, 1, live.folder / "retired", without=["s"])
+    live.crash(1)
+    await tools.restore(live.folder / "retired", live.folder / "new")
+    await (await live.start(1, directory=live.folder / "new"))[0].ready()
+    with pytest.raises(Refused, match="was not replaced, because it has the service 's'"):
+        await operator(live, 1, path)
+    assert path.read_bytes() == earlier
 
 
 def written(path, clock=0, watermarks=None):
