@@ -30,8 +30,10 @@
 -------------------------- MODULE TheoremsOfSiteViews --------------------------
 EXTENDS SiteViews
 
-(* Every action except Overrule, without bounds. Any sites may have         *)
-(* persistent state (Remembers).                                            *)
+(* Every action except Overrule, without bounds. The two theorems are       *)
+(* schemas: they are proved for any constant predicate in place of          *)
+(* Remembers, which says which sites have persistent state. (SiteViews      *)
+(* itself defines it as FALSE.)                                             *)
 AnyStep ==
     \E s \in Site :
         \/ React(s) \/ Forget(s) \/ Crash(s)

@@ -29,6 +29,7 @@ def test_each_theorem_is_a_guarantee_of_the_link_that_it_names() -> None:
     ("inner", "bounds", "model", "variables", "bug"),
     [
         ("TheoremsOfSiteViews", "MCSiteViews", "MCProveSiteViews", "vars", None),
+        ("TheoremsOfSiteViews", "MCSiteViews_Memory", "MCProveSiteViewsWitnesses", "vars", None),
         ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", None),
         ("TheoremsOfMulticasts", "MCAbcast", "MCProveMulticastsRandom", "all", "Deliverable <- Hasty"),
     ],
@@ -39,17 +40,19 @@ def test_the_formulas_hold_in_random_runs(tmp_path: Path, inner, bounds, model, 
     (tmp_path / f"{inner}.tla").write_text(text)
     helper = (
         "Contested == AnyDoubts"
-        if bounds == "MCSiteViews"
+        if inner == "TheoremsOfSiteViews"
         else "Hasty(p, m, delivered) == p \\in m.to /\\ ~ HasDelivered(delivered, m.id)"
     )
     (tmp_path / "Stated.tla").write_text(
         f"---- MODULE Stated ----\nEXTENDS {bounds}, {inner}\nStepsProp == [][AnyStep]_{variables}\n{helper}\n====\n"
     )
     constants = spec_file(f"{model}.cfg").read_text(encoding="utf-8").partition("SPECIFICATION")[0]
-    constants = re.sub(r" *Mortal = .*\n", "", constants) + (f"    {bug}\n" if bug else "")
+    spec = "MemorySpec" if bounds == "MCSiteViews_Memory" else "Spec"
+    constants = constants if spec == "MemorySpec" else re.sub(r" *Mortal = .*\n", "", constants)
+    constants += f"    {bug}\n" if bug else ""
     invariants = " ".join(formula for _, formula, _ in THEOREM.findall(text))
     (tmp_path / "Stated.cfg").write_text(
-        f"{constants}SPECIFICATION Spec\nPROPERTY StepsProp\nINVARIANTS {invariants}\n"
+        f"{constants}SPECIFICATION {spec}\nPROPERTY StepsProp\nINVARIANTS {invariants}\n"
     )
     result = run_tlc(
         tmp_path / "Stated.tla",
