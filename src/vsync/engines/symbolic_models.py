@@ -26,8 +26,10 @@ A verdict counts as Apalache's only while the digest is that of the present modu
 Spec: `spec/apalache/apalache.toml` and `spec/apalache/AP*.tla`.
 """
 
+import re
 import threading
 import tomllib
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -300,7 +302,17 @@ def _run(
         if stop is not None and stop.is_set():
             raise
         return SymbolicResult(model=model, answers=tuple(answers), reasons=(str(error),))
-    return SymbolicResult(model=model, answers=tuple(answers), reasons=_reasons(model, answers[-1]), digest=digest)
+    reasons = _reasons(model, answers[-1]) or tuple(filter(None, map(_vacuity, answers)))
+    return SymbolicResult(model=model, answers=tuple(answers), reasons=reasons, digest=digest)
+
+
+def _vacuity(answer: ApalacheResult) -> str:
+    """Returns a reason if an inductive step holds, but some of its transitions are never enabled."""
+    disabled = Counter(re.findall(r"Step [1-9]\d*: Transition #(\d+) is disabled", answer.output))
+    never = [number for number, steps in disabled.items() if steps >= answer.question.length]
+    if never and answer.question.name == STEP and answer.verdict is ApalacheVerdict.HOLDS:
+        return f"transitions {', '.join(never)} are never enabled within these bounds: raise them in apalache.toml"
+    return ""
 
 
 def planted_found(answer: ApalacheResult) -> dict[str, bytes]:

@@ -86,3 +86,17 @@ def test_invalid_bounds_are_refused(vsync: CommandLine, copy: Path, line: str) -
     (copy / "apalache" / "apalache.toml").write_text(f'[APProveFlush]\nproof = "flush"\n{line}\n')
     assert vsync("models", "--engine", "apalache", "--spec-directory", copy, "--list") == 2
     assert "APProveFlush: " in vsync.err
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(("second", "code"), [(3, 0), (4, 1)])
+def test_a_step_does_not_hold_if_an_action_is_never_enabled(vsync, copy, monkeypatch, second, code) -> None:
+    """The wrapper takes two steps, and each transition belongs to one of them."""
+    (program := copy / "apalache-mc").write_text(
+        f'#!/bin/sh\necho "Step 1: Transition #4 is disabled"; echo "Step 2: Transition #{second} is disabled"\n'
+        'echo "The outcome is: NoError"; echo "EXITCODE: OK"\n'
+    )
+    program.chmod(0o755)
+    monkeypatch.setenv("VSYNC_APALACHE", str(program))
+    assert vsync("models", "--engine", "apalache", "--spec-directory", copy, "APProveFlush", "--json") == code
+    assert ("transitions 4 are never enabled" in vsync.out) == bool(code)
