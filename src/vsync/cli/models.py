@@ -17,7 +17,7 @@ Spec: each `models.toml` below `spec/`.
 """
 
 import argparse
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
@@ -28,6 +28,7 @@ from vsync.cli import apalache_models, counterexamples, exported_models, model_r
 from vsync.cli.options import positive
 from vsync.cli.outcome import Exit, Outcome
 from vsync.cli.terminal import Meter, Terminal
+from vsync.engines.checked import CheckedModels
 from vsync.engines.models import (
     Model,
     ModelEvent,
@@ -67,10 +68,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the command."""
     parser.add_argument("name", nargs="*", metavar="NAME", help="a model, a module, or a .cfg file of your own")
     parser.add_argument("--full", action="store_true", help="check all models, and the twins of planted bugs")
+    parser.add_argument(
+        "--changed", action="store_true", help="like --full, but only those that have changed since their last --pin"
+    )
     parser.add_argument("--all", action="store_true", help="show a table of the models, with bounds and counts")
     parser.add_argument("--list", action="store_true", help="list the models without checking them")
     parser.add_argument(
-        "--pin", action="store_true", help="record the state counts in models.toml, or the verdicts in apalache.toml"
+        "--pin", action="store_true", help="record the results in models.toml and checked.toml, or in apalache.toml"
     )
     parser.add_argument("--cores", type=positive, metavar="N", help="the number of cores to use (default: all)")
     parser.add_argument(
@@ -108,34 +112,48 @@ def add_spec_directory(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command."""
     if arguments.engine == "apalache":
-        if arguments.distributed:
-            raise InputError("--distributed requires --engine tlc")
+        if arguments.distributed or arguments.changed:
+            raise InputError(f"{'--changed' if arguments.changed else '--distributed'} requires --engine tlc")
         return apalache_models.run(arguments, terminal)
     if any(map(own_models.is_file, arguments.name)):
         return own_models.run(arguments, terminal)
     if arguments.time_limit:
         raise InputError("--time-limit requires --engine apalache")
-    path, models = select_models(arguments.spec_directory, arguments.name, full=arguments.full)
-    if arguments.export:
-        return exported_models.for_tlc(models, arguments, terminal)
-    more = Text(model_report.skipped(load_models(path), models, arguments.name), style="dim")
-    if arguments.list:
-        terminal.show(*model_report.listed(models), *([more] if more else []))
-        return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
-    with with_twins(models) if arguments.full else nullcontext(models) as checked:
-        return _check(checked, path, more, arguments, terminal)
+    full = arguments.full or arguments.changed
+    path, selected = select_models(arguments.spec_directory, arguments.name, full=full)
+    more = Text(model_report.skipped(load_models(path), selected, arguments.name), style="dim")
+    has_twins = arguments.changed or (full and not arguments.export and not arguments.list)
+    with with_twins(selected) if has_twins else nullcontext(selected) as models:
+        if arguments.changed and not (models := CheckedModels(path, models, module_folders()).changed()):
+            terminal.show(Text("No model has changed since TLC checked it."))
+            return Outcome(exit=Exit.HOLDS, fields={"models": []})
+        if arguments.export:
+            return exported_models.for_tlc(models, arguments, terminal)
+        if arguments.list:
+            terminal.show(*model_report.listed(models), *([more] if more else []))
+            return Outcome(exit=Exit.HOLDS, fields={"models": [_as_json(model) for model in models]})
+        return _check(models, path, more, arguments, terminal)
 
 
 def _check(
     models: Sequence[Model], path: Path, more: Text, arguments: argparse.Namespace, terminal: Terminal
 ) -> Outcome:
     """Check the models and show the results, followed by the sentence `more` about skipped models."""
+    record = CheckedModels(path, models, module_folders()) if arguments.pin else None
+    pinned: list[str] = []
+
+    def pin(result: ModelResult) -> None:
+        if record:
+            pinned.extend(update_pins([result]))
+            record.record(result)
+
     results = check_models(
         models,
         terminal,
         cores=arguments.cores,
         distributed=arguments.distributed,
         verbose=len(models) > LONG_RUN_MODELS,
+        on_result=pin,
     )
     if arguments.all:
         terminal.show(results_table(results))
@@ -150,7 +168,7 @@ def _check(
         **counterexamples.report(results, arguments.counterexamples, terminal),
     }
     if arguments.pin:
-        fields["pinned"] = list(update_pins(results))
+        fields["pinned"] = [model.name for model in models if model.name in pinned]
         terminal.say(f"pinned in {path}: {', '.join(fields['pinned']) or 'nothing new'}")
     return Outcome(exit=exit_of(results), fields=fields)
 
@@ -162,14 +180,20 @@ def select_models(directory: Path | None, names: Iterable[str], *, full: bool) -
 
 
 def check_models(
-    models: Sequence[Model], terminal: Terminal, *, cores: int | None, distributed: bool = False, verbose: bool = False
+    models: Sequence[Model],
+    terminal: Terminal,
+    *,
+    cores: int | None,
+    distributed: bool = False,
+    verbose: bool = False,
+    on_result: Callable[[ModelResult], None] = lambda _: None,
 ) -> list[ModelResult]:
     """Check the models while showing progress; with `verbose`, print a line as each one finishes."""
     with terminal.progress("models", len(models)) as meter:
         return run_models(
             models,
             cores=cores,
-            on_event=_ProgressReporter(meter, verbose=verbose).on_event,
+            on_event=_ProgressReporter(meter, on_result, verbose=verbose).on_event,
             library=module_folders() if models else (),
             distributed=distributed,
         )
@@ -197,9 +221,10 @@ def _exit(result: ModelResult) -> Exit:
 
 
 class _ProgressReporter:
-    """Shows the progress of the models on a meter."""
+    """Shows the progress of the models on a meter, and passes on each result."""
 
-    def __init__(self, meter: Meter, *, verbose: bool) -> None:
+    def __init__(self, meter: Meter, on_result: Callable[[ModelResult], None], *, verbose: bool) -> None:
+        self._on_result = on_result
         self._meter = meter
         self._verbose = verbose
         self._running: dict[str, str] = {}
@@ -212,6 +237,7 @@ class _ProgressReporter:
                 self._running[model.name] = f"{model.name} ({progress.distinct} states)"
             case ModelFinished(result=result):
                 self._running.pop(result.model.name, None)
+                self._on_result(result)
                 worth_a_line = self._verbose or not result.as_expected
                 self._meter.advance(1, f"{result.model.name}: {_describe(result)}" if worth_a_line else "")
         self._meter.note(", ".join(self._running.values()))

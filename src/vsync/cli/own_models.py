@@ -40,7 +40,7 @@ def is_file(name: str) -> bool:
 
 def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     """Run the command for models that are files."""
-    options = ("full", "all", "list", "pin", "distributed", "spec_directory", "time_limit")
+    options = ("full", "changed", "all", "list", "pin", "distributed", "spec_directory", "time_limit")
     unsupported = [f"--{name.replace('_', '-')}" for name in options if getattr(arguments, name)]
     if unsupported:
         raise InputError(f"{unsupported[0]} applies only to the models of the specification")

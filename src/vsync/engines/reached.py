@@ -37,8 +37,7 @@ def watching(
     `library` names further directories of modules. Without `once`, a formula is reported each time that it is false:
     the workers of TLC's simulation mode do not see the registers that remember a report.
     """
-    folders = (module.parent, *library)
-    extended = dict.fromkeys([module.stem, *(_defining(name, module, folders).stem for name in reaches)])
+    extended = [path.stem for path in watched_modules(module, reaches, library)]
     lines = [f"---- MODULE {WATCH} ----", f"EXTENDS {', '.join(extended)}", "VsyncTLC == INSTANCE TLC"]
     lines += [f"ASSUME \\A i \\in 1..{len(reaches)} : VsyncTLC!TLCSet(i, FALSE)"]
     config = []
@@ -48,6 +47,11 @@ def watching(
         lines.append(f"VsyncWatch{number} == {reported} \\/ {name} \\/ ({report})")
         config.append(f"{kind_of(name)} VsyncWatch{number}")
     return "\n".join([*lines, "====", ""]), "\n".join(["", *config, ""])
+
+
+def watched_modules(module: Path, reaches: Sequence[str], library: Sequence[Path]) -> tuple[Path, ...]:
+    """Returns the module of a model, and those that define the formulas which it has to reach."""
+    return tuple(dict.fromkeys([module, *(_defining(name, module, (module.parent, *library)) for name in reaches)]))
 
 
 def reached_in(printed: Sequence[str]) -> Iterator[str]:

@@ -5,6 +5,7 @@ This is no parser. A definition must begin in the first column, and ends where t
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
@@ -78,7 +79,11 @@ def _blank(text: str) -> str:
 
 def read_module(path: Path) -> Module:
     """Returns the outline of the module in a file. Raises OSError if it cannot be read."""
-    text = path.read_text(encoding="utf-8-sig", errors="replace")
+    return _outline(path, path.read_text(encoding="utf-8-sig", errors="replace"))
+
+
+@lru_cache(maxsize=512)
+def _outline(path: Path, text: str) -> Module:
     plain = without_comments(text)
     header = _HEADER.search(plain)
     return Module(

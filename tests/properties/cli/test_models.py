@@ -53,8 +53,11 @@ def test_names_in_the_list_are_whole(vsync: CommandLine, monkeypatch: pytest.Mon
 def test_pins_are_written_and_enforced(vsync: CommandLine, spec: Path) -> None:
     """What `--pin` writes is expected from then on, and another count is a violation."""
     where = ("--spec-directory", spec)
+    (spec / "checked.toml").touch()
     assert vsync("models", *where, "--pin", "--json") == 0
     assert vsync.json["pinned"] == ["CounterSmall"]
+    assert vsync("models", *where, "--changed", "--list", "--json") == 0
+    assert {each["model"] for each in vsync.json["models"]} == {"CounterLarge", "CounterEndless"}
     text = (spec / "models.toml").read_text()
     assert "states = 3" in text
     (spec / "models.toml").write_text(text.replace("states = 3", "states = 4"))

@@ -1,0 +1,101 @@
+"""Records on which text TLC has given each model its expected result.
+
+Most models take too long for CI. So `checked.toml` has a digest of each model's input, and a test fails when that input
+has changed since. The digest covers only what can affect the result: no comments, and no definition that the model
+does not use. A definition counts as used if its name occurs in anything that is used, in whichever module.
+
+Spec: `spec/checked.toml`.
+"""
+
+import hashlib
+import re
+import tomllib
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from vsync.engines.models import Model, ModelResult, differences_from
+from vsync.engines.pins import update_tables
+from vsync.engines.reached import watched_modules
+from vsync.engines.tla_source import modules_used, without_comments
+from vsync.errors import InputError
+
+FILE: Final = "checked.toml"
+_TABLE: Final = "digests"
+_WORD: Final = re.compile(r"\w+")
+_SUBSCRIPT: Final = re.compile(r"^(?:[WS]F)?_")
+"""What precedes a name in a subscript, as in `WF_vars` and `[Next]_vars`."""
+
+
+class CheckedModels:
+    """The record in a directory, for some models as they are now. A later edit does not count as checked."""
+
+    def __init__(self, directory: Path, models: Sequence[Model], library: Sequence[Path]) -> None:
+        self._path = directory / FILE
+        self._models = models
+        roots = {model: watched_modules(model.module, model.reaches, library) for model in models}
+        sources = {each: _Source(each, library) for each in set(roots.values())}
+        self.digests = {model.name: _digest(model, sources[roots[model]]) for model in models}
+
+    def changed(self) -> tuple[Model, ...]:
+        """Returns the models that TLC has not checked in their present form. Raises InputError without a record."""
+        try:
+            recorded = tomllib.loads(self._path.read_text(encoding="utf-8"))
+        except (OSError, ValueError) as error:
+            raise InputError(
+                f"cannot read {self._path} ({error}): correct it; to begin a record, create it empty"
+            ) from error
+        digests = recorded.get(_TABLE, {})
+        return tuple(model for model in self._models if digests.get(model.name) != self.digests[model.name])
+
+    def record(self, result: ModelResult) -> None:
+        """Records a result if it is as expected, apart from the counts, which are pinned with it."""
+        if not self._path.exists():
+            return
+        if result.tlc and not differences_from(attrs.evolve(result.model, states=None, depth=None), result.tlc):
+            update_tables(self._path, {_TABLE: {result.model.name: self.digests[result.model.name]}})
+
+
+class _Source:
+    """Some modules and all that they use: their definitions by name, and the rest under the empty name."""
+
+    def __init__(self, roots: Sequence[Path], library: Sequence[Path]) -> None:
+        modules = {name: module for root in roots for name, module in modules_used(root, library).items()}
+        self._texts: dict[str, str] = defaultdict(str)
+        for module in modules.values():
+            text, done = module.plain, 0
+            for each in sorted(module.definitions.values(), key=lambda each: each.start):
+                begins = text.rfind("\n", 0, each.start) + 1
+                self._texts[""] += _compact(text[done:begins])
+                done = each.start + len(each.body)
+                self._texts[each.name] += f"{each.module}\n{_compact(text[begins:done])}"
+            self._texts[""] += _compact(text[done:])
+        self._uses = {name: self._names_in(text) for name, text in self._texts.items()}
+
+    def used_by(self, text: str) -> str:
+        """Returns all that this text uses, directly or not."""
+        used: set[str] = set()
+        found = {"", *self._names_in(text)}
+        while found:
+            used |= found
+            found = {name for user in found for name in self._uses[user]} - used
+        return "".join(self._texts[name] for name in sorted(used))
+
+    def _names_in(self, text: str) -> set[str]:
+        words = set(_WORD.findall(text))
+        return self._texts.keys() & (words | {_SUBSCRIPT.sub("", word) for word in words})
+
+
+def _digest(model: Model, source: _Source) -> str:
+    config = _compact(without_comments(model.config.read_text(encoding="utf-8-sig", errors="replace")))
+    options = model.random.options if model.random else ()
+    asked = " ".join((config, model.verdict, str(model.by), str(model.deadlock), *model.reaches, *options))
+    return hashlib.blake2b((asked + source.used_by(asked)).encode(), digest_size=8).hexdigest()
+
+
+def _compact(text: str) -> str:
+    """Returns the text without blank lines. Columns are kept, because they have a meaning in TLA+."""
+    return "".join(f"{line.rstrip()}\n" for line in text.splitlines() if line.strip())
