@@ -3,31 +3,58 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections import OrderedDict
+from collections.abc import Callable, Hashable
+
+_Queue = OrderedDict[asyncio.Future[BaseException | None], Callable[[], object]]
 
 
 class Waiters:
-    """Call ``wake`` whenever a condition may have become true."""
+    """Call ``wake`` whenever a condition may have become true.
+
+    Where many tasks can wait, give them a topic or a queue, so that a ``wake`` does not have to look at them all.
+    """
 
     def __init__(self) -> None:
-        self._waiting: dict[asyncio.Future[Exception | None], Callable[[], object]] = {}
+        self._topics: dict[Hashable, dict[Hashable, _Queue]] = {}
 
-    async def until(self, condition: Callable[[], object]) -> None:
-        """Return as soon as the condition holds."""
+    async def until(self, condition: Callable[[], object], *, topic: Hashable = None, queue: Hashable = None) -> None:
+        """Return as soon as the condition holds.
+
+        It is evaluated when its ``topic`` is woken. The conditions of one ``queue`` have to become true in the order in
+        which their tasks began to wait, because none is evaluated behind one that is false.
+        """
         while not condition():
             woken = asyncio.get_running_loop().create_future()
-            self._waiting[woken] = condition
+            queues, key = self._topics.setdefault(topic, {}), woken if queue is None else queue
+            queues.setdefault(key, OrderedDict())[woken] = condition
             try:
                 if error := await woken:
                     raise error
             finally:
-                del self._waiting[woken]
+                if key in queues:
+                    queues[key].pop(woken, None)
+                    if not queues[key]:
+                        del queues[key]
+                        if not queues:
+                            del self._topics[topic]
 
-    def wake(self) -> None:
-        """Evaluate the conditions again. The error of one is raised in the task that waits for it."""
-        for woken, condition in self._waiting.items():
-            try:
-                if not woken.done() and condition():
-                    woken.set_result(None)
-            except Exception as error:
-                woken.set_result(error)  # `set_exception` refuses a StopIteration
+    def wake(self, topic: Hashable = None) -> None:
+        """Evaluate the conditions of a topic again. The error of one is raised in the task that waits for it."""
+        if topic in self._topics:
+            for queue in self._topics[topic].values():
+                while queue:
+                    woken = next(iter(queue))
+                    try:
+                        if not woken.done():
+                            if not queue[woken]():
+                                break
+                            woken.set_result(None)
+                    except Exception as error:
+                        woken.set_result(error)  # `set_exception` refuses a StopIteration
+                    del queue[woken]
+
+    def wake_all(self) -> None:
+        """Wake every topic."""
+        for topic in self._topics:
+            self.wake(topic)

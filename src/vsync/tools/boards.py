@@ -35,8 +35,9 @@ Query = Literal["values", "postings", "wait"]
 class Table:
     """The replicated data of boards and stores: encoded values by key. An update sets several; None deletes one."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_set: Callable[[str], None] = lambda key: None) -> None:
         self.values: dict[str, bytes] = {}
+        self._on_set = on_set
 
     def update(self, change: dict[str, bytes | None]) -> None:
         for key, value in change.items():
@@ -44,6 +45,7 @@ class Table:
                 self.values.pop(key, None)
             else:
                 self.values[key] = value
+                self._on_set(key)
 
     def checkpoint(self) -> Iterable[bytes]:
         return Snapshot(map(encoded, self.values.copy().items()))
@@ -53,6 +55,7 @@ class Table:
         async for chunk in chunks:
             key, value = decode(chunk)
             self.values[key] = value
+            self._on_set(key)
 
 
 def replicated_table(service: Service, name: str, decode: Callable[[bytes], Any]) -> Replicated[Table]:
@@ -63,7 +66,7 @@ def replicated_table(service: Service, name: str, decode: Callable[[bytes], Any]
             if data is not None:
                 check_value(key, data, decode)
 
-    table = Replicated(service, name, Table)
+    table = Replicated(service, name, lambda: Table(lambda key: service._member.waiters.wake((name, key))))
     table._replica.checks.append(check)
     return table
 
@@ -204,7 +207,7 @@ class Board(Generic[T]):
             return await table.client.call(self._entry, (what, text), returns=dict[str, bytes])
         await table.service.caught_up()
         if what == "wait":
-            await table.service.until(lambda: text in table.data.values)
+            await table.service._member.until(lambda: text in table.data.values, topic=(table.name, text), queue=self)
             found = {text: data} if (data := table.data.values.get(text)) else {}
             await table.service.caught_up()
             return found

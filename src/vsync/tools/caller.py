@@ -43,6 +43,7 @@ class Watch:
     """The caller's knowledge of a group. When the group is gone, the next one of its name gets a new watch."""
 
     name: str
+    monitor: int  # the id of the call that began it
     address: Address | None = None
     members: list[Address] = Factory(list)
     is_gone: bool = False
@@ -104,7 +105,7 @@ class Caller:
         self.presence: asyncio.Task[None] | None = None  # joins the group that ends with this process
         self.locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)  # for groups that tasks join in turn
         self.candidates: set[tuple[str, object]] = set()  # the elections that it is in, each with the task
-        self.settling: dict[asyncio.Event, tuple[str, str]] = {}  # jobs that it is giving back, by service and queue
+        self.returns: dict[tuple[str, str], Any] = {}  # the jobs that it is giving back, by service and queue
         self.tickets = count(1)  # for what tools have to tell apart within the process
         self.sessions: dict[str, Any] = {}  # as a client of locks, by service
         self.listeners: dict[int, Callable[[Any], object]] = {}  # for the outcomes of posted requests, by number
@@ -143,9 +144,9 @@ class Caller:
         """Return the watch of the group with this name. Raises ``Unanswered`` if there is no such group."""
         if (watch := self._watches.get(name)) is None:
             id = self.process.send(calls.Monitor(name))
-            watch = self._watches[name] = self._monitors[id] = Watch(name)
+            watch = self._watches[name] = self._monitors[id] = Watch(name, id)
         if not watch.address:
-            await self.process.until(lambda: watch.address or watch.is_gone)
+            await self.process.until(lambda: watch.address or watch.is_gone, topic=watch.monitor)
         if watch.is_gone:
             raise Unanswered(no_group(name))
         return watch

@@ -76,7 +76,7 @@ class Clock:
             Excluded: This member has failed.
         """
         if isinstance(self.service, Service):
-            await self.service.until(lambda: self.error < math.inf)
+            await self.service._member.until(lambda: self.error < math.inf, queue=self)
         elif not self._samples or self._local() - self._samples[-1][0] >= self._every:
             await self._correct()
         self._latest = max(self._latest, self._local() + self._offset)

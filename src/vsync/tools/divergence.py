@@ -146,7 +146,7 @@ class Doubts:
 
     async def _wait_for(self, number: int) -> None:
         if not self._is_settled(number):
-            await self._member.until(lambda: self._is_settled(number))
+            await self._member.until(lambda: self._is_settled(number), queue=(self, number))
 
     async def _ask(self, number: int, entry: str, question: Question, others: set[Address]) -> None:
         """Spec: Replicas!Leave, Settle."""

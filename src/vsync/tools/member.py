@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Hashable, Iterator
 from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -160,15 +160,17 @@ class Member:
 
     # -- Waiting --------------------------------------------------------------------------------
 
-    async def until(self, condition: Callable[[], object]) -> None:
-        """Wait until a condition holds after an event; then ``check_open``."""
-        await self.waiters.until(lambda: not self.is_open or self._exclusion or condition())
+    async def until(self, condition: Callable[[], object], *, topic: Hashable = None, queue: Hashable = None) -> None:
+        """Wait until a condition holds after an event; then ``check_open``. See ``Waiters`` for topics and queues."""
+        await self.waiters.until(lambda: not self.is_open or self._exclusion or condition(), topic=topic, queue=queue)
         self.check_open()
 
     async def drained(self) -> None:
         """Wait until this member has served its own requests, and all that its process has received."""
         own, received, group = self.watch.last, self.group._event_count, self.group
-        await self.until(lambda: self._last_own_request >= own and group._event_count - group.behind >= received)
+        await self.until(
+            lambda: self._last_own_request >= own and group._event_count - group.behind >= received, queue="drained"
+        )
 
     async def caught_up(self) -> None:
         """Wait for a lease, for the events so far, and until the replicas are known not to have diverged."""
@@ -182,7 +184,7 @@ class Member:
     def exclude(self, reason: str) -> None:
         """End the block of this service with ``Excluded``; the process continues."""
         self._exclusion = reason
-        self.waiters.wake()
+        self.waiters.wake_all()
 
     def check_not_excluded(self) -> None:
         """Raise ``Excluded`` if this service has joined, and has been excluded since."""
@@ -230,7 +232,7 @@ class Member:
                 self.doubts.close()
                 for notify in self.on_close:
                     notify()
-                self.waiters.wake()
+                self.waiters.wake_all()
                 await self.entries.cancel()
 
     def update_ranks(self) -> None:

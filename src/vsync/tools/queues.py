@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from collections import OrderedDict
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple
 
 from vsync.node import Refused
 from vsync.node.bodies import decoder_of
 from vsync.node.events import T
+from vsync.node.waiters import Waiters
 from vsync.tools.background import RETRY_SECONDS
 from vsync.tools.caller import Caller
 from vsync.tools.client import ANY, Client
@@ -175,10 +177,14 @@ class Queue(Generic[T]):
 
     async def _after_settling(self) -> Caller:
         """Wait until the members know of the blocks of this process that have ended, unless there are no members."""
-        caller, own = await self._hosted.client._caller(), (self._hosted.client.name, self.name)
-        for tried in [tried for tried, queue in caller.settling.items() if queue == own]:
-            await tried.wait()
+        caller = await self._hosted.client._caller()
+        await self._returns(caller).wait_for_earlier()
         return caller
+
+    def _returns(self, caller: Caller) -> _Returns:
+        key = self._hosted.client.name, self.name
+        returns: _Returns = caller.returns.get(key) or caller.returns.setdefault(key, _Returns())
+        return returns
 
     async def _claim(self, caller: Caller, claim: Take) -> Stored:
         """Spec: Ownership!Begin. The answer to an update comes when all members have logged it."""
@@ -196,10 +202,9 @@ class Queue(Generic[T]):
 
     def _settle(self, caller: Caller, change: Settle) -> asyncio.Task[None]:
         """The claim lasts as long as the process. So this persists, even if the task or its service has ended."""
-        client, tried = self._hosted.client, asyncio.Event()
+        client, returns = self._hosted.client, self._returns(caller)
         item: Item[Any] = Item(_ClientOfProcess(client, caller), self._hosted.name)
-        if change.outcome != "done":  # else its task waits for it
-            caller.settling[tried] = client.name, self.name
+        number = 0 if change.outcome == "done" else returns.begin()  # for a job that is done, its task waits
 
         async def persist() -> None:
             while True:
@@ -214,8 +219,7 @@ class Queue(Generic[T]):
                         raise
                     return
                 finally:
-                    caller.settling.pop(tried, None)
-                    tried.set()
+                    returns.end(number)
                 await asyncio.sleep(RETRY_SECONDS)
 
         return caller.detach(persist())
@@ -229,6 +233,28 @@ class Queue(Generic[T]):
             if not isinstance(change.key, str) or len(change.key) > KEY_CHARACTERS_MAX:
                 raise Refused(f"the key of a job must be a str of at most {KEY_CHARACTERS_MAX} characters")
             check_encoded("the job", change.body, self._decode)
+
+
+class _Returns:
+    """The updates in flight by which one process gives jobs back to one queue, numbered from 1."""
+
+    def __init__(self) -> None:
+        self._last = 0
+        self._in_flight = OrderedDict[int, None]()
+        self._waiters = Waiters()
+
+    def begin(self) -> int:
+        self._last += 1
+        self._in_flight[self._last] = None
+        return self._last
+
+    def end(self, number: int) -> None:
+        self._in_flight.pop(number, None)
+        self._waiters.wake()
+
+    async def wait_for_earlier(self) -> None:
+        last = self._last
+        await self._waiters.until(lambda: next(iter(self._in_flight), last + 1) > last, queue=self)
 
 
 class _ClientOfProcess(Client):

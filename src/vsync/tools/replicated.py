@@ -305,7 +305,7 @@ class Replicated(Item[Own]):
             Excluded: This member has failed, or its replica has diverged.
         """
         await self._member.caught_up()
-        await self._member.until(self._member.doubts.are_none)
+        await self._member.until(self._member.doubts.are_none, queue="no doubts")
         return self.data
 
     async def _read_one(self, query: object, returns: Any) -> Any:

@@ -78,7 +78,7 @@ class Rollout:
     async def usable(self, entry: str) -> None:
         """Wait until the tool of this entry is enabled."""
         if entry in self.withheld:
-            await self._member.until(lambda: entry not in self.withheld)
+            await self._member.until(lambda: entry not in self.withheld, queue=(self, entry))
 
     def _guard_application(self) -> None:
         """The entries that update are those of the application's state, unless it has others that no tool guards."""
