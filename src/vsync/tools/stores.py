@@ -18,7 +18,8 @@ from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.tools.boards import Table, check_value, replicated_table
 from vsync.tools.envelopes import NOTHING, OWN
-from vsync.tools.locks import Lock, LocksMachine, Outcomes, Path
+from vsync.tools.lock_table import Lock, Path
+from vsync.tools.locks import LocksMachine, Outcomes
 from vsync.tools.member import Member
 from vsync.tools.replicated import Replicated
 from vsync.tools.request import Request

@@ -23,7 +23,7 @@ from vsync.node.bodies import BODY_BYTES_MAX, decoder_of, encoded
 from vsync.node.events import T
 from vsync.tools.boards import stored
 from vsync.tools.client import ANY, Client, checked_client
-from vsync.tools.locks import Path
+from vsync.tools.lock_table import Path
 from vsync.tools.replicated import update_everywhere
 from vsync.tools.replies import Unanswered
 from vsync.tools.semaphores import Deadlock

@@ -15,7 +15,8 @@ from msgspec.structs import replace
 from vsync import tools
 from vsync.testing import simulate
 from vsync.tools.claims import Claim, SemaphoresMachine
-from vsync.tools.locks import Lock, LocksMachine
+from vsync.tools.lock_table import Lock
+from vsync.tools.locks import LocksMachine
 from vsync.types import Address
 
 PROCESSES = [Address.of_site(1).process(number) for number in (1, 2)]

@@ -20,7 +20,8 @@ from vsync.learn.mutants.planting import Planting
 from vsync.tools import restart
 from vsync.tools.claims import Claim, SemaphoresMachine
 from vsync.tools.cohorts import CohortMachine
-from vsync.tools.locks import Lock, LocksMachine
+from vsync.tools.lock_table import Lock
+from vsync.tools.locks import LocksMachine
 from vsync.tools.migration import Roster
 from vsync.tools.replies import CallMachine
 

@@ -1,0 +1,174 @@
+"""The search for deadlocks among transactions. This does no I/O.
+
+The graph has an edge from one branch to another if a request in the first waits for the second to end. All such
+requests share that edge, so a search does not grow with the number of keys. The edges of a request are computed when a
+search needs them, and kept until its queues change. No result depends on what is kept.
+
+A search runs in both directions by turns, and ends as soon as one shows that there is no cycle. So a long queue costs
+nothing at its end, where nobody waits behind, or at its head, where nobody waits in front.
+
+Spec: Transactions (WaitsFor, Deadlocked, Yields).
+Paper: Birman and Joseph 1987, section 3.11.
+"""
+
+from __future__ import annotations
+
+import math
+from bisect import bisect_left, insort
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from itertools import chain, islice
+from typing import Final
+
+from vsync.tools.lock_table import BranchId, FamilyId, K, Lock, LockQueue, LockTable
+from vsync.tools.wait_graph import behind
+
+BACKWARD_STEPS: Final = 16
+"""For each step forward, which may have to compute edges."""
+
+Suspect = Lock | FamilyId
+"""A request that may be in a deadlock, or a family of which any request may be."""
+
+
+class Deadlocks:
+    """It has to be told of each change of its table."""
+
+    def __init__(self, table: LockTable) -> None:
+        self._table = table
+        self._edges: dict[BranchId, dict[BranchId, list[Lock]]] = {}  # each with its requests, by ``_youth``
+        self._known: dict[Lock, tuple[set[BranchId], LockQueue]] = {}  # the requests whose edges are there
+        self._known_in: dict[LockQueue, set[Lock]] = {}
+        self._unknown: dict[FamilyId, set[Lock]] = {}
+
+    def victim(self, suspects: Iterable[Suspect]) -> Lock | None:
+        """The request to refuse, if each deadlock includes one of the suspects."""
+        return max((lock for each in suspects for lock in self._victims_near(each)), key=_youth, default=None)
+
+    def forget(self, requests: Iterable[Lock] = (), queues: Iterable[LockQueue] = ()) -> None:
+        """Note that these requests are new or may wait for others than before, and so may those in these queues."""
+        for lock in [*requests, *(x for each in queues for x in self._known_in.get(each, ()))]:
+            self._unlink(lock)
+            self._unknown.setdefault(lock.family, set()).add(lock)
+
+    def remove(self, lock: Lock) -> None:
+        """Note that a request no longer waits."""
+        self._unlink(lock)
+        _discard(self._unknown, lock.family, lock)
+
+    # -- Searches -------------------------------------------------------------------------------
+
+    def _victims_near(self, suspect: Suspect) -> list[Lock]:
+        """The youngest request of each edge that is on a cycle through the suspect."""
+        family = suspect.family if isinstance(suspect, Lock) else suspect
+        if not (branch := self._table.branches.get(family)) or not branch.waiting:
+            return []
+        if isinstance(suspect, Lock):
+            if suspect not in branch.waiting:
+                return []
+            if self._is_second_upgrade(suspect):
+                return [suspect]
+        sources: defaultdict[BranchId, list[BranchId]] = defaultdict(list)
+        backward, may_be_cyclic = self._search_backward(family), False
+        for _ in self._search_forward(suspect, sources):
+            if not may_be_cyclic:
+                may_be_cyclic = any(steps := list(islice(backward, BACKWARD_STEPS)))
+                if not may_be_cyclic and len(steps) < BACKWARD_STEPS:
+                    return []
+        victims: list[Lock] = []
+        for own in [id for id in sources if _family_of(id) == family]:
+            if own in (before := behind(sources.__getitem__, own)):
+                cycle = before & behind(lambda id: self._edges.get(id, ()), own)
+                victims += (locks[-1] for id in cycle for to, locks in self._edges[id].items() if to in cycle)
+        return victims
+
+    def _is_second_upgrade(self, lock: Lock) -> bool:
+        """Whether the newest request yields to all others, and it and another one wait to write what both have read.
+
+        That is the usual deadlock, and a search for it would visit all readers of the key.
+        """
+        queue = self._table.queue(lock)
+        is_youngest = not lock.age and lock.store == max(self._table.requests_in)
+        is_upgrade = lock.writes and lock.family in queue.holders
+        return (
+            is_youngest
+            and is_upgrade
+            and any(x.writes and x.family != lock.family and x.family in queue.holders for x in queue.kin)
+        )
+
+    def _search_forward(self, suspect: Suspect, sources: defaultdict[BranchId, list[BranchId]]) -> Iterator[None]:
+        """Yield before each step. Fill in the ``sources`` of the edges to each branch that the suspect waits for."""
+        yield
+        new = list(self._waits_for(suspect)) if isinstance(suspect, Lock) else [suspect]
+        seen = set(new)
+        while new:
+            id = new.pop()
+            for lock in self._unknown.pop(_family_of(id), ()):
+                self._link(lock)
+            for to in self._edges.get(id, ()):
+                yield
+                sources[to].append(id)
+                if to not in seen:
+                    seen.add(to)
+                    new.append(to)
+
+    def _search_backward(self, start: FamilyId) -> Iterator[bool]:
+        """Visit the families that may be waiting for this one. Yield for each step whether it leads back to it."""
+        new, seen = [start], {start}
+        while new:
+            family = self._table.branches[new.pop()]
+            for lock in chain(family.held, family.waiting):
+                after = lock.order if lock in family.waiting else 0
+                for queue in self._table.overlapping(lock):
+                    yield False
+                    for other in reversed(queue.waiting if lock.writes else queue.waiting_writes):
+                        if other.order <= after:
+                            break
+                        if not (is_own := other.descends_from(lock)) and other.family not in seen:
+                            seen.add(other.family)
+                            new.append(other.family)
+                        yield not is_own and other.family == start
+
+    # -- Edges ----------------------------------------------------------------------------------
+
+    def _waits_for(self, lock: Lock) -> set[BranchId]:
+        """The branches that have to end before what is in its way does.  Spec: Transactions!Branch."""
+        own, table = lock.branches, self._table
+        others = (other for queue in table.overlapping(lock) for other in table.in_the_way(lock, queue))
+        return {next(id for id in other.branches if id not in own) for other in others}
+
+    def _link(self, lock: Lock) -> None:
+        targets, queue = self._known[lock] = self._waits_for(lock), self._table.queue(lock)
+        self._known_in.setdefault(queue, set()).add(lock)
+        for id in lock.branches:
+            for to in targets:
+                insort(self._edges.setdefault(id, {}).setdefault(to, []), lock, key=_youth)
+
+    def _unlink(self, lock: Lock) -> None:
+        if lock not in self._known:
+            return
+        targets, queue = self._known.pop(lock)
+        _discard(self._known_in, queue, lock)
+        for id in lock.branches:
+            edges = self._edges[id]
+            for to in targets:
+                del edges[to][bisect_left(edges[to], _youth(lock), key=_youth)]
+                if not edges[to]:
+                    del edges[to]
+            if not edges:
+                del self._edges[id]
+
+
+def _youth(lock: Lock) -> tuple[float, str, int]:
+    """Spec: Transactions!Yields."""
+    return lock.age or math.inf, lock.store, lock.order
+
+
+def _family_of(id: BranchId) -> FamilyId:
+    return id[0], id[1], id[2][:1]
+
+
+def _discard(index: dict[K, set[Lock]], key: K, lock: Lock) -> None:
+    if key in index:
+        index[key].discard(lock)
+        if not index[key]:
+            del index[key]
