@@ -12,10 +12,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import copy
-from collections import ChainMap
+from collections import ChainMap, defaultdict
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar, cast
-from weakref import WeakKeyDictionary
 
 from vsync.compat import keep_old_names
 from vsync.node import Excluded, Refused
@@ -26,6 +25,7 @@ from vsync.tools.client import ANY, Client, checked_client
 from vsync.tools.lock_table import Path
 from vsync.tools.replicated import update_everywhere
 from vsync.tools.replies import Unanswered
+from vsync.tools.retries import Retries, Retry
 from vsync.tools.semaphores import Deadlock
 from vsync.tools.service import Service
 from vsync.tools.sessions import Session
@@ -46,12 +46,17 @@ class _Family:
     def __init__(self, session: Session, home: str) -> None:
         self.session, self.home = session, home
         self.age = 0
-        self.waiting: dict[asyncio.Future[int | None], _Work] = {}
+        self.for_update: frozenset[tuple[str, str]] = frozenset()  # the upgrades of earlier attempts
+        self.reads: set[tuple[str, str]] = set()  # stores and keys
+        self.upgrades: set[tuple[str, str]] = set()  # those of them that it has tried to write
 
-    def wake_the_ended(self) -> None:
-        for outcome, work in self.waiting.items():
-            if not outcome.done() and (self.session.ended or not work.is_active):
-                outcome.set_result(None)
+    def needs_write_lock(self, store: str, key: str, writes: bool) -> bool:
+        """Note an access to a key. A retry does not upgrade again: of all that read together, only one could write."""
+        if not writes:
+            self.reads.add((store, key))
+        elif (store, key) in self.reads:
+            self.upgrades.add((store, key))
+        return writes or (store, key) in self.for_update
 
 
 class _Work:
@@ -61,12 +66,26 @@ class _Work:
         self.family, self.path, self.parent = family, path, parent
         self.writes: ChainMap[tuple[str, str], bytes | None] = parent.writes.new_child() if parent else ChainMap()
         self.locks: dict[tuple[str, str, bool], bool] = {}  # by store, key and whether that is a prefix: if it writes
-        self.children = 0
+        self.children: dict[_Work, None] = {}
+        self.waiting: dict[asyncio.Future[int | None], None] = {}  # the outcomes of its requests
         self.has_ended = False
 
-    @property
-    def is_active(self) -> bool:
-        return not self.has_ended and (self.parent is None or self.parent.is_active)
+    def end(self) -> None:
+        """End it and its descendants, and wake their requests."""
+        self.has_ended = True
+        for outcome in self.waiting:
+            if not outcome.done():
+                outcome.set_result(None)
+        for child in self.children:
+            child.end()
+
+
+class _Users:
+    """What all handles of one store share in a session: the ``tasks`` that have a transaction, and the retries."""
+
+    def __init__(self) -> None:
+        self.tasks: set[object] = set()
+        self.retries = Retries()
 
 
 class Store(Generic[T]):
@@ -90,14 +109,14 @@ class Store(Generic[T]):
         self._decode: Callable[[bytes], T] = decoder_of(values)
         self._table = service._member.share(Stores).add(name, self._decode) if isinstance(service, Service) else None
         self._session: Session | None = None  # the latest one
-        self._ages: WeakKeyDictionary[asyncio.Task[Any], int] = WeakKeyDictionary()  # of those that have to retry
 
     @contextlib.asynccontextmanager
     async def transaction(self, parent: Transaction[T] | None = None) -> AsyncIterator[Transaction[T]]:
         """Run a transaction in an ``async with`` block. It commits at the end, and aborts if the block raises.
 
         Several may run at once in different tasks. If a commit is cancelled or raises, its outcome is unknown. After
-        ``Deadlock``, the task's next transaction goes before younger ones, so a task that retries does not starve.
+        ``Deadlock``, the next transaction of the task counts as the retry, also if the task awaits each attempt as a
+        task of its own. A retry goes before younger transactions, so it does not starve.
 
         Args:
             parent: The transaction of which this is a child; the same as ``parent.nested()``.
@@ -118,36 +137,35 @@ class Store(Generic[T]):
                 raise Refused("the parent is not an active transaction of this store")
         else:
             session = self._session = await Session.of(self.service, end_entry(self._name))
-        tasks: set[object] = session.shared.setdefault(Store, {}).setdefault(self._name, set())  # of all its handles
+        users: _Users = session.shared.setdefault(Store, defaultdict(_Users))[self._name]
+        tasks = users.tasks
         if not parent and task in tasks:
             raise Refused("this task already has a transaction, and a second one could deadlock with it: use nested()")
         path = (*(parent._work.path if parent else ()), next(session.caller.tickets))
         transaction, commits, is_owner = Transaction(self, path, parent), False, task not in tasks
         work, family = transaction._work, transaction._work.family
         if work.parent:
-            work.parent.children += 1
+            work.parent.children[work] = None
         else:
-            family.age = self._ages.pop(task, 0)
+            family.age, family.for_update = users.retries.take(task)
         tasks.add(task)
         try:
             yield transaction
             transaction._check_usable()
-            work.has_ended = True
-            family.wake_the_ended()
+            work.end()
             if work.parent:
                 work.parent.writes.update(work.writes.maps[0])
             else:
                 await _commit(work)
             commits = True
         finally:
-            work.has_ended = True
-            family.wake_the_ended()
+            work.end()
             if is_owner:
                 tasks.remove(task)
             if work.parent:
-                work.parent.children -= 1
+                del work.parent.children[work]
             elif family.age and not commits:
-                self._ages[task] = family.age
+                users.retries.leave(task, Retry(family.age, family.for_update | family.upgrades))
             with contextlib.suppress(Refused, Excluded, Unanswered):
                 family.session.post(end_entry(family.home), (work.path, commits))
 
@@ -177,6 +195,7 @@ class Store(Generic[T]):
         transaction._check_usable()
         work, id = transaction._work, (self._name, key, is_prefix)
         family, session = work.family, work.family.session
+        writes = not is_prefix and family.needs_write_lock(self._name, key, writes)
         if id not in work.locks or writes > work.locks[id]:
             if is_prefix or self._name != family.home:
                 await Session.of(self.service, end_entry(self._name))
@@ -216,15 +235,19 @@ class Store(Generic[T]):
 
 async def _outcome(work: _Work, number: int) -> int | None:
     """Wait for the outcome of a request; None if its transaction or session ends first."""
-    family, listeners = work.family, work.family.session.caller.listeners
+    session = work.family.session
     outcome: asyncio.Future[int | None] = asyncio.get_running_loop().create_future()
-    family.waiting[outcome] = work
-    listeners[number] = lambda told: None if outcome.done() else outcome.set_result(told)
+
+    def tell(told: int | None = None) -> None:
+        if not outcome.done():
+            outcome.set_result(told)
+
+    work.waiting[outcome], session.caller.listeners[number] = None, tell
     try:
-        with family.session.watching_end(lambda: family.wake_the_ended()):
+        with session.watching_end(tell):
             return await outcome
     finally:
-        del family.waiting[outcome], listeners[number]
+        del work.waiting[outcome], session.caller.listeners[number]
 
 
 async def _commit(work: _Work) -> None:
@@ -262,7 +285,7 @@ class Transaction(Generic[T]):
     @property
     def is_active(self) -> bool:
         """Whether neither its block has ended, nor that of an ancestor."""
-        return self._work.is_active
+        return not self._work.has_ended
 
     def _check_usable(self) -> None:
         """Raise ``Refused`` unless it is active and no child is; or the error with which its session has ended."""
@@ -304,7 +327,7 @@ class Transaction(Generic[T]):
         Args:
             key: The key.
             for_update: Take the write lock at once. Without it, two transactions that read a key and then write it
-                deadlock.
+                deadlock; the retry then takes the write lock at once.
 
         Returns:
             The value, or None if the key has none.
