@@ -50,7 +50,7 @@ class Waiters:
                             if not queue[woken]():
                                 break
                             woken.set_result(None)
-                    except Exception as error:
+                    except (Exception, asyncio.CancelledError) as error:
                         woken.set_result(error)  # `set_exception` refuses a StopIteration
                     del queue[woken]
 

@@ -7,6 +7,8 @@ import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Final
 
+from vsync.node.client.user_code import stray_cancellation_as_error
+
 RETRY_SECONDS: Final = 0.2
 """The pause before a tool looks again for a group that does not exist."""
 
@@ -21,7 +23,8 @@ async def in_background(*works: Work) -> AsyncIterator[None]:
 
     async def run(work: Work) -> None:
         try:
-            await work()
+            with stray_cancellation_as_error():
+                await work()
         except Exception as error:
             if is_inside and not errors:
                 errors.append(error)

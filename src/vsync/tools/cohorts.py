@@ -21,6 +21,7 @@ from msgspec.structs import replace
 from vsync.messages import Primitive
 from vsync.node import Refused, View
 from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.user_code import FAILURES
 from vsync.tools.entries import SECONDS, Entry, Handler, body_of, synchronous
 from vsync.tools.envelopes import Answer, Ask, raw
 from vsync.tools.request import Request
@@ -271,7 +272,7 @@ class _Cohort:
             try:
                 request.body = decoder_of(body_of(self.action))(lasting.ask.body)
                 joiners = [each for each in dict.fromkeys(self.participants(request)) if each in new]
-            except Exception as error:
+            except FAILURES as error:
                 member.log.warning("joiners cannot stand by for a request", entry=request.entry, reason=repr(error))
                 joiners = []
             lasting.order += joiners

@@ -19,6 +19,7 @@ from attrs import evolve, frozen
 from vsync.errors import VsyncError
 from vsync.messages import Primitive
 from vsync.node.bodies import UNREADABLE, decoder_of
+from vsync.node.client.user_code import FAILURES
 from vsync.node.events import Excluded, Refused
 from vsync.node.log import Log
 from vsync.tools.envelopes import OWN
@@ -151,7 +152,7 @@ class Entries:
                 self._start(result, request, seconds)
             elif not request._is_deferred:
                 request._finish(result)
-        except Exception as error:
+        except FAILURES as error:
             self._failed(request, error)
 
     async def cancel(self) -> None:

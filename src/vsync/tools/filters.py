@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any, Literal, NamedTuple
 
 from vsync.node import Node
+from vsync.node.client.user_code import FAILURES
 from vsync.node.log import Log
 from vsync.tools.background import in_background
 from vsync.tools.caller import Caller
@@ -56,7 +57,7 @@ async def filtering(node: Node, routine: Callable[[Arrival], object]) -> AsyncIt
     def passes(*fields: Any) -> bool:
         try:
             return routine(Arrival(*fields)) is not False
-        except Exception:
+        except FAILURES:
             Log(node.address).warning("a filter failed", traceback=traceback.format_exc())
             return False
 

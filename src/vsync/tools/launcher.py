@@ -18,6 +18,7 @@ from typing import Final
 from attrs import Factory, define
 
 from vsync.node import Node, Refused
+from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.tools.background import Work
 from vsync.tools.client import Client
 from vsync.tools.destinations import Destinations
@@ -178,7 +179,8 @@ class Launcher(Service):
                 running.push_async_callback(_terminate, child)
                 work = partial(_wait_for, child)
             on_start()
-            await work()
+            with stray_cancellation_as_error():
+                await work()
 
 
 async def launch(node: Node, program: str, *, at: str = "") -> str:

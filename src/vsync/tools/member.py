@@ -288,7 +288,7 @@ class Member:
         request._post = self.doubts.post
         return request
 
-    def served(self, asks: list[Ask], sender: Address, results: list[Raw], failure: Exception | None) -> None:
+    def served(self, asks: list[Ask], sender: Address, results: list[Raw], failure: BaseException | None) -> None:
         """Answer a run of updates. If there is a ``failure``, it is that of the last, which has no result."""
         self.doubts.advance(len(results))
         if not self.replies.add_all(sender, asks[: len(results)], results):

@@ -27,6 +27,7 @@ from msgspec.structs import replace
 from vsync.node import Refused
 from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.state import Chunks, feed_chunks, paced
+from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.database import StorageError
 from vsync.node.events import Excluded
 from vsync.tools.caller import Caller, Watch
@@ -110,7 +111,8 @@ class Prefetch:
             watch, ticket = await caller.watch(member.name), next(caller.tickets)
             fetch = Fetch(watch.members[0], ticket, 0, names, member.service.credentials)
             async with contextlib.aclosing(self._records(caller, watch, fetch)) as records:
-                copies = await _load(replicas, records, ticket)
+                with stray_cancellation_as_error():
+                    copies = await _load(replicas, records, ticket)
         except (Excluded, StorageError):
             raise
         except Exception as error:  # also of the data's methods: the usual transfer will report those

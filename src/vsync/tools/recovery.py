@@ -23,6 +23,7 @@ from msgspec.structs import replace
 
 from vsync.node import Node, Refused
 from vsync.node.client.state import paced
+from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.database import StorageError
 from vsync.node.events import LOBBY, NoGroup, StateLost
 from vsync.node.watermarks import MIXED, STARTS, VIEW, forced_start
@@ -211,7 +212,8 @@ class Recovery:
         for name, chunks in (stored.checkpoint or {}).items():
             try:
                 changes = (change for item, change in stored.changes if item == name)
-                await self.service._member.replicas[name].load_chunks(paced(chunks), changes)
+                with stray_cancellation_as_error():
+                    await self.service._member.replicas[name].load_chunks(paced(chunks), changes)
             except Exception as error:
                 raise StorageError(f"{self.path}: this service cannot load the item {name!r}: {error!r}") from error
 

@@ -27,6 +27,7 @@ from vsync.node.client.state import (
     resolved,
     run_synchronously,
 )
+from vsync.node.client.user_code import FAILURES
 from vsync.tools.entries import synchronous, type_of_first
 from vsync.tools.envelopes import NOTHING, Ask, raw
 from vsync.tools.request import Request
@@ -130,14 +131,14 @@ class Replica(Transferable):
                 change = decode(ask.body)
                 for check in self.checks:
                     check(change, sender)
-            except Exception:  # nothing has changed, so the usual path can refuse it
+            except FAILURES:  # nothing has changed, so the usual path can refuse it
                 break
             other, outcome = None, RAISED
             asks.append(ask)
             try:
                 result, outcome = update(change), APPLIED
                 results.append(NOTHING if result is None else raw(result))
-            except Exception as error:
+            except FAILURES as error:
                 failure = error
                 break
         if asks:
@@ -226,7 +227,7 @@ class Replica(Transferable):
             await feed_chunks(self.data.restore, checkpoint)
         async for index, change in paced(enumerate(changes)):
             has_raised = change.startswith(RAISED)
-            with contextlib.suppress(Exception) if has_raised or succeeded else contextlib.nullcontext():
+            with contextlib.suppress(*FAILURES) if has_raised or succeeded else contextlib.nullcontext():
                 self.data.update(decoder_of(self.change_type)(change[1:]))
                 succeeded.update([index] if has_raised else [])
         return succeeded
@@ -236,7 +237,7 @@ class Replica(Transferable):
     @cached_property
     def has_snapshots(self) -> bool:
         """Whether the data's checkpoints are snapshots. A joiner asks this of its initial data, which is small."""
-        with contextlib.suppress(Exception):  # whoever needs a checkpoint reports that
+        with contextlib.suppress(*FAILURES):  # whoever needs a checkpoint reports that
             return self.snapshot() is not None
         return False
 
@@ -255,7 +256,7 @@ class Replica(Transferable):
         decode = decoder_of(self.change_type)
         async for change in paced(changes):
             outcome = RAISED
-            with contextlib.suppress(Exception):
+            with contextlib.suppress(*FAILURES):
                 copy.data.update(decode(change[1:]))
                 outcome = APPLIED
             if not change.startswith(outcome):

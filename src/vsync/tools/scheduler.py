@@ -16,6 +16,7 @@ from sortedcontainers import SortedList
 
 from vsync.node import Excluded, Refused
 from vsync.node.bodies import decoder_of, encoded
+from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.tools.clocks import Clock
 from vsync.tools.cohorts import result_of
 from vsync.tools.entries import type_of_first
@@ -158,7 +159,8 @@ class Scheduler:
                 now = await self._clock.now()
             due = hosted.data.actions[key := hosted.data.due[0][1]]
             try:
-                await result_of(action, self._decode(due[2]))
+                with stray_cancellation_as_error():
+                    await result_of(action, self._decode(due[2]))
             except Excluded:
                 raise
             except Exception:

@@ -20,6 +20,7 @@ from vsync.node.client.group import Group
 from vsync.node.client.membership import Membership
 from vsync.node.client.process import Process, RetryJoin, validated
 from vsync.node.client.state import Transferable, TransferFailed
+from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.node.events import Excluded, NoGroup, Refused, StateIncomplete, StateLost, state_lost
 from vsync.node.log import Log
 
@@ -91,7 +92,8 @@ async def _join_until_loaded(
                 _accept_loss(call, membership, state, log)
             with contextlib.suppress(TransferFailed):
                 await process.until(lambda joined=membership: joined.view)  # type: ignore[misc]
-                await membership.load(state)
+                with stray_cancellation_as_error():
+                    await membership.load(state)
                 return membership
             process.abandon_group(call.group)
         await asyncio.sleep(random.uniform(RETRY_SECONDS, min(attempt * RETRY_SECONDS, RETRY_SECONDS_MAX)))
