@@ -19,7 +19,7 @@ from vsync.node.flow import FlowControl
 from vsync.node.holders import Holders
 from vsync.node.roster import Roster
 from vsync.testing import virtual_loop
-from vsync.tools import boards, caller, elections, maps, queues, restart
+from vsync.tools import boards, caller, elections, map_upkeep, queues, restart
 from vsync.tools.client import Client
 from vsync.tools.counters import Counter
 from vsync.tools.divergence import Doubts
@@ -173,13 +173,13 @@ def a_job_ends_with_its_worker(plant: Planting) -> None:
 @_mutant("A tool loses data", "lifetime of keys")
 def a_replaced_lifetime_counts(plant: Planting) -> None:
     """A key of a map that is set again keeps the length of its first lifetime."""
-    begin = maps._Due.begin
+    begin = map_upkeep.Due.begin
 
-    def no_later(self: maps._Due, row: Row) -> None:
+    def no_later(self: map_upkeep.Due, row: Row) -> None:
         ttls = vars(self).setdefault("ttls", {})
         begin(self, replace(row, ttl=ttls.setdefault(row.key, row.ttl)))
 
-    plant.setattr(maps._Due, "begin", no_later)
+    plant.setattr(map_upkeep.Due, "begin", no_later)
 
 
 @_mutant("A tool loses data", "completeness of watches")

@@ -8,7 +8,7 @@ Spec: Ownership (Reap).
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from itertools import chain, takewhile
 from typing import Any, Final, Protocol, assert_never
 
@@ -17,10 +17,10 @@ from sortedcontainers import SortedDict
 
 from vsync.node.bodies import UNREADABLE, decoder_of, encoded
 from vsync.tools.hosted import ROW_BYTES, Signals, chunks_of, page_of
+from vsync.tools.map_history import HISTORY_BYTES_MAX, History
 from vsync.tools.replica import Snapshot
 
 FORMAT: Final = "vsync map 1"
-HISTORY_BYTES_MAX: Final = 1 << 25
 TURNOVER_MAX: Final = 0.25
 """Quiet watches move on after so much of the history, so that another member can continue them if theirs fails."""
 
@@ -62,6 +62,12 @@ class Reap(Struct, array_like=True, tag=2):
     """Delete the keys of an owner."""
 
     owner: str
+
+
+class Trim(Struct, array_like=True, tag=3):
+    """Note that the changes up to this revision are old."""
+
+    revision: int
 
 
 class Get(Struct, array_like=True, gc=False, tag=0):
@@ -109,12 +115,11 @@ class MapData:
         self.owners: dict[str, set[str]] = {}  # their keys
         self.revision = 0
         self.epoch: float | None = None
-        self._history: dict[int, Row] = {}  # the last changes, by revision
-        self._history_bytes = 0
+        self.history = History(history)
         self._turnover = 0.0  # the part of the history that is new since all watches were last woken
-        self._signals, self._history_max, self.lifetimes = signals, history, lifetimes
+        self._signals, self.lifetimes = signals, lifetimes
 
-    def update(self, change: Put | Expire | Reap) -> int:
+    def update(self, change: Put | Expire | Reap | Trim) -> int:
         """Return the revision of a ``Put``; 0 if it has changed nothing."""
         match change:
             case Put(key, value, expected, owner, ttl, nonce, present):
@@ -131,12 +136,14 @@ class MapData:
             case Reap(owner):
                 for key in sorted(self.owners.get(owner, ())):
                     self._change(key, None)
+            case Trim(revision):
+                self.history.trim(revision)
             case _:
                 assert_never(change)
         return self.revision
 
     def read(self, query: Get | Scan | Since) -> Page:
-        rows: list[Row] | None = []
+        rows: list[Row] = []
         is_last = True
         match query:
             case Get(key):
@@ -147,18 +154,20 @@ class MapData:
                 matching = takewhile(lambda key: key.startswith(prefix), keys)
                 rows, is_last = page_of(map(self.rows.__getitem__, matching), _size)
             case Since(prefix, int(revision)):
-                rows, is_last = page_of(self._since(prefix, revision), _size) if self._keeps(revision) else (None, True)
+                if not self._keeps(revision):
+                    return Page(None, True, self.revision, self.epoch)
+                rows, is_last = page_of(self.history.since(prefix, revision), _size)
         return Page(rows, is_last, self.revision, self.epoch)
 
     def has_changed(self, topic: str, since: int) -> bool:
-        return not self._keeps(since) or any(self._since(topic, since))
+        return not self._keeps(since) or any(self.history.since(topic, since))
 
     def is_current(self, key: str, revision: int) -> bool:
         """Whether this is still the last change of a key that exists."""
         return key in self.rows and self.rows[key].revision == revision
 
     def checkpoint(self) -> Snapshot:
-        rows, history = list(dict.values(self.rows)), list(self._history.values())  # unsorted, which is much faster
+        rows, history = list(dict.values(self.rows)), list(self.history.rows.values())  # unsorted is much faster
         head = encoded((FORMAT, self.revision, self.epoch))
         return Snapshot(chain([head], chunks_of("rows", rows, _size), chunks_of("history", history, _size)))
 
@@ -169,7 +178,7 @@ class MapData:
         async for chunk in chunks:
             kind, rows = decoder_of(tuple[str, Raw])(chunk)
             for row in decoder_of(list[Row])(rows):
-                (self._insert if kind == "rows" else self._remember)(row)
+                (self._insert if kind == "rows" else self.history.add)(row)
 
     def _change(self, key: str, value: bytes | None, owner: str = "", ttl: float = 0) -> None:
         if (old := self.rows.get(key)) and old.owner:
@@ -184,9 +193,10 @@ class MapData:
             del self.rows[key]
         else:
             self._insert(row)
-        self._remember(row)
+        self.history.add(row)
         self._signals.changed(key, self.revision - 1)
-        self._turnover += max(1 / self._history_max, (len(value or b"") + len(key) + ROW_BYTES) / HISTORY_BYTES_MAX)
+        size = len(value or b"") + len(key) + ROW_BYTES
+        self._turnover += max(1 / self.history.length_max, size / HISTORY_BYTES_MAX)
         if self._turnover >= TURNOVER_MAX:
             self._turnover = 0
             self._signals.wake_all(self.revision - 1)
@@ -199,18 +209,8 @@ class MapData:
         if row.ttl:
             self.lifetimes.begin(row)
 
-    def _remember(self, row: Row) -> None:
-        self._history[row.revision] = row
-        self._history_bytes += row.size + ROW_BYTES
-        while len(self._history) > self._history_max or self._history_bytes > HISTORY_BYTES_MAX:
-            self._history_bytes -= self._history.pop(row.revision + 1 - len(self._history)).size + ROW_BYTES
-
     def _keeps(self, revision: int) -> bool:
-        return self.revision - len(self._history) <= revision <= self.revision
-
-    def _since(self, prefix: str, revision: int) -> Iterator[Row]:
-        rows = map(self._history.__getitem__, range(revision + 1, self.revision + 1))
-        return (row for row in rows if row.key.startswith(prefix))
+        return self.revision - len(self.history.rows) <= revision <= self.revision
 
 
 def is_as_expected(row: Row | None, expected: bytes | int | None) -> bool:
@@ -218,9 +218,25 @@ def is_as_expected(row: Row | None, expected: bytes | int | None) -> bool:
     if not isinstance(expected, bytes):
         return expected in (None, row.revision if row else 0)
     try:
-        return row is not None and (row.value == expected or decoder_of(Any)(row.value) == decoder_of(Any)(expected))
+        return row is not None and (row.value == expected or _are_equal(*map(decoder_of(Any), (row.value, expected))))
     except UNREADABLE:
         return False
+
+
+def _are_equal(one: Any, other: Any) -> bool:
+    """Like ``==``, but no bool equals a number."""
+    pairs = [(one, other)]
+    if one != other:
+        return False
+    for a, b in pairs:
+        if isinstance(a, bool) != isinstance(b, bool):
+            return False
+        if isinstance(a, dict):
+            keys = {key: key for key in b}
+            pairs += (((key, value), (keys[key], b[key])) for key, value in a.items())
+        elif isinstance(a, list | tuple):
+            pairs += zip(a, b, strict=True)
+    return True
 
 
 def _size(row: Row) -> int:

@@ -9,13 +9,10 @@ Spec: Ownership.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import math
 from collections import deque
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, Final, Generic, NamedTuple, Self
-
-from sortedcontainers import SortedList
 
 from vsync.errors import VsyncError
 from vsync.node import Refused
@@ -24,16 +21,16 @@ from vsync.node.events import T
 from vsync.tools.background import RETRY_SECONDS
 from vsync.tools.client import ANY, Client
 from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value, decoded
-from vsync.tools.map_data import Expire, Get, MapData, Page, Put, Reap, Row, Scan, Since
+from vsync.tools.map_data import Get, MapData, Page, Put, Reap, Row, Scan, Since
+from vsync.tools.map_epochs import Epochs
+from vsync.tools.map_upkeep import Due, Upkeep
 from vsync.tools.presence import presence_of
-from vsync.tools.replies import CallFailed, Unanswered
-from vsync.tools.service import Service
+from vsync.tools.replies import Unanswered
 
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
 KEY_CHARACTERS_MAX: Final = 1024
-EXPIRIES_AT_ONCE: Final = 200
 
 
 class Compacted(VsyncError):
@@ -75,7 +72,8 @@ class Map(Generic[T]):
         client: A ``Service`` that has not joined yet, to keep a replica; or a ``Client`` of such a service.
         name: The name of the map, unique among those of the service.
         values: The type of the values. Every member checks it. An encoded value may have 512 KiB.
-        history: How many changes this member keeps for watches; but at most 32 MiB of them.
+        history: How many changes this member keeps for watches; but at most 32 MiB of them, and those that are over
+            five minutes old only within 2 MiB.
 
     Raises:
         Refused: The name is taken, the service has joined, or ``history`` is not positive.
@@ -86,13 +84,13 @@ class Map(Generic[T]):
             raise Refused(f"history={history!r} is invalid: pass a number of changes, at least 1")
         self.name = name
         self._decode: Callable[[Any], T] = decoder_of(values)
-        self._scanned: Page | None = None  # the position of the last scan, by which a watch knows its map
+        self._epochs = Epochs()
         earlier = Signals()
-        self._hosted = hosted = Hosted(client, f"map {name}", lambda signals: MapData(signals, history, _Due(earlier)))
+        self._hosted = hosted = Hosted(client, f"map {name}", lambda signals: MapData(signals, history, Due(earlier)))
         hosted.check_updates(self._check)
         hosted.reap(lambda data: data.owners, Reap)
         if service := hosted.service:
-            service._member.background.append(lambda: _keep_expiring(service, hosted, earlier))
+            Upkeep(service, hosted, earlier)
 
     async def put(self, key: str, value: T, *, ttl: float | None = None, ephemeral: bool = False) -> int:
         """Set the value of a key. That also replaces its lifetime and its owner.
@@ -111,7 +109,8 @@ class Map(Generic[T]):
         """
         if value is None:
             raise Refused(f"the value for {key!r} is None, which stands for an absent key: call delete()")
-        return await self._put(key, value, None, ttl, ephemeral)
+        self._epochs.note_revision(key, revision := await self._put(key, value, None, ttl, ephemeral))
+        return revision
 
     async def delete(self, key: str) -> bool:
         """Delete a key.
@@ -189,7 +188,10 @@ class Map(Generic[T]):
             The record, or None if the key is absent.
         """
         rows = (await self._read(Get(_checked_key(key)), linearizable)).rows
-        return Record(key, self._value(key, rows[0].value), rows[0].revision) if rows else None
+        if not rows:
+            return None
+        self._epochs.note_revision(key, rows[0].revision)
+        return Record(key, self._value(key, rows[0].value), rows[0].revision)
 
     async def scan(self, prefix: str = "", *, linearizable: bool = True) -> ScanResult[T]:
         """Read all keys that begin with a prefix, as of one revision. A large result is fetched in pages.
@@ -217,7 +219,8 @@ class Map(Generic[T]):
             rows |= {row.key: row.value for row in page.rows or ()}
             revision = _reached(page)
         result = ScanResult[T]((key, self._value(key, rows[key])) for key in sorted(rows) if rows[key] is not None)
-        result.revision, self._scanned = revision, Page([], False, revision, page.epoch)
+        result.revision = revision
+        self._epochs.note_revision(prefix, revision)
         return result
 
     def watch(self, prefix: str = "", *, after: int | None = None) -> AsyncIterator[Record[T | None]]:
@@ -262,11 +265,13 @@ class Map(Generic[T]):
         return await self._hosted.item.update(change, returns=int)
 
     async def _read(self, query: Get | Scan | Since, linearizable: bool) -> Page:
-        return await self._hosted.item.read(query, returns=Page, linearizable=linearizable)
+        page = await self._hosted.item.read(query, returns=Page, linearizable=linearizable)
+        self._epochs.note_epoch(page.epoch)
+        return page
 
-    def _same_map(self, earlier: Page | None, page: Page) -> Page:
+    def _same_map(self, earlier: Page, page: Page) -> Page:
         """Return a page that continues an earlier one, or raise ``Compacted``."""
-        if earlier and (earlier.epoch not in (None, page.epoch) or earlier.revision > page.revision):
+        if earlier.epoch not in (None, page.epoch) or earlier.revision > page.revision:
             raise Compacted(f"the state of the map {self.name!r} was lost, and it has begun again: scan it")
         if page.rows is None:
             raise Compacted(
@@ -275,7 +280,7 @@ class Map(Generic[T]):
             )
         return page
 
-    def _check(self, change: Put | Expire | Reap) -> None:
+    def _check(self, change: object) -> None:
         if isinstance(change, Put):
             _checked_key(change.key)
             if not 0 <= change.ttl < math.inf or math.isnan(change.nonce) or len(change.owner) > 64:
@@ -289,70 +294,36 @@ class _Changes(Generic[T]):
 
     def __init__(self, of: Map[T], prefix: str, after: int | None) -> None:
         self._map, self._prefix, self._revision = of, prefix, after
-        self._page = of._scanned if of._scanned and of._scanned.revision == after else None  # the last one
+        epoch = of._epochs.epoch_of(prefix, after or 0)
+        self._page = Page([], False, 0 if epoch is None else after or 0, epoch)  # the last one
+        self._reading = asyncio.Lock()
         self._unread: deque[Row] = deque()
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Record[T | None]:
-        while not self._unread:
-            try:
-                await self._fetch()
-            except Unanswered:
-                await asyncio.sleep(RETRY_SECONDS)
-        row = self._unread.popleft()
+        async with self._reading:
+            while not self._unread:
+                try:
+                    await self._fetch()
+                except Unanswered:
+                    await asyncio.sleep(RETRY_SECONDS)
+            row = self._unread.popleft()
+        self._map._epochs.note_revision(self._prefix, row.revision, self._page.epoch)
         return Record(row.key, None if row.value is None else self._map._value(row.key, row.value), row.revision)
 
     async def _fetch(self) -> None:
         """Skip the changes of other keys while waiting, so that these cannot push the watch out of the history."""
         hosted, revision = self._map._hosted, self._revision
         _, group, _ = await hosted.client._resolve(f"read {hosted.name}")
-        if self._page and self._page.is_last and revision is not None:
+        if self._page.is_last and revision is not None:
             _, revision = await hosted.wait(self._prefix, revision)
         page = await self._map._read(Since(self._prefix, revision), True)
         if not group.is_gone:  # else what was skipped may not have been logged, and its revisions may be given again
             self._page = self._map._same_map(self._page, page)
             self._revision = _reached(page)
             self._unread += page.rows or ()
-
-
-class _Due:
-    """When the keys with a lifetime end, by the clock of this member. It starts a lifetime when it learns of it."""
-
-    def __init__(self, earlier: Signals) -> None:
-        self.keys = SortedList()  # each with its time before it, and its revision after it
-        self._times: dict[str, float] = {}
-        self._earlier = earlier
-
-    def begin(self, row: Row) -> None:
-        self.set(row.key, row.revision, asyncio.get_running_loop().time() + row.ttl)
-        if self.keys[0][1] == row.key:
-            self._earlier.changed("")
-
-    def end(self, row: Row) -> None:
-        self.keys.remove((self._times.pop(row.key), row.key, row.revision))
-
-    def set(self, key: str, revision: int, time: float) -> None:
-        if key in self._times:
-            self.keys.discard((self._times[key], key, revision))
-        self._times[key] = time
-        self.keys.add((time, key, revision))
-
-
-async def _keep_expiring(service: Service, hosted: Hosted[MapData], earlier: Signals) -> None:
-    """The oldest member ends the keys that are due. All look again later, in case it fails first."""
-    time = asyncio.get_running_loop().time
-    while True:
-        due: Any = hosted.data.lifetimes
-        keys = [(key, revision) for end, key, revision in due.keys[:EXPIRIES_AT_ONCE] if end <= time() + 1e-9]
-        for key, revision in keys:
-            due.set(key, revision, time() + RETRY_SECONDS)
-        if keys and service.group.view.rank == 0:
-            with contextlib.suppress(CallFailed):
-                await hosted.item.update(Expire(keys))
-        else:
-            await earlier.wait("", max(due.keys[0][0] - time(), 0) if due.keys else None)
 
 
 def _reached(page: Page) -> int:

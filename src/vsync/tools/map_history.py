@@ -1,0 +1,74 @@
+"""The recent changes of a map, from which watches read. This does no I/O."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Final
+
+from sortedcontainers import SortedList
+
+from vsync.tools.hosted import ROW_BYTES
+
+if TYPE_CHECKING:
+    from vsync.tools.map_data import Row
+
+HISTORY_BYTES_MAX: Final = 1 << 25
+OLD_BYTES_MAX: Final = 1 << 21
+"""Old changes stay only while the history is no larger than this, so that deleted values leave memory and logs."""
+UNINDEXED_MAX: Final = 16
+"""A watch that is at most so many changes behind reads them all."""
+
+
+class History:
+    """The ``rows`` of consecutive revisions. Reads build an index by key, so a map without watches pays for none."""
+
+    def __init__(self, length_max: int) -> None:
+        self.rows: dict[int, Row] = {}
+        self.size = 0
+        self.length_max = length_max
+        self._last = 0
+        self._index = SortedList()  # keys and revisions
+        self._indexed = range(0)
+
+    def add(self, row: Row) -> None:
+        """Add the next change, and drop the oldest ones beyond the limits."""
+        self.rows[row.revision], self._last = row, row.revision
+        self.size += row.size + ROW_BYTES
+        while len(self.rows) > self.length_max or self.size > HISTORY_BYTES_MAX:
+            self._drop_oldest()
+
+    def can_trim(self, revision: int) -> bool:
+        """Whether ``trim`` would drop a change."""
+        return self.size > OLD_BYTES_MAX and self._last - len(self.rows) < revision
+
+    def trim(self, revision: int) -> None:
+        """Drop changes up to a revision, as far as the history is large."""
+        while self.can_trim(revision):
+            self._drop_oldest()
+
+    def since(self, prefix: str, revision: int) -> Iterator[Row]:
+        """The changes of the keys with a prefix after a revision. The history must reach back to that."""
+        later = range(revision + 1, self._last + 1)
+        rows = map(self.rows.__getitem__, self._narrowed(later, prefix))
+        return (row for row in rows if row.key.startswith(prefix))
+
+    def _drop_oldest(self) -> None:
+        self.size -= self.rows.pop(self._last + 1 - len(self.rows)).size + ROW_BYTES
+
+    def _narrowed(self, revisions: range, prefix: str) -> Iterable[int]:
+        """Leave out the revisions of other prefixes, if that is less work than to read them."""
+        if len(revisions) <= UNINDEXED_MAX or not (stem := prefix.rstrip(chr(sys.maxunicode))):
+            return revisions
+        self._extend_index(revisions)
+        first, end = (self._index.bisect_left((key,)) for key in (prefix, stem[:-1] + chr(ord(stem[-1]) + 1)))
+        if 4 * (end - first) > len(revisions):
+            return revisions
+        return sorted(revision for _, revision in self._index.islice(first, end) if revision in revisions)
+
+    def _extend_index(self, wanted: range) -> None:
+        if self._indexed.stop < wanted.start or len(self._index) > 2 * len(self.rows):
+            self._index, self._indexed = SortedList(), range(wanted.start, wanted.start)
+        missing = (*range(wanted.start, self._indexed.start), *range(self._indexed.stop, wanted.stop))
+        self._index.update((self.rows[revision].key, revision) for revision in missing)
+        self._indexed = range(min(wanted.start, self._indexed.start), wanted.stop)
