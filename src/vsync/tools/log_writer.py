@@ -38,6 +38,7 @@ CHANGE_BYTES: Final = 32
 LARGE_BYTES: Final = 1 << 21
 BYTES_PER_SECOND: Final = 1 << 20
 """How much is written on average for checkpoints that the size of the log does not call for."""
+POSTPONEMENTS_MAX: Final = 9
 UNIFORM: Final = ("abcast", "uniform")
 
 OnWritten = Callable[[Mark], Awaitable[None]]
@@ -198,13 +199,21 @@ class LogWriter:
             await self._until_due()
 
     async def _until_due(self) -> None:
-        """Deletions are small, so a large state that has changed gets a checkpoint now and then: it may be gone."""
-        is_large = self._snapshot_bytes > max(LARGE_BYTES, self._checkpoint_bytes / 2)  # others would pause the service
+        """Deletions are small, so a large state that has changed gets a checkpoint now and then: it may be gone.
+
+        One that pauses the service waits for an interval without updates, though not for ever.
+        """
+        size = self._checkpoint_bytes
+        seconds = max(60, size / BYTES_PER_SECOND) if size > LARGE_BYTES else None
+        postponements = 0 if self._snapshot_bytes > size / 2 else POSTPONEMENTS_MAX
         while not self._is_long.is_set():
+            before = self._logged_bytes
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(max(60, self._checkpoint_bytes / BYTES_PER_SECOND) if is_large else None):
+                async with asyncio.timeout(seconds):
                     await self._is_long.wait()
-            if self._logged_bytes:
+            if self._logged_bytes > before and postponements:
+                postponements -= 1
+            elif self._logged_bytes:
                 return
 
     def _take_prefetched(self) -> tuple[Staging | None, dict[str, list[bytes]]]:
