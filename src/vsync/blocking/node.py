@@ -19,9 +19,6 @@ from vsync import node as asynchronous
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.settings import Settings, SettingsArguments, settings_of
 
-FLUSH_SECONDS: Final = 0.1
-"""How long after a call its multicasts are confirmed, so that a later failure does not report them as lost."""
-
 _NODES: Final[weakref.WeakSet[Node]] = weakref.WeakSet()
 
 
@@ -201,7 +198,7 @@ class _NodeThread(threading.Thread):
         self._loop = asyncio.new_event_loop()
         self._opening: asyncio.Task[asynchronous.Node] | None = None
         self._calls: set[asyncio.Task[Any]] = set()
-        self._is_stopping, self._has_called = asyncio.Event(), asyncio.Event()
+        self._is_stopping = asyncio.Event()
         self.start()
 
     def run(self) -> None:
@@ -231,23 +228,14 @@ class _NodeThread(threading.Thread):
             raise
         finally:
             self._calls.remove(task)
-            self._has_called.set()
-
-    async def _keep_flushing(self) -> None:
-        while True:
-            await self._has_called.wait()
-            await asyncio.sleep(FLUSH_SECONDS)
-            self._has_called.clear()
-            if (node := self._opened()) and (process := node._process) and not process.is_flushed:
-                with contextlib.suppress(Excluded, Refused):
-                    await process.flush()
+            if (node := self._opened()) and node._process:
+                node._process.flush_soon()
 
     def _opened(self) -> asynchronous.Node | None:
         opening = self._opening
         return opening.result() if opening and opening.done() and not opening.exception() else None
 
     async def _serve(self) -> None:
-        self._calls.add(asyncio.create_task(self._keep_flushing()))
         await self._is_stopping.wait()
         await asyncio.sleep(0)  # calls that were submitted before have begun by now
         for task in self._calls:

@@ -64,6 +64,7 @@ async def member(process: Process, membership: Membership) -> AsyncIterator[Grou
         yield group
     finally:
         process.groups.pop(membership, None)
+        process.flush_soon()
         try:
             await membership.finish_donations(process.settings.unread_seconds_max)
         finally:
