@@ -116,7 +116,8 @@ class Queue(Generic[T]):
         Raises:
             LockLost: The node's lease ended. This interrupts the block at its next ``await``, before another worker can
                 get the job.
-            Refused: The service has no such queue, or the job has another type than this handle; it stays ready.
+            Refused: The service has no such queue, or the job has another type than this handle. That counts as a
+                failed attempt, so the job goes to the back of the queue.
             Excluded: This process has failed. If the block had ended, the job may or may not be done.
         """
         caller = await self._after_settling()
@@ -124,10 +125,10 @@ class Queue(Generic[T]):
         claim = Take(f"{owner}#{next(caller.tickets)}.", owner)
         outcome: Outcome = "unused"
         try:
-            job = self._job(await self._claim(caller, claim))
-            async with while_present(caller.process, f"work on the job {job.id} of {self.name!r}"):
+            stored = await self._claim(caller, claim)
+            async with while_present(caller.process, f"work on the job {stored.id} of {self.name!r}"):
                 outcome = "failed"
-                yield job
+                yield self._job(stored)
             outcome = "done"
         finally:
             settling = self._settle(caller, Settle(claim.ticket, outcome))
