@@ -12,7 +12,7 @@ import traceback
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Literal
 
-from sortedcontainers import SortedList
+from sortedcontainers import SortedDict, SortedList
 
 from vsync.node import Excluded, Refused
 from vsync.node.bodies import decoder_of, encoded
@@ -20,7 +20,7 @@ from vsync.node.client.user_code import stray_cancellation_as_error
 from vsync.tools.clocks import Clock
 from vsync.tools.cohorts import result_of
 from vsync.tools.entries import type_of_first
-from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value
+from vsync.tools.hosted import Hosted, Signals, check_encoded, checked_value, page_of
 from vsync.tools.service import Service
 
 FORMAT: Final = b"vsync schedule 1"
@@ -39,7 +39,7 @@ class Schedule:
     revision = 0
 
     def __init__(self, signals: Signals) -> None:
-        self.actions: dict[str, Action] = {}
+        self.actions: dict[str, Action] = SortedDict()
         self.due: Any = SortedList()  # times and keys
         self._signals = signals
 
@@ -60,8 +60,11 @@ class Schedule:
             self._signals.changed(key)
         return old is not None
 
-    def read(self, query: None) -> dict[str, float]:
-        return {key: when for when, key in self.due}
+    def read(self, after: str | None) -> tuple[list[tuple[float, str]], bool]:
+        """Return a page of the times and keys, after a key if one is given; and whether it is the last."""
+        actions: Any = self.actions
+        rows = ((actions[key][0], key) for key in actions.irange(after, inclusive=(False, True)))
+        return page_of(rows, lambda row: len(row[1].encode()))
 
     def has_changed(self, topic: str, since: int) -> bool:
         return False
@@ -126,16 +129,27 @@ class Scheduler:
 
         Returns:
             Whether it was scheduled.
+
+        Raises:
+            Refused: The key is not a str.
         """
-        return await self._hosted.item.update(("set", key, None, 0), returns=bool)
+        self._check(change := ("set", key, None, 0))
+        return await self._hosted.item.update(change, returns=bool)
 
     async def pending(self) -> dict[str, float]:
-        """List the scheduled actions.
+        """List the scheduled actions. Thousands of them are read in pages, each of which is linearizable.
 
         Returns:
             Their times by key, the earliest first.
         """
-        return await self._hosted.item.read(returns=dict[str, float], linearizable=True)
+        rows: list[tuple[float, str]] = []
+        is_last = False
+        while not is_last:
+            page, is_last = await self._hosted.item.read(
+                rows[-1][1] if rows else None, returns=tuple[list[tuple[float, str]], bool], linearizable=True
+            )
+            rows += page
+        return {key: when for when, key in sorted(rows)}
 
     def _check(self, change: Change) -> None:
         _, key, action, now = change
