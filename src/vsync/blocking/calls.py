@@ -9,7 +9,7 @@ from vsync import node as asynchronous
 from vsync import tools
 from vsync.blocking.node import Node
 from vsync.messages import Primitive
-from vsync.node.events import T
+from vsync.node.events import Refused, T
 from vsync.tools.client import ANY
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ class Client:
     """
 
     def __init__(self, node: Node, name: str) -> None:
-        self._node = node
+        self._node = checked(node, Node)
         self._name = name
 
     def ask(
@@ -64,7 +64,7 @@ class Item:
     """
 
     def __init__(self, client: Client, name: str) -> None:
-        self._client = client
+        self._client = checked(client, Client)
         self._name = name
 
     def update(self, change: object, *, returns: TypeForm[T] = ANY) -> T:
@@ -77,3 +77,11 @@ class Item:
 
     def _run(self, work: Callable[[tools.Item[Any]], Awaitable[T]]) -> T:
         return self._client._run(lambda client: work(tools.Item(client, self._name)))
+
+
+def checked(given: T, kind: type[T]) -> T:
+    """Return the first argument of a handle, or raise ``Refused``."""
+    if not isinstance(given, kind):
+        found = f"{type(given).__module__}.{type(given).__name__}"
+        raise Refused(f"this handle cannot use a {found}: pass a vsync.blocking.{kind.__name__}")
+    return given

@@ -42,6 +42,7 @@ class Node:
         self._thread: _NodeThread | None = None
         self._inherited: list[_NodeThread | None] = []  # never freed, since their tasks would clean up for the parent
         self._lock = threading.Lock()
+        self._leaders: set[tuple[str, threading.Thread]] = set()  # each with its election
         _NODES.add(self)
 
     def __enter__(self) -> Self:
@@ -149,7 +150,7 @@ class Node:
 
     def _forget_parent(self) -> None:
         self._inherited.append(self._thread)
-        self._thread, self._lock = None, threading.Lock()
+        self._thread, self._lock, self._leaders = None, threading.Lock(), set()
 
 
 class _Following(Generic[T]):
@@ -161,16 +162,22 @@ class _Following(Generic[T]):
         self._node, self._begin, self._timeout = node, begin, _finite(timeout)
         self._begun: dict[asynchronous.Node, AsyncIterator[T]] = {}  # a read must not keep this object alive
         self._reading: concurrent.futures.Future[T] | None = None
+        self._lock = threading.Lock()
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> T:
-        self._reading = self._reading or self._node._submit(partial(_read, self._begun, self._begin))
-        if not concurrent.futures.wait([self._reading], self._timeout).done:
-            raise TimeoutError(f"nothing has changed within {self._timeout} s")
-        reading, self._reading = self._reading, None
-        return reading.result()
+        deadline = time.monotonic() + (math.inf if self._timeout is None else self._timeout)
+        while True:
+            with self._lock:
+                reading = self._reading = self._reading or self._node._submit(partial(_read, self._begun, self._begin))
+            if not concurrent.futures.wait([reading], _finite(deadline - time.monotonic())).done:
+                raise TimeoutError(f"nothing has changed within {self._timeout} s")
+            with self._lock:
+                if self._reading is reading:  # else another thread has taken it
+                    self._reading = None
+                    return reading.result()
 
     def __del__(self) -> None:
         if self._reading:
