@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Generic, NamedTuple, Self
 
 from vsync.node import Excluded, Node, Refused
-from vsync.node.bodies import decoder_of
+from vsync.node.bodies import decoder_of, encoded
 from vsync.node.client.process import Process
 from vsync.node.events import T
 from vsync.node.watermarks import TOKENS
@@ -38,12 +38,12 @@ class Leader(NamedTuple, Generic[T]):
     """The leader of an election.
 
     Attributes:
-        value: What it passed to ``lead``, such as the URL at which it serves.
+        value: What it passed to ``lead``, such as the URL at which it serves; None if it passed nothing.
         token: Its fencing token.
         process: Its address.
     """
 
-    value: T
+    value: T | None
     token: int
     process: Address
 
@@ -69,7 +69,8 @@ class Election(Generic[T]):
         self.node = node
         self.name = name
         self._group = f"{OWN}election {name}"
-        self._decode: Callable[[bytes], T] = decoder_of(values)
+        decode, nothing = decoder_of(values), encoded(None)
+        self._decode: Callable[[bytes], T | None] = lambda data: None if data == nothing else decode(data)
 
     @contextlib.asynccontextmanager
     async def lead(self, value: T | None = None) -> AsyncIterator[int]:
@@ -200,14 +201,16 @@ class _Leaders(Generic[T]):
     def __init__(self, election: Election[T]) -> None:
         self._election = election
         self._token = -1  # of the last leader that was reported, or 0 for none
+        self._reading = asyncio.Lock()
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Leader[T] | None:
-        while not (leader := await self._election._other_than(self._token)) and not self._token:
-            await asyncio.sleep(RETRY_SECONDS)
-        self._token = leader.token if leader else 0
+        async with self._reading:
+            while not (leader := await self._election._other_than(self._token)) and not self._token:
+                await asyncio.sleep(RETRY_SECONDS)
+            self._token = leader.token if leader else 0
         return leader
 
 

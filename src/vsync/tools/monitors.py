@@ -11,8 +11,9 @@ import contextlib
 from collections.abc import AsyncIterator, Callable
 
 from vsync.effects import ProcessFailed, ProcessLeft, SiteEvent, SiteFailed
-from vsync.node import Node, Refused
+from vsync.node import Node, Refused, calls
 from vsync.node.client.monitor import Monitor, monitored
+from vsync.node.client.process import validated
 from vsync.tools.background import RETRY_SECONDS, in_background
 from vsync.tools.cohorts import result_of
 from vsync.types import Address
@@ -43,9 +44,10 @@ async def watching(
         present: First call ``joined`` for each present member, oldest first. The group then need not exist yet.
 
     Raises:
-        Refused: There is no such group, and ``present`` is false.
+        Refused: The name is invalid; or there is no such group, and ``present`` is false.
         Excluded: This process has failed.
     """
+    validated(calls.Monitor(group))
     actions: dict[type, Callable[[Address], object] | None]
     actions, process = {SiteFailed: failed, ProcessFailed: failed, ProcessLeft: left}, await node._running()
 
