@@ -204,7 +204,7 @@ class Board(Generic[T]):
     async def _read(self, what: Query, text: str) -> dict[str, bytes]:
         _text(text)
         if not isinstance(table := self._item, Replicated):
-            return await table.client.call(self._entry, (what, text), returns=dict[str, bytes])
+            return await table.client._call_unfiltered(self._entry, (what, text), dict[str, bytes])
         await table.service.caught_up()
         if what == "wait":
             await table.service._member.until(lambda: text in table.data.values, topic=(table.name, text), queue=self)

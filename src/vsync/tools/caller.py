@@ -85,6 +85,7 @@ class _Call:
     to: Watch | Reach
     entry: str
     machine: CallMachine
+    is_filtered: bool = True
     done: asyncio.Event = Factory(asyncio.Event)
     heirs: dict[Address, Address] = Factory(dict)
 
@@ -180,9 +181,10 @@ class Caller:
         returns: Any = Any,
         *,
         among: Collection[Address] | None = None,
+        is_filtered: bool = False,
     ) -> Replies:
         """Send a request, subject to backpressure, and wait for the replies; if given, only from ``among``."""
-        call = _Call(watch, entry, CallMachine(wants, returns, among))
+        call = _Call(watch, entry, CallMachine(wants, returns, among), is_filtered)
         await self.process.wait_for_capacity((watch.address,))
         return await self._collect(self.post(watch, entry, body, kind, wants_replies=bool(wants)), call)
 
@@ -321,9 +323,11 @@ class Caller:
             if not any(answer.heir in watch.members for watch in _watches_of(call.to)):
                 call.machine.gone(member)
             return
-        is_filtered = self.filters and not (call.entry.startswith(OWN) or call.to.name.startswith(OWN))
+        is_own = call.entry.startswith(OWN) or call.to.name.startswith(OWN)
         if (
-            is_filtered
+            self.filters
+            and call.is_filtered
+            and not is_own
             and answer.what == "reply"
             and not self._passes_encoded("reply", sender, answer.body, call.entry)
         ):

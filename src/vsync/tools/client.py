@@ -72,7 +72,7 @@ class Client:
         """
         check_wants(wants)
         caller, watch, kind = await self._resolve(entry, by)
-        return await caller.ask(watch, entry, body, kind, wants, returns)
+        return await caller.ask(watch, entry, body, kind, wants, returns, is_filtered=True)
 
     async def call(
         self, entry: str, body: object = None, *, by: Primitive | None = None, returns: TypeForm[T] = ANY
@@ -124,6 +124,12 @@ class Client:
             Excluded: This process has failed.
         """
         await self.ask(SIGNAL + name)
+
+    async def _call_unfiltered(self, entry: str, body: object, returns: TypeForm[T]) -> T:
+        """Like ``call``, for a tool: ``filtering`` does not see the reply."""
+        caller, watch, kind = await self._resolve(entry)
+        replies: Replies[T] = await caller.ask(watch, entry, body, kind, 1, returns)
+        return replies[0].body
 
     async def _resolve(self, entry: str, by: Primitive | None = None) -> tuple[Caller, Watch, Primitive]:
         """Return the caller, the current group, and the multicast for this entry."""

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 from vsync.node import Refused
-from vsync.tools.client import Client
+from vsync.tools.client import Client, checked_client
 from vsync.tools.cohorts import coordinated
 from vsync.tools.entries import synchronous
 from vsync.tools.envelopes import OWN
@@ -55,7 +55,7 @@ class Clock:
 
     def __init__(self, service: Client, *, every: float = 1, local: Callable[[], float] | None = None) -> None:
         loop = asyncio.get_running_loop()
-        self.service: Any = service
+        self.service: Any = checked_client(service)
         self.error = math.inf
         self._every = every
         self._local = local or loop.time
@@ -72,13 +72,17 @@ class Clock:
 
         Raises:
             CallFailed: The service of a client has no members.
-            Refused: The service is not a member.
+            Refused: The service is not a member; or the oldest member of a client's service has no clock yet.
             Excluded: This member has failed.
         """
         if isinstance(self.service, Service):
             await self.service._member.until(lambda: self.error < math.inf, queue=self)
         elif not self._samples or self._local() - self._samples[-1][0] >= self._every:
-            await self._correct()
+            try:
+                await self._correct()
+            except EntryFailed as error:
+                problem = f"the oldest member of {self.service.name!r} has no working clock"
+                raise Refused(f"{problem}: add one to all members first ({error})") from None
         self._latest = max(self._latest, self._local() + self._offset)
         return self._latest
 
@@ -208,7 +212,7 @@ class Sensors:
             Excluded: This process has failed.
         """
         if not isinstance(service := self._clock.service, Service):
-            readings: list[Reading] = await service.call(PAST, (since, until), returns=list[Reading])
+            readings: list[Reading] = await service._call_unfiltered(PAST, (since, until), list[Reading])
             return readings
         if not self._keep:
             raise Refused("these sensors keep no past readings: pass keep= at all members")

@@ -67,7 +67,7 @@ class Configuration(Generic[T]):
         if isinstance(self.service, Service):
             await self.service.caught_up()
         else:
-            self.value = self._decode(await self.service.call(self._get, returns=bytes))
+            self.value = self._decode(await self.service._call_unfiltered(self._get, None, bytes))
         return self.value
 
     async def set(self, value: T) -> None:

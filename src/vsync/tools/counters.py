@@ -8,8 +8,7 @@ from typing import Any
 from vsync.node import Refused
 from vsync.symbol_table import INTEGER_MAX, INTEGER_MIN
 from vsync.tools.client import Client
-from vsync.tools.replicated import Item, Replicated
-from vsync.tools.service import Service
+from vsync.tools.replicated import Item, item_of_tool
 
 
 class CounterData:
@@ -51,9 +50,7 @@ class Counter:
 
     def __init__(self, client: Client, name: str) -> None:
         self.name, item = name, f"counter {name}"
-        self._item: Item[Any] = (
-            Replicated(client, item, CounterData) if isinstance(client, Service) else Item(client, item)
-        )
+        self._item: Item[Any] = item_of_tool(client, item, CounterData)
 
     async def add(self, amount: int = 1) -> int:
         """Add to the counter.

@@ -24,7 +24,7 @@ from vsync.tools.cohorts import coordinated
 from vsync.tools.envelopes import raw
 from vsync.tools.presence import until_gone
 from vsync.tools.replica import ITEM
-from vsync.tools.replicated import Item, Replicated
+from vsync.tools.replicated import Replicated, item_of_tool
 from vsync.tools.replies import CallFailed
 from vsync.tools.request import Request
 from vsync.tools.service import Service
@@ -100,7 +100,7 @@ class Hosted(Generic[W]):
         self.name = name
         self.signals = Signals()
         self.service = service = client if isinstance(client, Service) else None
-        self.item: Item[Any] = Replicated(service, name, lambda: new(self.signals)) if service else Item(client, name)
+        self.item = item_of_tool(client, name, lambda: new(self.signals))
         self._is_closed = False
         if service:
             coordinated(service, name=f"wait {name}")(self._polled)
@@ -127,7 +127,7 @@ class Hosted(Generic[W]):
     async def wait(self, topic: str, since: int = 0) -> tuple[bool, int]:
         """Wait for a change under a topic. Return whether one came, and the revision up to which there was none."""
         if not self.service:
-            return await self.client.call(f"wait {self.name}", (topic, since), returns=tuple[bool, int])
+            return await self.client._call_unfiltered(f"wait {self.name}", (topic, since), tuple[bool, int])
         self.service._member.check_open()
         result = await self._wait_here(topic, since, None)
         await self.service.until(lambda: not self._is_closed)

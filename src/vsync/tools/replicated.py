@@ -318,6 +318,16 @@ class Replicated(Item[Own]):
         return result
 
 
+class _UnfilteredItem(Item[Any]):
+    async def _read_one(self, query: object, returns: Any) -> Any:
+        return await self.client._call_unfiltered(f"read {self.name}", query, returns)
+
+
+def item_of_tool(client: Client, name: str, new: Callable[[], Any]) -> Item[Any]:
+    """Return the item of a tool: a replica for a ``Service``, else a handle whose replies no filter sees."""
+    return Replicated(client, name, new) if isinstance(client, Service) else _UnfilteredItem(client, name)
+
+
 async def update_everywhere(
     caller: Caller, watch: Watch, entry: str, change: object, kind: Primitive, returns: Any
 ) -> Any:
