@@ -23,7 +23,7 @@ from typing import Final
 from vsync.tools.lock_table import BranchId, FamilyId, K, Lock, LockQueue, LockTable
 from vsync.tools.wait_graph import behind
 
-BACKWARD_STEPS: Final = 16
+BACKWARD_STEPS: Final = 8
 """For each step forward, which may have to compute edges."""
 
 Suspect = Lock | FamilyId
