@@ -72,3 +72,23 @@ async def test_scheduled_actions_survive_their_members_and_readings_are_kept(liv
     await clock.sleep_until(1006.5)
     assert ran == [("raises", 1), ("repeats", 3), ("late", 5), ("repeats", 6)]
     assert (await scheduler.pending(), [each.value for each in await sensors.between(0)]) == ({"repeats": 1009}, [2])
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_client_lists_more_actions_than_fit_into_a_message(live: Live) -> None:
+    """The earliest comes first."""
+    (a,), client = await services(live, lambda service: tools.Scheduler(tools.Clock(service), "x", lambda _: None), 1)
+    actions = [(letter * 100_000, 1000 + index) for index, letter in enumerate("lkjihgfedcba")]
+    for action in actions:
+        await a.tool.set(*action)
+    assert list((await tools.Scheduler(tools.Clock(client), "x").pending()).items()) == actions
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_clock_that_the_oldest_member_lacks_is_refused(live: Live) -> None:
+    """Also if the client has learnt the entries from a member that has one."""
+    _, client = await services(live, id, 1)
+    upgraded = serving(client.node, tools.Clock)
+    await until(lambda: upgraded.is_open)
+    with pytest.raises(vsync.Refused, match="no working clock"):
+        await tools.Sensors(tools.Clock(client)).record("heat", 1)

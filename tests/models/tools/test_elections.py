@@ -88,3 +88,14 @@ async def test_lock_lost_leaves_the_block_before_the_next_leader_begins(live: Li
     for wrong in ((two, 5), (tools.Client(two, "s"), "e")):
         with pytest.raises(vsync.Refused, match="takes a node and a str"):
             tools.Election(*wrong)
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_leader_need_not_publish_a_value(live: Live) -> None:
+    """Whatever their type. Only one of the readers of an iterator is told of it."""
+    election = tools.Election(*await live.start(), "e", str)
+    async with election.lead() as token:
+        leaders = election.observe()
+        first, second = (asyncio.ensure_future(anext(leaders)) for _ in range(2))
+        assert (await first)[:2] == (None, token)
+    assert await second is None

@@ -1,19 +1,14 @@
-"""The indexed tables of locks and of semaphores decide as the plain definitions do, and their work grows linearly.
+"""The indexed tables of locks and of semaphores decide as the plain definitions do.
 
 Spec: Transactions (Settled), Semaphores (Deadlocked).
 """
 
-import asyncio
-import contextlib
 import itertools
-import sys
 from random import Random
 
 import pytest
 from msgspec.structs import replace
 
-from vsync import tools
-from vsync.testing import simulate
 from vsync.tools.claims import Claim, SemaphoresMachine
 from vsync.tools.lock_table import Lock
 from vsync.tools.locks import LocksMachine
@@ -150,67 +145,3 @@ def test_the_semaphores_decide_as_their_definition() -> None:
             }
             refusals += len(told)
     assert refusals > 100
-
-
-async def waiters_for_a_key(store, doors, count: int) -> None:
-    async def increment(own: int) -> None:
-        async with store.transaction() as transaction:
-            await transaction.put(f"{own}", 0)
-            await transaction.put("hot", (await transaction.get("hot", for_update=True) or 0) + 1)
-
-    await asyncio.gather(*map(increment, range(count)))
-
-
-async def keys_of_a_transaction(store, doors, count: int) -> None:
-    async with store.transaction() as transaction:
-        for key in range(count):
-            async with transaction.nested() as child:
-                await child.put(f"{key}", 0)
-
-
-async def waiters_for_a_semaphore(store, doors, count: int) -> None:
-    async def enter() -> None:
-        async with doors.hold("door"):
-            pass
-
-    await asyncio.gather(*(enter() for _ in range(count)))
-
-
-async def semaphores_that_are_held(store, doors, count: int) -> None:
-    async with contextlib.AsyncExitStack() as held:
-        for name in range(count):
-            await held.enter_async_context(doors.hold(f"{name}"))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "work", [waiters_for_a_key, keys_of_a_transaction, waiters_for_a_semaphore, semaphores_that_are_held]
-)
-def test_ten_times_as_many_cost_at_most_twelve_times_as_much(work) -> None:
-    """The cost is the number of lines that the tools and their waiters execute."""
-    lines = itertools.count()
-
-    def count_lines(frame, event, argument):
-        next(lines)
-        return count_lines
-
-    def trace(frame, event, argument):
-        return count_lines if any(each in frame.f_code.co_filename for each in ("tools", "waiters")) else None
-
-    async def main(node) -> list[int]:
-        service, costs, previous = tools.Service(node, "s"), [], sys.gettrace()
-        store, doors = tools.Store(service, "t", int), tools.Semaphores(service)
-        async with service:
-            for count in (15, 150):
-                before = next(lines)
-                sys.settrace(trace)
-                try:
-                    await work(store, doors, count)
-                    await service.caught_up()
-                finally:
-                    sys.settrace(previous)
-                costs.append(next(lines) - before)
-        return costs
-
-    few, many = simulate(main, nodes=1).results[1]
-    assert 5 * few < many <= 12 * few

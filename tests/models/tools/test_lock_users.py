@@ -269,16 +269,19 @@ async def test_a_reader_of_ten_keys_does_not_starve_among_writers(live: Live) ->
                     await transaction.put(f"{key - 1}", 0)
 
     writers = [asyncio.create_task(write(key)) for key in (1, 5, 9)]
-    for attempts in range(1, 10):  # noqa: B007
-        with contextlib.suppress(tools.Deadlock):
-            async with a.tool.transaction() as transaction:
-                for key in range(10):
-                    await transaction.get(f"{key}")
-                    await asyncio.sleep(0.02)
-            break
+
+    async def read() -> None:
+        async with a.tool.transaction() as transaction:
+            for key in range(10):
+                await transaction.get(f"{key}")
+                await asyncio.sleep(0.02)
+
+    for attempt in (read, lambda: asyncio.wait_for(read(), 5), lambda: asyncio.create_task(in_a_group(read()))):
+        with pytest.raises(tools.Deadlock):
+            await attempt()
+        await attempt()
     for writer in writers:
         writer.cancel()
-    assert attempts == 2
 
 
 @cluster_test(worlds=ONE_WORLD)
@@ -327,13 +330,10 @@ async def test_the_snapshot_of_a_client_is_retried_after_a_deadlock(live: Live) 
     (a, _), client = await services(live, lambda service: tools.Store(service, "s", int), 2)
     deadlocks = []
 
-    async def keep_writing(number: int) -> None:
-        while True:
-            with contextlib.suppress(tools.Deadlock):
-                async with a.tool.transaction() as transaction:
-                    for key in (f"k{number % 4}", f"k{(3 * number + 1) % 4}"):
-                        await transaction.put(key, (await transaction.get(key) or 0) + 1)
-                        await asyncio.sleep(0.05)
+    async def write() -> None:
+        async with a.tool.transaction() as transaction:
+            for key in "ab":
+                await transaction.put(key, 1)
 
     async def counted(self, prefix="", scan=tools.Transaction.scan):
         try:
@@ -343,9 +343,16 @@ async def test_the_snapshot_of_a_client_is_retried_after_a_deadlock(live: Live) 
             raise
 
     live.patch.setattr(tools.Transaction, "scan", counted)
-    writers = [asyncio.create_task(keep_writing(number)) for number in range(8)]
-    async with asyncio.timeout(20):
-        while not deadlocks:
-            await tools.Store(client, "s", int).snapshot()
-    for writer in writers:
-        writer.cancel()
+    with pytest.raises(tools.Deadlock):  # noqa: PT012
+        async with a.tool.transaction() as first:
+            await first.get("b")
+            writing = await is_waiting(write())
+            await first.get("a")
+    await writing
+    async with a.tool.transaction() as retry:  # it has an age, so the scan yields to it
+        await retry.get("b")
+        writing = await is_waiting(write())
+        snapshot = await is_waiting(tools.Store(client, "s", int).snapshot())
+        await retry.put("c", 2)
+    assert (await snapshot, len(deadlocks)) == ({"a": 1, "b": 1, "c": 2}, 1)
+    await writing

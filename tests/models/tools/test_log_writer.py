@@ -215,7 +215,32 @@ def test_the_log_file_shrinks_with_the_state(is_old: bool, tmp_path) -> None:
     assert emptied < full / 2
 
 
-def test_the_log_file_shrinks_after_deletions_alone(tmp_path) -> None:
+class ListedTable(Table):
+    def checkpoint(self):
+        return list(super().checkpoint())
+
+
+@pytest.mark.slow
+def test_the_deleted_values_of_a_map_leave_its_log(tmp_path) -> None:
+    """But watches can read them for five minutes."""
+
+    async def main(node) -> int:
+        map = tools.Map(service := tools.Service(node, "s"), "m")
+        tools.Recovery(service, tmp_path)
+        async with service:
+            for _ in range(24):
+                await map.put("k", bytes(500_000))
+            await map.delete("k")
+            await asyncio.sleep(300)
+            await anext(map.watch(after=0))
+            await asyncio.sleep(400)
+            return sum(each.stat().st_size for each in tmp_path.iterdir())
+
+    assert simulate(main, nodes=1, seconds=800).results[1] < 3_000_000
+
+
+@pytest.mark.parametrize(("new", "seconds"), [(Table, 70), (ListedTable, 130)])
+def test_the_log_file_shrinks_after_deletions_alone(new, seconds: int, tmp_path) -> None:
     """They are too small to call for a checkpoint."""
 
     async def work(table) -> list[int]:
@@ -223,11 +248,11 @@ def test_the_log_file_shrinks_after_deletions_alone(tmp_path) -> None:
         for changes in ([{f"{n}": bytes(900_000)} for n in range(8)], [{f"{n}": None for n in range(8)}]):
             for change in changes:
                 await table.update(change)
-            await asyncio.sleep(70)
+            await asyncio.sleep(seconds)
             sizes.append(sum(each.stat().st_size for each in tmp_path.iterdir()))
         return sizes
 
-    full, emptied = with_table(tmp_path, work, seconds=200)
+    full, emptied = with_table(tmp_path, work, new, seconds=300)
     assert emptied < full / 10
 
 

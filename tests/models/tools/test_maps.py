@@ -231,3 +231,57 @@ async def test_a_quiet_watch_of_a_client_survives_the_member_at_which_it_waits(l
     members[0].stop()
     await asyncio.wait_for(members[0].task, 1)
     reading.cancel()
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_no_later_scan_makes_a_handle_forget_which_map_a_revision_is_from(live: Live) -> None:
+    """Not even one of other keys that gives the same revision in the next map."""
+    (a,), client = await services(live, build, 1)
+    map, scans = tools.Map(client, "m", int), {}
+    for key in "ab":
+        await map.put(key, 1)
+        scans[key] = await map.scan(key)
+    await stop(a)
+    a = serving(a.node, build)
+    await until(lambda: a.is_open)
+    await a.tool.put("a", 2)
+    fresh = await map.scan("c")
+    for key in "abc":
+        await a.tool.put(key, 3)
+    for key, scan in scans.items():
+        with pytest.raises(tools.Compacted, match="lost"):
+            await anext(map.watch(key, after=scan.revision))
+    assert await anext(map.watch("c", after=fresh.revision)) == ("c", 3, 4)
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_the_readers_of_one_watch_get_different_changes(live: Live) -> None:
+    """In the order in which they began to read."""
+    (a,), _ = await services(live, build, 1)
+    changes = a.tool.watch(after=0)
+    reading = asyncio.gather(anext(changes), anext(changes))
+    for value in (1, 2):
+        await asyncio.sleep(0.1)
+        await a.tool.put("k", value)
+    assert await reading == [("k", 1, 1), ("k", 2, 2)]
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_a_key_ends_in_time_while_the_members_are_replaced(live: Live) -> None:
+    """None of them lives as long as the key."""
+    (member,), client = await services(live, build, 1)
+    await member.tool.put("k", 1, ttl=2.1)
+    for expected in (1, 1, 1, 1, None):
+        old, member = member, serving(await client.node.spawn().__aenter__(), build)
+        await asyncio.sleep(0.5)
+        await stop(old)
+        assert await member.tool.get("k") == expected
+
+
+@cluster_test(1, worlds=("virtual",))
+async def test_compare_and_set_tells_a_bool_from_a_number(live: Live) -> None:
+    """At any depth."""
+    (a,), _ = await services(live, lambda service: tools.Map(service, "m"), 1)
+    for shape in (lambda x: x, lambda x: {"a": [x]}, lambda x: {x: 0}):
+        await a.tool.put("k", shape(1))
+        assert [await a.tool.compare_and_set("k", shape(each), 2) for each in (True, 1.0)] == [False, True]

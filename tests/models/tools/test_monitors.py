@@ -44,3 +44,10 @@ async def test_a_condition_raises_in_the_task_that_waits(live: Live) -> None:
     assert (type(error), value, a.is_open) == (ZeroDivisionError, 7, True)
     with pytest.raises(vsync.Refused, match="async"):
         await a.until(a.caught_up)
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_name_that_no_group_can_have_is_refused(live: Live) -> None:
+    """Even if the group need not exist yet."""
+    with pytest.raises(vsync.Refused):
+        await tools.watching(*await live.start(), 5, present=True).__aenter__()

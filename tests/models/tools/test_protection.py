@@ -1,5 +1,7 @@
 """Access control for joins and requests."""
 
+import asyncio
+
 import pytest
 
 import vsync
@@ -57,3 +59,21 @@ async def test_filters_see_replies_direct_messages_and_news(live: Live) -> None:
         assert (await node.receive()).body == (await anext(postings)).body == 2
     assert set(seen) == {("reply", "rank"), ("message", ""), ("news", "n")}
     assert (await client.ask("rank")).bodies == [0, 1]
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_filter_does_not_see_the_replies_of_the_tools(live: Live) -> None:
+    """So it cannot break them."""
+
+    def build(of: tools.Client) -> list:
+        named = [tool(of, "x") for tool in (tools.Map, tools.Counter, tools.Queue, tools.Board)]
+        return [*named, tools.Configuration(of, "x", int, 0), tools.Sensors(tools.Clock(of), keep=1)]
+
+    _, client = await services(live, build, 1)
+    map, counter, queue, board, configuration, sensors = build(client)
+    async with tools.filtering(client.node, lambda arrival: False):
+        change = asyncio.ensure_future(anext(map.watch(after=0)))
+        await asyncio.gather(map.get("k"), counter.get(), queue.counts(), board.read(), configuration.get())
+        await sensors.between(0)
+        await asyncio.sleep(0.1)
+        await asyncio.gather(map.put("k", 1), change)

@@ -138,3 +138,15 @@ async def test_an_urgent_job_that_keeps_failing_starves_no_other(live: Live) -> 
     with pytest.raises(vsync.Refused, match="another type"):
         await finish(tools.Queue(client, "q", int))
     assert await queue.counts() == (1, 0, 1)
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_a_job_of_another_type_blocks_no_other(live: Live) -> None:
+    """It has failed an attempt."""
+    (a,), client = await services(live, lambda service: tools.Queue(service, "q"), 1)
+    await a.tool.put("text", attempts=1)
+    await a.tool.put(5)
+    queue = tools.Queue(client, "q", int)
+    with pytest.raises(vsync.Refused, match="another type"):
+        await finish(queue)
+    assert (await finish(queue), await a.tool.failed()) == ((5, 2, 1), [("text", 1, 1)])

@@ -171,3 +171,16 @@ async def test_a_process_answers_a_list_for_each_of_its_services(live: Live) -> 
         assert set((await both.ask("order", 2)).bodies) == {"stock", 0.5}
         with pytest.raises(tools.EntryFailed, match="ZeroDivision"):
             await both.ask("order", 0)
+
+
+@cluster_test(1, worlds=("virtual",), seconds=20)
+async def test_an_idle_client_does_not_notice_its_exclusion(live: Live) -> None:
+    """Its multicasts have been confirmed. One that has just sent is told."""
+    _, client = await services(live, lambda service: service.entry(lambda request: 1, name="one"), 1)
+    await client.send("one")
+    await asyncio.sleep(1)
+    client.node._process.line.fail("killed")
+    await client.send("one")
+    client.node._process.line.fail("killed")
+    with pytest.raises(vsync.Excluded, match="may be lost"):
+        await client.call("one")

@@ -260,3 +260,44 @@ def test_a_thread_works_on_jobs_and_is_told_when_it_no_longer_leads(socket: str)
         assert lost.wait(30)
         with pytest.raises(tools.LockLost):
             leading.__exit__(None, None, None)
+
+
+def test_a_watch_notices_that_the_map_of_its_scan_was_lost(socket: str) -> None:
+    """Even if the node was closed in between."""
+    node = blocking.Node(socket=socket)
+    map = blocking.Map(blocking.Client(node, "s"), "m", int)
+    with serving(socket), node:
+        map.put("old", 1)
+        scan = map.scan()
+    with serving(socket), node:
+        for key in "ab":
+            map.put(key, 1)
+        with pytest.raises(tools.Compacted, match="lost"):
+            next(map.watch(after=scan.revision))
+
+
+def test_threads_share_the_changes_of_a_watch(socket: str) -> None:
+    """Each change goes to one of them."""
+    with serving(socket), ThreadPoolExecutor(2) as threads, blocking.Node(socket=socket) as node:
+        map = blocking.Map(blocking.Client(node, "s"), "m", int)
+        records = threads.map(next, [map.watch(after=0, timeout=30)] * 2)
+        assert [map.put(key, 1) for key in "ab"] == sorted(each.revision for each in records)
+
+
+def test_a_thread_does_not_wait_for_itself_to_stop_leading(socket: str) -> None:
+    """With any handle of that election."""
+    with serving(socket), blocking.Node(socket=socket) as node:
+        for _ in range(2):
+            with blocking.Election(node, "e").lead(), pytest.raises(vsync.Refused, match="already leads"):
+                blocking.Election(node, "e").lead(timeout=1).__enter__()
+
+
+def test_a_handle_refuses_a_wrong_first_argument(socket: str) -> None:
+    """The message names the right one."""
+    client = blocking.Client(node := blocking.Node(socket=socket), "s")
+    for handle in (blocking.Map, blocking.Counter, blocking.Queue, blocking.Item):
+        with pytest.raises(vsync.Refused, match=r"pass a vsync\.blocking\.Client"):
+            handle(node, "x")
+    for handle in (blocking.Client, blocking.Election):
+        with pytest.raises(vsync.Refused, match=r"pass a vsync\.blocking\.Node"):
+            handle(client, "x")

@@ -1,0 +1,83 @@
+"""A callback that lets a ``CancelledError`` out has failed, as with any other error."""
+
+import asyncio
+from types import SimpleNamespace
+
+import pytest
+
+from support.node_clusters import Live, cluster_test, until
+from support.services import services, serving
+from vsync import tools
+
+alone = cluster_test(1, worlds=("virtual",), seconds=20)
+
+
+def stray(*_) -> None:
+    raise asyncio.CancelledError
+
+
+@alone
+async def test_the_scheduler_runs_the_next_action(live: Live) -> None:
+    """The one that has failed counts as done."""
+    ran = []
+    (a,), _ = await services(live, lambda s: tools.Scheduler(tools.Clock(s), "x", lambda x: stray(ran.append(x))), 1)
+    for key in "ab":
+        await a.tool.set(key, 0, key)
+    await until(lambda: ran == ["a", "b"])
+
+
+@alone
+async def test_a_service_continues_after_an_entry_an_update_or_a_filter(live: Live) -> None:
+    """The caller gets the error."""
+
+    class Data:
+        update = staticmethod(stray)
+
+    def build(service: tools.Service) -> None:
+        service.entry(stray)
+        service.entry(lambda request: 1, name="one")
+        tools.Replicated(service, "data", Data)
+
+    _, client = await services(live, build, 1)
+    with pytest.raises(tools.EntryFailed, match="CancelledError"):
+        await client.call("stray")
+    with pytest.raises(tools.EntryFailed, match="CancelledError"):
+        await tools.Item(client, "data").update(0)
+    async with tools.filtering(client.node, stray):
+        with pytest.raises(tools.EntryFailed, match="filter"):
+            await client.call("one")
+    joiner = serving(client.node, build)
+    await until(lambda: joiner.is_open)
+
+
+@alone
+async def test_the_block_of_a_monitor_ends(live: Live) -> None:
+    """It does not continue without reports."""
+    (node,) = await live.start()
+    with pytest.raises(RuntimeError, match="CancelledError"):
+        async with tools.watching(node, joined=stray, present=True):
+            await asyncio.sleep(1)
+
+
+@alone
+async def test_a_member_whose_state_cannot_be_saved_or_loaded_gets_the_error(live: Live) -> None:
+    """It neither skips the transfer nor seems to be cancelled."""
+    (node,) = await live.start()
+    state = SimpleNamespace(save=lambda: b"", load=stray)
+    donor = serving(node, id, state=state)
+    await until(lambda: donor.is_open)
+    joiner = serving(await node.spawn().__aenter__(), id, state=state)
+    await asyncio.wait([joiner.task])
+    assert not joiner.task.cancelled()
+    state.save = stray
+    serving(joiner.node, id, state=state)
+    with pytest.raises(RuntimeError, match="CancelledError"):
+        await donor.task
+
+
+@alone
+async def test_a_supervised_program_is_started_again(live: Live) -> None:
+    """Its launcher continues."""
+    starts = []
+    async with tools.Launcher(*await live.start(), {"p": lambda node: stray(starts.append(node))}, always=["p"]):
+        await until(lambda: len(starts) > 1)

@@ -1,0 +1,216 @@
+"""The work of the tools grows linearly. It is counted in the lines that they and the client execute."""
+
+import asyncio
+import contextlib
+import functools
+import itertools
+import sys
+from types import SimpleNamespace
+
+import pytest
+
+from vsync import tools
+from vsync.node.client import outbox
+from vsync.testing import simulate
+from vsync.tools.lock_table import Lock
+from vsync.tools.locks import LocksMachine
+from vsync.types import Address
+
+pytestmark = pytest.mark.slow
+ME = Address.of_site(1).process(1)
+
+
+@contextlib.contextmanager
+def counting(costs: list[int], parts=("tools", "waiters", "client")):
+    lines, previous = itertools.count(), sys.gettrace()
+
+    def count_lines(frame, event, argument):
+        next(lines)
+        return count_lines
+
+    @functools.cache
+    def tracer_of(file: str):
+        return count_lines if any(each in file for each in parts) else None
+
+    sys.settrace(lambda frame, event, argument: tracer_of(frame.f_code.co_filename))
+    try:
+        yield
+    finally:
+        sys.settrace(previous)
+    costs.append(next(lines))
+
+
+def at_once(work, count: int) -> asyncio.Future:
+    return asyncio.gather(*(work(f"{number}/") for number in range(count)))
+
+
+async def waiters_for_a_key(kit, count: int) -> None:
+    async def increment(own: int) -> None:
+        async with kit.store.transaction() as transaction:
+            await transaction.put(f"{own}", 0)
+            await transaction.put("hot", (await transaction.get("hot", for_update=True) or 0) + 1)
+
+    await asyncio.gather(*map(increment, range(count)))
+
+
+async def keys_of_a_transaction(kit, count: int) -> None:
+    async with kit.store.transaction() as transaction:
+        for key in range(count):
+            async with transaction.nested() as child:
+                await child.put(f"{key}", 0)
+
+
+async def waiters_for_a_semaphore(kit, count: int) -> None:
+    async def enter() -> None:
+        async with kit.doors.hold("door"):
+            pass
+
+    await asyncio.gather(*(enter() for _ in range(count)))
+
+
+async def semaphores_that_are_held(kit, count: int) -> None:
+    async with contextlib.AsyncExitStack() as held:
+        for name in range(count):
+            await held.enter_async_context(kit.doors.hold(f"{name}"))
+
+
+async def upgrades_of_a_key(kit, count: int) -> None:
+    async def increment(_) -> None:
+        async with kit.store.transaction() as transaction:
+            await transaction.put("hot", (await transaction.get("hot") or 0) + 1)
+
+    async def with_one_retry(_) -> None:
+        try:
+            await increment(_)
+        except tools.Deadlock:
+            await increment(_)
+
+    await at_once(with_one_retry, count)
+
+
+async def concurrent_children(kit, count: int) -> None:
+    async def put(key: str) -> None:
+        async with transaction.nested() as child:
+            await child.put(key, 0)
+
+    async with kit.store.transaction() as transaction:
+        await at_once(put, count)
+
+
+async def calls_of_the_node(kit, count: int) -> None:
+    await at_once(kit.node.lookup, count)
+
+
+async def watches(kit, count: int) -> None:
+    revision = await kit.map.put("", 0)
+    await at_once(lambda key: kit.map.put(key, 0), count)
+    records = await at_once(lambda key: anext(kit.map.watch(key, after=revision)), count)
+    assert [each.key for each in records] == [f"{number}/" for number in range(count)]
+
+
+async def waiters_for_topics(kit, count: int) -> None:
+    waiting = at_once(lambda key: kit.board.wait_for(f"{key}{count}"), count)
+    await at_once(lambda key: kit.board.post(f"{key}{count}", 0), count)
+    await waiting
+
+
+async def jobs_that_are_given_back(kit, count: int) -> None:
+    async def fail(job: str) -> None:
+        await kit.queue.put(job, attempts=1)
+        with contextlib.suppress(KeyError):
+            async with kit.queue.take():
+                raise KeyError
+        await asyncio.sleep(0)
+        await kit.queue.counts()
+
+    await at_once(fail, count)
+
+
+def costs_of(work, counts=(15, 150), **named) -> list[int]:
+    async def main(node) -> list[int]:
+        service, costs = tools.Service(node, "s"), []
+        kit = SimpleNamespace(node=node, store=tools.Store(service, "t", int), doors=tools.Semaphores(service))
+        kit.map, kit.queue, kit.board = (tool(service, "x") for tool in (tools.Map, tools.Queue, tools.Board))
+        async with service:
+            for count in counts:
+                with counting(costs, **named):
+                    await work(kit, count)
+                    await service.caught_up()
+        return costs
+
+    return simulate(main, nodes=1).results[1]
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        waiters_for_a_key,
+        keys_of_a_transaction,
+        waiters_for_a_semaphore,
+        semaphores_that_are_held,
+        upgrades_of_a_key,
+        concurrent_children,
+        calls_of_the_node,
+        waiters_for_topics,
+    ],
+)
+def test_ten_times_as_many_cost_at_most_twelve_times_as_much(work) -> None:
+    """On one member."""
+    few, many = costs_of(work)
+    assert 5 * few < many <= 12 * few
+
+
+def test_a_watch_does_not_read_the_changes_of_other_keys() -> None:
+    """Each of many has one change to find."""
+    few, many = costs_of(watches, (20, 200), parts=("map_",))
+    assert many <= 12 * few
+
+
+def test_a_call_of_a_queue_waits_once_for_all_jobs_that_are_given_back() -> None:
+    """It does not look at each."""
+    few, many = costs_of(jobs_that_are_given_back, (8, 80), parts=("queues",))
+    assert many <= 12 * few
+
+
+def test_concurrent_puts_stay_batched_and_linear_under_backpressure(monkeypatch) -> None:
+    """Virtual time stands still during an iteration, so here each one has taken too long from the start."""
+    for name, value in (("YIELD_AFTER_SECONDS", 0), ("UNACKNOWLEDGED_BYTES_MAX", 1000), ("BATCH_BYTES_MAX", 2000)):
+        monkeypatch.setattr(outbox, name, value)
+
+    async def puts(kit, count: int) -> None:
+        before = kit.node._process.outbox.batches
+        await at_once(lambda key: kit.map.put(key, 0), count)
+        assert kit.node._process.outbox.batches - before < count / 3
+
+    few, many = costs_of(puts, (100, 1000))
+    assert many <= 12 * few
+
+
+def same_keys(keys):
+    return [(family, key) for key in keys for family in (1, 2, 3, 4)]
+
+
+def opposite_orders(keys):
+    return [request for one, other in zip(keys, keys[::-1], strict=True) for request in ((1, one), (2, other))]
+
+
+def many_holders(keys):
+    return [*enumerate(keys, 1), *((len(keys) + 1, key) for key in keys)]
+
+
+def scan_behind_writers(keys):
+    return [*enumerate(keys, 1), (len(keys) + 1, "")]
+
+
+@pytest.mark.parametrize("requests", [same_keys, opposite_orders, many_holders, scan_behind_writers])
+def test_the_work_for_a_lock_does_not_grow_with_the_other_requests_of_its_transaction(requests) -> None:
+    """Transactions ask for all their keys at once, and then end in turn. The empty key stands for a scan."""
+    costs = []
+    for count in (20, 200):
+        machine, asked = LocksMachine(), requests([f"{key}" for key in range(count)])
+        with counting(costs):
+            for family, key in asked:
+                machine.ask(Lock(ME, (family,), key, bool(key), is_prefix=not key))
+            for family in dict(asked):
+                machine.end(ME, (family,), commits=True)
+    assert costs[1] <= 12 * costs[0]
