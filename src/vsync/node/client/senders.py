@@ -21,24 +21,23 @@ class Senders:
     """A task proceeds when it ``may_send``, or is among the ``deadlocked``. Call ``wake`` when these may change."""
 
     def __init__(self, may_send: Callable[[To], bool], deadlocked: Callable[[], Collection[object]]) -> None:
-        self.tasks: dict[object, asyncio.Event] = {}
+        self.tasks: dict[object, asyncio.Future[None]] = {}
         self._may_send, self._deadlocked = may_send, deadlocked
-        self._asleep: dict[To, SortedDict] = {}  # their events, by ticket
+        self._asleep: dict[To, SortedDict] = {}  # their futures, by ticket
         self._tickets = count()
+        self._loop = asyncio.get_running_loop()
 
     async def wait(self, to: To) -> None:
         """Wait until the current task may proceed."""
         task, ticket = asyncio.current_task(), next(self._tickets)
-        self.tasks[task] = woken = asyncio.Event()
         try:
             while not self._may_send(to) and task not in self._deadlocked():
                 if to not in self._asleep:
                     self._asleep[to] = SortedDict()
-                self._asleep[to][ticket] = woken
-                woken.clear()
-                await woken.wait()
+                self._asleep[to][ticket] = self.tasks[task] = woken = self._loop.create_future()
+                await woken
         finally:
-            del self.tasks[task]
+            self.tasks.pop(task, None)
             if to in self._asleep:
                 self._asleep[to].pop(ticket, None)
                 self._wake_first(to, 2)
@@ -50,11 +49,16 @@ class Senders:
                 self._wake_first(to, 1)
             for task in self._deadlocked():
                 if task in self.tasks:
-                    self.tasks[task].set()
+                    _wake(self.tasks[task])
 
     def _wake_first(self, to: To, how_many: int) -> None:
         queue = self._asleep[to]
         for _ in range(min(how_many, len(queue)) if self._may_send(to) else 0):
-            queue.popitem(0)[1].set()
+            _wake(queue.popitem(0)[1])
         if not queue:
             del self._asleep[to]
+
+
+def _wake(woken: asyncio.Future[None]) -> None:
+    if not woken.done():
+        woken.set_result(None)
