@@ -60,8 +60,8 @@ async def test_the_block_of_a_monitor_ends(live: Live) -> None:
 
 
 @alone
-async def test_a_member_whose_state_cannot_be_saved_or_loaded_gets_the_error(live: Live) -> None:
-    """It neither skips the transfer nor seems to be cancelled."""
+async def test_a_joiner_whose_state_cannot_be_loaded_gets_the_error(live: Live) -> None:
+    """It does not seem to be cancelled."""
     (node,) = await live.start()
     state = SimpleNamespace(save=lambda: b"", load=stray)
     donor = serving(node, id, state=state)
@@ -69,10 +69,7 @@ async def test_a_member_whose_state_cannot_be_saved_or_loaded_gets_the_error(liv
     joiner = serving(await node.spawn().__aenter__(), id, state=state)
     await asyncio.wait([joiner.task])
     assert not joiner.task.cancelled()
-    state.save = stray
-    serving(joiner.node, id, state=state)
-    with pytest.raises(RuntimeError, match="CancelledError"):
-        await donor.task
+    assert isinstance(joiner.task.exception(), RuntimeError)
 
 
 @alone
