@@ -25,25 +25,32 @@ class Senders:
         self._may_send, self._deadlocked = may_send, deadlocked
         self._asleep: dict[To, SortedDict] = {}  # their futures, by ticket
         self._tickets = count()
+        self._will_wake = False
         self._loop = asyncio.get_running_loop()
 
     async def wait(self, to: To) -> None:
-        """Wait until the current task may proceed."""
+        """Yield to the event loop, and wait until the current task may proceed."""
         task, ticket = asyncio.current_task(), next(self._tickets)
+        if not self._will_wake:
+            self._will_wake = True
+            self._loop.call_soon(self.wake)
         try:
-            while not self._may_send(to) and task not in self._deadlocked():
+            while True:
                 if to not in self._asleep:
                     self._asleep[to] = SortedDict()
                 self._asleep[to][ticket] = self.tasks[task] = woken = self._loop.create_future()
                 await woken
+                if self._may_send(to) or task in self._deadlocked():
+                    return
         finally:
-            self.tasks.pop(task, None)
+            del self.tasks[task]
             if to in self._asleep:
                 self._asleep[to].pop(ticket, None)
                 self._wake_first(to, 2)
 
     def wake(self) -> None:
         """Wake the first task of each queue that may send, and the deadlocked ones."""
+        self._will_wake = False
         if self._asleep:
             for to in list(self._asleep):
                 self._wake_first(to, 1)
