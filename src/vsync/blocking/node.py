@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, Final, Generic, Self, Unpack
 
 from vsync import node as asynchronous
+from vsync.errors import InputError
 from vsync.node.events import Excluded, Refused, T
 from vsync.node.settings import Settings, SettingsArguments, settings_of
 
@@ -253,7 +254,9 @@ class _NodeThread(threading.Thread):
 
 
 def _finite(timeout: float | None) -> float | None:
-    return None if timeout == math.inf else timeout
+    if timeout is not None and (not isinstance(timeout, int | float) or math.isnan(timeout)):
+        raise InputError(f"the timeout {timeout!r} is not a number: pass seconds, or None")
+    return None if timeout is None or timeout >= threading.TIMEOUT_MAX else timeout
 
 
 def _after_fork() -> None:

@@ -24,6 +24,7 @@ import vsync
 from support.node_clusters import until
 from support.pages import ROOT, Page
 from vsync import blocking, tools
+from vsync.errors import InputError
 from vsync.node.client import attached
 from vsync.node.daemon import Daemon
 from vsync.node.local import free_addresses
@@ -247,7 +248,9 @@ def test_a_thread_works_on_jobs_and_is_told_when_it_no_longer_leads(socket: str)
         with pytest.raises(TimeoutError), queue.take(timeout=0.05):
             pass
         ids = [queue.put("bad", attempts=1), queue.put("good")]
-        with pytest.raises(KeyError), queue.take() as (job, _):
+        with pytest.raises(InputError, match="not a number"), queue.take(timeout="1"):
+            pass
+        with pytest.raises(KeyError), queue.take(timeout=1e18) as (job, _):
             raise KeyError(job.body)
         assert queue.counts() == (1, 0, 1)
         with queue.take(timeout=math.inf) as (job, lost):

@@ -99,7 +99,7 @@ async def test_a_full_daemon_names_the_setting(live: Live) -> None:
     await first.wait("ready")
     reader, writer = await asyncio.open_unix_connection(f"{live.sockets}/1")
     assert "raise its processes_max" in decode((await reader.read())[4:])["reason"]
-    live.patch.setattr(attached, "OPEN_SECONDS", 1)
+    live.patch.setattr(attached, "OPEN_SECONDS", None)  # the refusal does not wait for that
     with pytest.raises(InputError, match=r"^cannot attach.*processes_max$"):
         await live.node(1).__aenter__()
     first.call(type="flush", id=1)
