@@ -13,6 +13,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -131,7 +132,7 @@ def fab(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     async def serve_page(node: Node) -> None:
         (address,) = free_addresses(1)
         stop = await Network().listen(
-            address, lambda: HttpResponder(lambda request: ("200 OK", "text/html", floor.page()))
+            address, partial(HttpResponder, lambda request: ("200 OK", "text/html", floor.page()), [])
         )
         try:
             terminal.show(Text(f"Watch the factory at http://{address}/"))
