@@ -27,7 +27,7 @@ from vsync.course.assignments import ASSIGNMENTS
 from vsync.course.grading import Exam, Grade, evidence_folder, graded, remove_evidence
 from vsync.course.spreadsheet import as_csv
 from vsync.course.stages import Assignment
-from vsync.course.submissions import REPORT_FOLDER, Program, submissions_in
+from vsync.course.submissions import REPORT_FOLDER, Program, readable, submissions_in
 from vsync.errors import EngineError, InputError
 from vsync.jobs.interrupts import deferred_signals
 from vsync.jobs.workers import results_of
@@ -115,7 +115,7 @@ def _check_arguments(arguments: argparse.Namespace, assignment: Assignment, sour
 
 def _grade_one(exam: Exam, source: Path, folder: Path, terminal: Terminal) -> Grade:
     with terminal.progress("grading", None):
-        grade = _grade_and_report(exam, (source.resolve().name, source, folder))
+        grade = _grade_and_report(exam, (readable(source.resolve().name), source, folder))
     styles = {"passed": "green", "failed": "red", "skipped": "dim"}
     terminal.show(*(Text(line, style=styles.get(status, "bold"), no_wrap=True) for status, line in _summary(grade)))
     if grade.first_failure:

@@ -50,7 +50,7 @@ def main() -> None:
             resource.setrlimit(resource.RLIMIT_FSIZE, (FILE_BYTES_MAX, FILE_BYTES_MAX))
         for line in tasks:
             result = _result_of(task := msgspec.json.decode(line, type=Task))
-            files = tuple(sorted(path.name for path in Path(task.evidence).glob("*")))
+            files = tuple(sorted(path.name for path in task.folder.glob("*")))
             sentence, details = _shortened(result.sentence, SENTENCE_MAX), _shortened(result.details, TEXT_MAX)
             results.write(msgspec.json.encode(StageResult(result.status, sentence, details, files)) + b"\n")
 
@@ -72,35 +72,35 @@ def _result_of(task: Task) -> StageResult:
 
 
 def _build(task: Task) -> StageResult:
-    built = subprocess.run(task.command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    built = subprocess.run(task.words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     output = built.stdout[-TEXT_MAX:].decode(errors="replace").splitlines()[-OUTPUT_LINES:]
     sentence = f"the build fails with exit code {built.returncode}"
     return StageResult("failed", sentence, "\n".join(output)) if built.returncode else PASSED
 
 
 def _search(task: Task, test: Search) -> StageResult:
-    report = check_program(task.command, test.settings, runs=test.runs, seed=task.seed * SEEDS_PER_STAGE)
+    report = check_program(task.words, test.settings, runs=test.runs, seed=task.seed * SEEDS_PER_STAGE)
     if not report.failed:
-        runs = (run_scenario(task.command, test.settings, scenario) for scenario in test.fixed)
+        runs = (run_scenario(task.words, test.settings, scenario) for scenario in test.fixed)
         return next((_failed_run(task, sliced(run)) for run in runs if run.failure), PASSED)
     warning = "The program is not deterministic, so this run is not shrunk, and may not repeat.\n"
     return _failed_run(task, report.failed, f"{warning}{report.nondeterminism}\n" if report.nondeterminism else "")
 
 
 def _budget(task: Task, test: Budget) -> StageResult:
-    run = run_scenario(task.command, test.settings, test.scenario)
+    run = run_scenario(task.words, test.settings, test.scenario)
     if run.failure:
         return _failed_run(task, sliced(run))
     if not (found := [*excesses(test, run)]):
         return PASSED
-    save(run, task.evidence)
+    save(run, task.folder)
     lines = ["The run is correct, but costs too much:", *(f"  - {each}" for each in found), f"{STEPS} has all packets."]
     return StageResult("failed", found[0], "\n".join(lines))
 
 
 def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
     assert run.failure is not None
-    save(run, task.evidence)
+    save(run, task.folder)
     with contextlib.redirect_stdout(io.StringIO()) as text:
         show_failure(run, Terminal(json=False))
     return StageResult("failed", f"{run.failure.rule}: {run.failure.sentence}", warning + text.getvalue().strip())
@@ -127,7 +127,7 @@ def _store(task: Task, test: StoreRuns) -> StageResult:
         signal.setitimer(signal.ITIMER_REAL, 0)
     if failure is None:
         return PASSED
-    (folder := Path(task.evidence)).mkdir(parents=True, exist_ok=True)
+    (folder := task.folder).mkdir(parents=True, exist_ok=True)
     for name, text in (("calls.txt", failure.calls), ("output.txt", failure.printed[-STDERR_BYTES_MAX:])):
         (folder / name).write_text(text, encoding="utf-8", errors="replace")
     (folder / "run.jsonl").write_bytes(failure.trace)

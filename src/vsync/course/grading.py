@@ -6,6 +6,7 @@ exceeds a limit is killed with all that it has started, and the next stage gets 
 
 from __future__ import annotations
 
+import os
 import shutil
 import tempfile
 import time
@@ -20,7 +21,7 @@ from vsync.conform.processes import Processes
 from vsync.conform.protocol import Misbehaviour
 from vsync.conform.results import shown
 from vsync.course.stages import PASSED, Assignment, StageResult
-from vsync.course.submissions import BadSubmission, Program, program_in, unpack
+from vsync.course.submissions import BadSubmission, Program, program_in, readable, unpack
 
 BUILD: Final = 0
 """In place of the number of a stage: build the program."""
@@ -29,15 +30,28 @@ _WORKER: Final = "worker"
 
 
 class Task(msgspec.Struct, frozen=True):
-    """What a worker is to do in the folder of a submission. It writes the files of a failing run into `evidence`."""
+    """What a worker is to do in the folder of a submission. It writes the files of a failing run into `evidence`.
+
+    The command and the path are bytes, because names of files need not be UTF-8.
+    """
 
     assignment: str
     stage: int
-    command: tuple[str, ...]
+    command: tuple[bytes, ...]
     seed: int
     seconds: float
     memory_mib: int
-    evidence: str
+    evidence: bytes
+
+    @property
+    def words(self) -> list[str]:
+        """The command."""
+        return [*map(os.fsdecode, self.command)]
+
+    @property
+    def folder(self) -> Path:
+        """The folder for the evidence."""
+        return Path(os.fsdecode(self.evidence))
 
 
 @attrs.frozen(kw_only=True)
@@ -102,7 +116,7 @@ def graded(exam: Exam, name: str, source: Path, report: Path) -> Grade:
             folder = unpack(source, Path(scratch, "copy"), is_in_python=assignment.is_in_python)
             program = None if assignment.is_in_python else program_in(folder)
         except BadSubmission as error:
-            problem = StageResult("failed", str(error))
+            problem = StageResult("failed", readable(str(error)))
         else:
             build, run = program or ((), ())
             with Processes(("env", f"TMPDIR={scratch}", *exam.worker), exam.memory_mib, str(folder)) as workers:
@@ -133,8 +147,8 @@ def _skipped(exam: Exam, number: int, results: dict[int, StageResult]) -> StageR
 
 
 def _carry_out(workers: Processes, exam: Exam, number: int, command: Sequence[str], report: Path) -> StageResult:
-    evidence = str(evidence_folder(report, number).absolute())
-    task = Task(exam.assignment.name, number, tuple(command), exam.seed, exam.seconds, exam.memory_mib, evidence)
+    words, evidence = tuple(map(os.fsencode, command)), os.fsencode(evidence_folder(report, number).absolute())
+    task = Task(exam.assignment.name, number, words, exam.seed, exam.seconds, exam.memory_mib, evidence)
     workers.start([_WORKER])
     worker, deadline = workers.running[_WORKER], time.monotonic() + exam.seconds
     what = "the build" if number == BUILD else "the test"

@@ -10,6 +10,7 @@ from typing import Final
 
 from vsync.course.grading import Grade
 from vsync.course.stages import Assignment
+from vsync.course.submissions import readable
 
 _MONTHS: Final = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 _CONVERTED: Final = re.compile(rf"(true|false|({_MONTHS})[a-z]*[-/., ]*\d[-/., \d]*)\s*", re.IGNORECASE)
@@ -29,7 +30,5 @@ def as_csv(assignment: Assignment, grades: Sequence[Grade], seed: int) -> bytes:
 
 def as_text(cell: str) -> str:
     """Put an apostrophe before what a spreadsheet would take for a formula, a number, a date or a truth value."""
-    if any("\udc80" <= character <= "\udcff" for character in cell):  # a name from an archive of Windows
-        cell = cell.encode(errors="surrogateescape").decode("cp1252", errors="replace")
-    cell = "".join(character if character.isprintable() else " " for character in cell)
+    cell = "".join(character if character.isprintable() else " " for character in readable(cell))
     return f"'{cell}" if cell and (not cell[0].isalpha() or _CONVERTED.fullmatch(cell)) else cell

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import sys
 import tarfile
 import zipfile
 import zlib
 from collections.abc import Iterator
+from itertools import chain, count
 from pathlib import Path
 from typing import IO, Final, NamedTuple
 
@@ -46,7 +48,17 @@ def submissions_in(folder: Path, *but: Path) -> dict[str, Path]:
     if not entries:
         raise InputError(f"{folder} has no submissions: put a folder, ZIP file or source file there for each student")
     stems = [path.name if path.is_dir() else path.stem.removesuffix(".tar") for path in entries]
-    return {stem if stems.count(stem) == 1 else path.name: path for stem, path in zip(stems, entries, strict=True)}
+    found: dict[str, Path] = {}
+    for stem, path in zip(stems, entries, strict=True):
+        name = readable(stem if stems.count(stem) == 1 else path.name)
+        names = chain([name], (f"{name} ({number})" for number in count(2)))
+        found[next(each for each in names if each not in found)] = path
+    return found
+
+
+def readable(text: str) -> str:
+    """Return a text with file names as valid Unicode. Bytes that are not UTF-8 are read as Windows writes them."""
+    return re.sub("[\udc80-\udcff]+", lambda found: os.fsencode(found[0]).decode("cp1252", errors="replace"), text)
 
 
 def unpack(source: Path, target: Path, *, is_in_python: bool) -> Path:

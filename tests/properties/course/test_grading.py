@@ -3,6 +3,7 @@
 import csv
 import os
 import shutil
+import sys
 import zipfile
 from pathlib import Path
 
@@ -118,6 +119,19 @@ def test_submissions_are_found_in_all_their_forms(tmp_path, monkeypatch):
     texts = {name: (folder / "node.py").read_text() for name, folder in copies.items()}
     assert texts == {"a": "a", "b": "b", "c.py": "c", "c.zip": "the other c", "d": "older"}
     assert not Path("copies/node.py").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such names")
+def test_names_that_are_not_utf8_are_graded(vsync):
+    """That holds for a student, for a file, and for the folder of the reports. No two students get one name."""
+    write("class/caf\udce9/\udcfcbung/node.py")
+    write("class/café/r\udce9sum\udce9.txt")
+    assert vsync("grade", "causal", "class", "--csv", "grades.csv", "--cores", "1", "--json") == 0
+    assert [grade["name"] for grade in vsync.json["grades"]] == ["café", "café (2)"]
+    assert "résumé.txt" in vsync.json["grades"][0]["problem"]
+    assert vsync("grade", "causal", "class/caf\udce9", "-o", "\udce9") == 1
+    assert "did not start" in vsync.out
 
 
 def test_scripts_from_windows_run(tmp_path):
