@@ -463,3 +463,13 @@ def test_a_file_of_another_kind_is_refused(tmp_path, text, message):
     (tmp_path / "file").write_text(text)
     with pytest.raises(InputError, match=message):
         History.load(tmp_path / "file")
+
+
+def test_the_wrong_result_is_named_and_not_a_right_one_that_returns_sooner():
+    history, appends = History(), Model("", lambda value, action, text: (value + text, value + text))
+    slow = history.invoke("a", "append", "a")
+    history.invoke("b", "append", "b").ok("ab")
+    slow.ok("ab")
+    verdict = check_linearizable(history, appends)
+    assert f"no order explains {slow}; after the longest order, the model returns 'a'" == verdict.reason
+    assert (verdict.unexplained, verdict.operations) == (slow, (*history,))

@@ -11,16 +11,21 @@ only some of its unknown operations.
 
 from __future__ import annotations
 
+import copy
 import heapq
 import itertools
 from collections.abc import Hashable, Iterable, Iterator
 from typing import Any, Final, NamedTuple
+
+import attrs
 
 from vsync.testing.histories.history import Operation, hashable, shorten
 from vsync.testing.histories.models import Model
 from vsync.testing.histories.verdict import Verdict, by_key, violated
 
 NAME: Final = "linearizability"
+_BLAME_STEPS: Final = 2_000
+"""The budget for finding out whether one wrong result accounts for a violation."""
 
 
 def check_linearizable(history: Iterable[Operation], model: Model, *, budget: int = 1_000_000) -> Verdict:
@@ -72,6 +77,8 @@ class _Search:
         self._visited: dict[tuple[int, int, Hashable], list[int]] = {}
         self._longest = _Prefix(0, 0, 0, model.initial, None, None)
         self._steps = 0
+        self._goal = len(self._known)  # how many of the known operations an order must have
+        self._excused: Operation | None = None  # it may have any result
 
     def run(self, budget: int) -> bool | None:
         """Whether there is a linearization; None if the budget does not suffice to tell."""
@@ -81,7 +88,8 @@ class _Search:
         self._is_new(self._longest)
         while queue:
             run, depth, _, by_unknown, prefix = heapq.heappop(queue)
-            if prefix.first == len(self._known):
+            if prefix.first >= self._goal:
+                self._longest = prefix
                 return True
             if self._steps > budget:
                 return None
@@ -98,8 +106,10 @@ class _Search:
         return False
 
     def explain(self) -> Verdict:
-        """Name the first operation that no order gets past, and the operations that set the state which it met."""
-        stuck, prefix = self._known[self._longest.first], self._longest
+        """Name the operation with the wrong result, and the operations that set the state which it met."""
+        first = self._known[self._longest.first]
+        stuck, prefix = self._wrong_result() or (first, self._longest)
+        previous = prefix.last or stuck
         expected = self._step(prefix.state, stuck)[1]
         changes = []  # the latest first
         while prefix.last and prefix.before:
@@ -110,7 +120,25 @@ class _Search:
         if (fitting := next((index for index, (_, fits) in enumerate(changes) if fits), None)) is not None:
             shown += [changes[fitting][0], changes[fitting - 1][0]]  # it would fit between these two
         reason = f"no order explains {stuck}; after the longest order, the model returns {shorten(expected)}"
-        return violated(NAME, reason, [*shown, self._longest.last or stuck, stuck])
+        return attrs.evolve(violated(NAME, reason, [*shown, previous, first, stuck]), unexplained=stuck)
+
+    def _wrong_result(self) -> tuple[Operation, _Prefix] | None:
+        """Return an operation whose result alone keeps the longest order from continuing, and the order before it.
+
+        The first operation that no order gets past may be right: it may have seen the effect of a concurrent one that
+        returns later, and with a wrong result.
+        """
+        running = self._running[self._longest.first]
+        for index in running:
+            search = copy.copy(self)
+            search._visited, search._steps = {}, 0
+            search._goal, search._excused = running[-1] + 1, self._known[index]
+            if search.run(_BLAME_STEPS):
+                prefix = search._longest
+                while prefix.before and prefix.last is not search._excused:
+                    prefix = prefix.before
+                return self._known[index], prefix.before or prefix
+        return None
 
     def _with_known(self, prefix: _Prefix) -> Iterator[_Prefix]:
         for index in self._running[prefix.first]:
@@ -118,7 +146,7 @@ class _Search:
             if prefix.later & bit:
                 continue
             state, result = self._step(prefix.state, operation)
-            if result == operation.result:
+            if result == operation.result or operation is self._excused:
                 later = prefix.later | bit
                 done = (~later & later + 1).bit_length() - 1  # the number of ones at its low end
                 longer = _Prefix(prefix.first + done, later >> done, prefix.unknown, state, operation, prefix)

@@ -20,12 +20,14 @@ class Verdict:
             no evidence either way.
         reason: Why it does not hold.
         operations: For a violation, the few operations that contradict each other, in the order of their starts.
+        unexplained: For a violation of linearizability, the one among them whose result no order explains.
     """
 
     property: str
     status: Literal["holds", "violated", "undecided"]
     reason: str = ""
     operations: tuple[Operation, ...] = ()
+    unexplained: Operation | None = None
 
     def require(self) -> None:
         """Raise an error unless the property holds.
