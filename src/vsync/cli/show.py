@@ -32,10 +32,10 @@ from vsync.errors import InputError
 from vsync.show.layout import laid_out
 from vsync.show.mechanism import Mechanism
 from vsync.show.page import Sheet, as_page
-from vsync.show.selection import Part, groups_of, of_group, rows_of
+from vsync.show.selection import Part, groups_of, of_group, rows_of, without_setup
 from vsync.show.svg import as_file
 from vsync.traces.files import rereadable, whole_text
-from vsync.traces.format import DEFAULT_GROUP, STANDARD_STREAM, Header, Stepped, failure_of, open_trace
+from vsync.traces.format import CONFORM, DEFAULT_GROUP, STANDARD_STREAM, Header, Stepped, failure_of, open_trace
 from vsync.traces.record import Record
 
 DESCRIPTION = (
@@ -68,7 +68,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--packets",
         action="store_true",
-        help="for a run of vsync simulate, scenario or learn: draw packets and protocol steps",
+        help="for a run of vsync simulate, scenario, learn or conform: draw packets and protocol steps",
     )
     add_check_options(parser)
 
@@ -91,8 +91,11 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
     part = Part(first=arguments.first, last=arguments.last, around=arguments.around)
     sheets = [_sheet(record, group, part, found, flushes, each) for group, each in zip(groups, mechanisms, strict=True)]
     failure = failure_of(loaded.header)
-    holds = check_result.holds and not failure and not is_itf
+    rule = _broken_rule(loaded.header)
+    holds = check_result.holds and not (failure or rule) and not is_itf
     verdict = f"The application fails. {failure.error}." if failure else _verdict(check_result)
+    if rule and check_result.accepted:
+        verdict = rule
     if is_itf and check_result.accepted:
         verdict = "A counterexample of a model: the variables in its first state, and what each step changes."
     name = Path(arguments.file).name
@@ -117,7 +120,7 @@ def run(arguments: argparse.Namespace, terminal: Terminal) -> Outcome:
         "events": shown,
         "explanations": [attrs.asdict(each) for each in found],
     }
-    if failure or not check_result.accepted:
+    if failure or rule or not check_result.accepted:
         return Outcome(exit=Exit.VIOLATED, fields=fields)
     return Outcome(exit=Exit.HOLDS if check_result.holds else Exit.NOT_CHECKED, fields=fields)
 
@@ -182,6 +185,16 @@ def _mechanism(path: Path, header: Header, record: Record, group: str | None) ->
     from vsync.learn import pictures, saved_runs
     from vsync.sim.recorded_mechanism import NoPackets, mechanism_of
 
+    if CONFORM in header.configuration:
+        from vsync.conform import evidence, packets
+
+        try:
+            with (steps := path.with_name(evidence.STEPS)).open("rb") as lines:
+                return packets.mechanism_of(lines, record)
+        except OSError as error:
+            raise NoPackets(f"{steps} has the packets of this run, but cannot be read ({error.strerror})") from None
+        except packets.OtherRun as error:
+            raise NoPackets(f"{steps} does not have the steps of {path.name} ({error})") from None
     if saved_runs.is_saved_run(header):
         if (run := saved_runs.repeated(path)) is None:
             raise NoPackets(f"{path}: the moves in its header do not give its events, so its packets are unknown")
@@ -203,10 +216,11 @@ def _sheet(
     if found and group == found[0].group:
         events = sorted([*events, *record.only(missing)], key=lambda event: event.line)
     rows, which = rows_of(record, events, part, marked)
+    mechanism, setup = without_setup(mechanism, events) if mechanism and part.whole else (mechanism, "")
     diagram = laid_out(record, events, group=group, rows=rows, marked=marked, flushes=flushes, mechanism=mechanism)
     name = ALL_GROUPS if group is None else group or "the group"
     note = f"{len(diagram.spots)} of {len(events)} events: {which}" if which else ""
-    return Sheet(name=name, note=note, diagram=diagram)
+    return Sheet(name=name, note=". ".join(filter(None, (note, setup))), diagram=diagram)
 
 
 def _flushes(path: str) -> list[tuple[str, int]]:
@@ -217,6 +231,17 @@ def _flushes(path: str) -> list[tuple[str, int]]:
             for event in reader
             if isinstance(event, Stepped) and event.action == "Flush!Forward"
         ]
+
+
+def _broken_rule(header: Header) -> str:
+    """Return the rule that a run of `vsync conform` has broken, if it is one that the events alone do not show."""
+    if not isinstance(run := header.configuration.get(CONFORM), dict):
+        return ""
+    from vsync.conform.application import RULES
+    from vsync.conform.results import PROTOCOL_RULE
+
+    rules = RULES | {PROTOCOL_RULE: "A node must not exit, hang, or write an invalid line."}
+    return f"{name} is broken. {rules[name]}" if (name := str(run.get("failure"))) in rules else ""
 
 
 def _verdict(check_result: CheckResult) -> str:

@@ -19,7 +19,7 @@ from vsync.conform.protocol import RUN_EVENTS_MAX, Deliver, Install, Left, Misbe
 
 RULES: Final = {
     "MulticastLiveness": "Once the faults have ended, every multicast of a running member is delivered to all.",
-    "MembershipPrecision": "Once the faults have ended, the running members install a view of just themselves.",
+    "MembershipPrecision": "Once the faults have ended, all install a view that lists exactly the running members.",
     "SafeLiveness": "Once the faults have ended, the multicasts before a flush are reported as safe.",
     "MembershipAccuracy": "Views are as given, or exclude only nodes that were suspected or asked to leave.",
     "StatePreserved": "A joiner starts without the state only if all members that had it have failed.",
@@ -91,6 +91,11 @@ class Application:
         """Return the running nodes that have a view."""
         return [member for member in self.members.values() if member.is_running and member.view and not member.has_left]
 
+    def busy_senders(self) -> set[str]:
+        """Return the members with a message that not all members have delivered."""
+        group = self.in_group()
+        return {m.name for m in group if m.requested or any(m.sent.keys() - other.delivered for other in group)}
+
     def add_joiner(self, name: str) -> None:
         """Note that a node has started, and wants to join."""
         self.members[name] = Member(name, None, contacts=tuple(self.running()))
@@ -127,7 +132,7 @@ class Application:
         match output:
             case Deliver(message=message, sender=sender):
                 if early := [other for other, each in self.members.items() if message in each.requested]:
-                    raise Misbehaviour(f"delivered {message} before {early[0]} wrote multicast_ok for it")
+                    raise Misbehaviour(f"delivered {message} before {early[0]} began to multicast it (multicast_ok)")
                 member.delivered.add(message)
                 self._record("deliver", name, message=message, sender=sender)
             case MulticastOk(message=message):
@@ -154,7 +159,9 @@ class Application:
 
     def _multicast(self, member: Member, message: str) -> None:
         if (primitive := member.requested.get(message)) is None:
-            raise Misbehaviour(f'wrote multicast_ok for "{message}", which it was not asked for, or has begun before')
+            raise Misbehaviour(
+                f'began to multicast "{message}" (multicast_ok), which it was not asked for, or has begun before'
+            )
         first = next(each for each, kind in member.requested.items() if kind == primitive)
         if first != message:
             raise Misbehaviour(f"began the multicast of {message} before that of {first}, which was requested earlier")

@@ -14,9 +14,11 @@ from vsync.check.explain import Explanation, explanations
 from vsync.check.file_check import FileCheck
 from vsync.conform.levels import Settings
 from vsync.conform.moves import Join, Multicast, Scenario, Suspect
-from vsync.conform.protocol import VERSION
+from vsync.conform.packets import mechanism_of
+from vsync.conform.protocol import VERSION, Packet, encode
 from vsync.conform.repeatability import output_line
 from vsync.conform.results import RunResult, trace_file
+from vsync.conform.run import Step
 from vsync.errors import InputError
 from vsync.show.layout import laid_out
 from vsync.show.page import Sheet, as_page
@@ -103,10 +105,12 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
             stale.unlink()
     except OSError as error:
         raise InputError(f"{place}: cannot use the folder ({error.strerror}): name another") from None
-    steps = b"".join(
-        line for step in result.steps for line in (step.line, *(output_line(step.node, o) for o in step.outputs))
-    )
-    files = {"trace": (TRACE, result.trace()), "picture": (PICTURE, _picture(result).encode()), "steps": (STEPS, steps)}
+    steps = [line for step in result.steps for line in _lines_of(step)]
+    files = {
+        "trace": (TRACE, result.trace()),
+        "picture": (PICTURE, _picture(result, steps).encode()),
+        "steps": (STEPS, b"".join(steps)),
+    }
     files |= {node: (f"{node}.stderr", text) for node, text in result.stderr.items() if text}
     for name, content in files.values():
         with whole_file(place / name) as partial:
@@ -114,12 +118,22 @@ def save(result: RunResult, folder: str | os.PathLike[str]) -> dict[str, Path]:
     return {kind: place / name for kind, (name, _) in files.items()}
 
 
-def _picture(result: RunResult) -> str:
+def _lines_of(step: Step) -> Iterator[bytes]:
+    """Yield the input of a step and its outputs. A packet also says when it is due."""
+    yield from [step.line] if step.line else []
+    arrivals = iter(step.arrivals)
+    for output in step.outputs:
+        line = output_line(step.node, output)
+        yield b'%b,"due_ms":%b}\n' % (line[:-2], encode(next(arrivals, ()))) if isinstance(output, Packet) else line
+
+
+def _picture(result: RunResult, steps: list[bytes]) -> str:
     with trace_file(result.trace()) as path:
         record = FileCheck(path).record(whole=True)
     found = explained(result)
     marked = [event.line for event in found[0].events] if found else []
     rows, which = rows_of(record, record.events, Part(), marked)
-    diagram = laid_out(record, record.events, group=DEFAULT_GROUP, rows=rows, marked=marked)
+    mechanism = mechanism_of(steps, record)
+    diagram = laid_out(record, record.events, group=DEFAULT_GROUP, rows=rows, marked=marked, mechanism=mechanism)
     verdict = f"{result.failure.rule}: {result.failure.sentence}." if result.failure else "No guarantee is violated."
     return as_page([Sheet(name="the group", note=which, diagram=diagram)], record, TRACE, verdict, found, None)

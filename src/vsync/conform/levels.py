@@ -59,6 +59,7 @@ class Settings:
         primitives: The kinds of multicast that may be requested, as far as the level and the program have them.
         nodes: How many nodes a run begins with. By default, from 2 to 5.
         failures: How many nodes may crash or be wrongly suspected in one run. By default, all but one.
+        concurrent: Whether a node may be asked to multicast before all have delivered the messages of the others.
         profile: What the program promises, as for `vsync check`.
         without: Guarantees that are not checked.
         patience_ms: How long the group may take to make progress once the faults have ended, in virtual time.
@@ -75,6 +76,7 @@ class Settings:
     primitives: tuple[str, ...] = attrs.field(default=PRIMITIVES, converter=_names)
     nodes: int | None = None
     failures: int | None = None
+    concurrent: bool = True
     profile: str = PRIMARY
     without: tuple[str, ...] = attrs.field(default=(), converter=_names)
     patience_ms: int = 10_000

@@ -14,7 +14,7 @@ from itertools import count
 from typing import Any, Final
 
 import attrs
-from msgspec import Struct
+from msgspec import Struct, field
 
 from vsync.conform import moves, protocol
 from vsync.conform.application import Application, Breach
@@ -45,6 +45,8 @@ class Step(Struct):
     """If the input is a packet, the index of the step that sent it."""
     first_event: int = 0
     event_count: int = 0
+    arrivals: list[tuple[int, ...]] = field(default_factory=list)
+    """For each packet among the outputs, the times at which it is due; none if it is lost."""
 
     @property
     def events(self) -> range:
@@ -142,7 +144,8 @@ class Run:
         active = [member.name for member in self.application.in_group() if not member.is_leaving]
         match move:
             case moves.Multicast(node=node, primitive=primitive):
-                return node in active and primitive in self.settings.used_primitives(features)
+                has_turn = self.settings.concurrent or self.application.busy_senders() <= {node}
+                return has_turn and node in active and primitive in self.settings.used_primitives(features)
             case moves.Flush(node=node):
                 return node in active and "flush" in features
             case moves.Leave(node=node):
@@ -356,8 +359,8 @@ class Run:
         for output in outputs:
             match output:
                 case Packet(dest=dest):
-                    if crash is None or dest in crash.reaching:
-                        self._send(name, output)
+                    gets_out = crash is None or dest in crash.reaching
+                    self.steps[-1].arrivals.append(self._send(name, output) if gets_out else ())
                 case protocol.Done() | protocol.InitOk() | protocol.Error():
                     pass
                 case protocol.SetTimer(timer=timer, after_ms=after_ms):
@@ -378,7 +381,7 @@ class Run:
         if crash:
             self._stop(name, crash)
 
-    def _send(self, source: str, packet: Packet) -> None:
+    def _send(self, source: str, packet: Packet) -> tuple[int, ...]:
         dest = packet.dest
         if dest not in self._members:
             known = ", ".join(self._members)
@@ -387,8 +390,9 @@ class Run:
         if self._bytes > protocol.RUN_BYTES_MAX:
             raise Misbehaviour(_TOO_BUSY, is_costly=True)
         depth = self._depth[source] + (source != dest)
-        for at_ms in self._network.arrivals(source, dest, self.now_ms):
+        for at_ms in (arrivals := self._network.arrivals(source, dest, self.now_ms)):
             self._at(at_ms, partial(self._input, source, dest, packet.body, depth, len(self.steps) - 1))
+        return arrivals
 
 
 _PACKET_OVERHEAD: Final = 256  # so that many small packets in flight reach the limit, too

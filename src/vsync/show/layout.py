@@ -196,7 +196,7 @@ class _Layout:
             return Arrow(title=item.message, start=start, lane=lane, end=end, lines=lines, marked=marked)
         assert isinstance(item, Packet)
         return Arrow(
-            title=f"{item.label} from {item.source} to {item.to}: {item.fate}",
+            title=f"{item.content or item.label} from {item.source} to {item.to}: {item.fate}",
             start=start,
             lane=lane,
             end=(columns.line[route.to] - side * (2 if item.fate == "arrived" else 12), self._y[route.last]),

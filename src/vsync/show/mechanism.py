@@ -14,13 +14,15 @@ Topic = Literal["", "agreement", "flush"]
 class Packet:
     """A packet between the lines of two processes. It was sent after the step at the index `sent`.
 
-    It `is_redundant` if it passes on only messages that its receiver has delivered.
+    It `is_redundant` if it passes on only messages that its receiver has delivered. Its `content` is shown to a
+    reader who points at it.
     """
 
     source: str
     to: str
     label: str
     sent: int
+    content: str = ""
     fate: Fate = "in flight"
     has_message: bool = False
     is_redundant: bool = False

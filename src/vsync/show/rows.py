@@ -75,7 +75,8 @@ def rows_in_real_time(
     if shown is not None:
         lines = {line for line, at in moments(record, events).items() if at in shown}
         chosen = [k for k, row in enumerate(rows) if any(getattr(item, "line", None) in lines for item in row.items)]
-        for row in rows[min(chosen, default=0) : max(chosen, default=-1) + 1]:
+        first = 0 if 0 in shown else min(chosen, default=0)
+        for row in rows[first : max(chosen, default=-1) + 1]:
             row.is_shown = True
     return rows
 

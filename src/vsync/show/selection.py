@@ -13,8 +13,9 @@ from typing import Final
 import attrs
 
 from vsync.errors import InputError
+from vsync.show.mechanism import Mechanism, Note, Packet
 from vsync.show.moments import moments
-from vsync.traces.format import Marked, ServiceEvent
+from vsync.traces.format import Installed, JoinAsked, Marked, ServiceEvent, Stated
 from vsync.traces.groups import AboutMessage, Groups, key_of, named_groups
 from vsync.traces.record import Record, causally_sorted
 
@@ -96,6 +97,21 @@ def rows_of(
             break
         rows.add(each)
     return rows, "the beginning; --from, --to and --around choose other parts"
+
+
+def without_setup(mechanism: Mechanism, events: Sequence[ServiceEvent]) -> tuple[Mechanism, str]:
+    """Returns a mechanism without the packets that only form the group, and a note if there are any.
+
+    Those are the packets without a message that are sent before anything but joins has happened.
+    """
+    steps, lines = (
+        mechanism.steps,
+        {e.line for e in events if not isinstance(e, Installed | JoinAsked | Stated | Marked)},
+    )
+    start = next((k for k, step in enumerate(steps) if isinstance(step, Note) or step in lines), 0)
+    setup = {s for s in steps if isinstance(s, Packet) and s.sent < start and s.fate == "arrived" and not s.has_message}
+    note = f"{len(setup)} packets that form the group are left out; vsync show --packets --from 1 draws them"
+    return attrs.evolve(mechanism, steps=[None if step in setup else step for step in steps]), note if setup else ""
 
 
 def _nearest(events: Sequence[ServiceEvent], line: int) -> list[int]:

@@ -107,7 +107,7 @@ def test_a_reply_that_a_library_drops_is_named(program):
 def test_a_delivery_needs_multicast_ok(program):
     command = program(('        self.tell("multicast_ok", message=message)\n', ""))
     failure = run_scenario(command, Settings(level="fifo"), ONE_MESSAGE).failure
-    assert failure.sentence == "n1 delivered m1 before n1 wrote multicast_ok for it"
+    assert failure.sentence == "n1 delivered m1 before n1 began to multicast it (multicast_ok)"
 
 
 def test_a_line_after_done_is_refused(program):

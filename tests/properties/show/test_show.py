@@ -203,6 +203,7 @@ def test_the_packets_of_a_recorded_run_are_drawn(vsync, tmp_path: Path) -> None:
     assert collisions(diagram) == []
     assert vsync("show", path, "--packets", "-o", tmp_path / "run.html") == 0
     assert "Flush" in (tmp_path / "run.html").read_text(encoding="utf-8")
+    assert "packets that form the group are left out" in (tmp_path / "run.html").read_text(encoding="utf-8")
     assert vsync("show", BAD, "--packets", "-o", tmp_path / "bad.html") == 2
     assert "has no moves" in vsync.err
 

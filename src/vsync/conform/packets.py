@@ -1,0 +1,255 @@
+"""Finds the packets of a run in its steps, and puts them between the events of its trace, for a diagram."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterable
+from itertools import pairwise
+from typing import Any, Final
+
+import attrs
+import msgspec
+
+from vsync.conform.network import LATENCY_MS
+from vsync.conform.protocol import HARNESS, View
+from vsync.show.mechanism import Fate, Hold, Mechanism, Note, Packet
+from vsync.traces.format import Crashed, Delivered, Installed, JoinAsked, Left, Multicasted, Stated, ToldSafe
+from vsync.traces.record import Record
+
+REPEATS_MAX: Final = 2
+"""How many equal packets with the same fate are drawn on a link, beside those that lead to an event."""
+PACKETS_MAX: Final = 600
+LABEL_LETTERS: Final = 40
+CONTENT_BYTES: Final = 1_000
+_EVENTS: Final = {
+    "multicast_ok": Multicasted,
+    "deliver": Delivered,
+    "install": Installed,
+    "safe": ToldSafe,
+    "left": Left,
+}
+_MESSAGE: Final = re.compile(rb"\bm\d+\b")
+
+
+class OtherRun(ValueError):
+    """The steps are not those of the trace."""
+
+
+class _Line(msgspec.Struct):
+    """An input, which has `now_ms`, or an output."""
+
+    src: str
+    dest: str
+    body: msgspec.Raw
+    now_ms: int | None = None
+    due_ms: list[int] | None = None
+
+
+class _Body(msgspec.Struct):
+    type: str
+    message: str = ""
+    timer: str = ""
+    node: str = ""
+    view: View | None = None
+
+
+@attrs.define(eq=False)
+class _Sent:
+    """A packet that has not arrived: when it is due, and the free step at which its loss can be drawn."""
+
+    packet: Packet
+    due_ms: int | None
+    place: int
+
+
+def mechanism_of(steps: Iterable[bytes], record: Record) -> Mechanism:
+    """Return the packets in the lines of a `steps.jsonl`. Raises OtherRun if they do not belong to the trace."""
+    try:
+        return _Reader([*map(msgspec.json.Decoder(_Line).decode, steps)], record).mechanism()
+    except (msgspec.DecodeError, UnicodeError) as error:
+        raise OtherRun(str(error)) from None
+
+
+class _Reader:
+    def __init__(self, lines: list[_Line], record: Record) -> None:
+        self._lines, self._record, self._events = lines, record, deque(record.events)
+        self._found = Mechanism()
+        self._steps = self._found.steps
+        self._last_line = {line.src if line.now_ms is None else line.dest: k for k, line in enumerate(lines)}
+        self._last_ms = {line.dest: line.now_ms for line in lines if line.now_ms is not None}
+        self._sent = defaultdict[tuple[str, str, bytes], deque[_Sent]](deque)
+        self._timers = set[int]()  # the steps that are notes on timers
+        self._origin = dict[str, int]()  # by node: the step from which its packets leave
+        self._crashed = set[str]()
+        self._holds = dict[tuple[str, str], Hold]()
+        self._undelivered = dict[str, set[str]]()  # by message: who has not delivered it
+        self._now_ms = 0
+
+    def mechanism(self) -> Mechanism:
+        for number, line in enumerate(self._lines):
+            if line.now_ms is not None:
+                self._now_ms = line.now_ms
+                self._events_of_the_harness(number)
+                self._request(line) if line.src == HARNESS else self._arrive(line)
+            elif line.dest == HARNESS:
+                self._tell(line)
+            elif line.dest != line.src and line.dest in self._last_ms:
+                self._send(line)
+        while self._events:
+            if not self._is_of_the_harness():
+                raise OtherRun(f"no step has the event at line {self._events[0].line}")
+            self._take_event()
+        self._end_packets()
+        self._thin_out()
+        return self._found
+
+    # -- Events ---------------------------------------------------------------------------------
+
+    def _is_of_the_harness(self) -> bool:
+        """Whether the next event is one that no node has written."""
+        event = self._events[0]
+        is_first_view = isinstance(event, Installed) and event.view.id == 1 and event.process not in self._origin
+        return is_first_view or isinstance(event, Crashed | JoinAsked | Stated)
+
+    def _events_of_the_harness(self, before: int) -> None:
+        while self._events and self._is_of_the_harness():
+            event = self._events[0]
+            at_ms: Any = self._record.fields.get(event.line, {}).get("at_ms", 0)
+            if at_ms > self._now_ms or (isinstance(event, Crashed) and self._last_line.get(event.process, 0) >= before):
+                return
+            self._take_event()
+
+    def _tell(self, line: _Line) -> None:
+        if kind := _EVENTS.get(msgspec.json.decode(line.body, type=_Body).type):
+            while self._events and self._is_of_the_harness():
+                self._take_event()
+            if self._events and isinstance(self._events[0], kind) and self._events[0].process == line.src:
+                self._take_event()
+
+    def _take_event(self) -> None:
+        event, here = self._events.popleft(), len(self._steps)
+        if isinstance(event, Multicasted):
+            self._undelivered[event.message] = {*self._last_ms} - {event.process}
+            if isinstance(last := self._steps[-1], Note) and last.text == _asked(event.message):
+                self._steps[-1] = None
+        elif isinstance(event, Delivered):
+            self._undelivered.get(event.message, set()).discard(event.process)
+            if hold := self._holds.pop((event.process, event.message), None):
+                hold.last = here if here > hold.first + 1 else hold.first
+        self._origin[event.process] = here
+        self._steps.append(event.line)
+        if isinstance(event, Crashed):
+            self._crash(event.process)
+
+    def _crash(self, node: str) -> None:
+        """End what a node holds back. What is in flight to it is lost from here on."""
+        self._crashed.add(node)
+        for key in [key for key in self._holds if key[0] == node]:
+            self._holds.pop(key).last = self._origin[node]
+        for sent in (each for (_, to, _), equal in self._sent.items() if to == node for each in equal if each.due_ms):
+            sent.place = len(self._steps)
+            self._steps.append(None)
+
+    def _request(self, line: _Line) -> None:
+        body = msgspec.json.decode(line.body, type=_Body)
+        words = {
+            "multicast": _asked(body.message),
+            "view": f"is given {body.view}",
+            "timer": f"timer {body.timer}",
+            "suspect": f"suspects {body.node}",
+            "trust": f"trusts {body.node}",
+        }
+        if body.type == "timer":
+            self._timers.add(len(self._steps))
+        if body.type != "init":
+            self._note(line.dest, words.get(body.type, f"is asked to {body.type}"))
+
+    def _note(self, node: str, text: str) -> None:
+        self._origin[node] = len(self._steps)
+        self._steps.append(Note(process=node, text=text, details=(f"at {self._now_ms} ms",)))
+
+    # -- Packets --------------------------------------------------------------------------------
+
+    def _send(self, line: _Line) -> None:
+        body = bytes(line.body)
+        due: list[int | None] = [self._now_ms + LATENCY_MS] if line.due_ms is None else [*line.due_ms]
+        for due_ms in due or [None]:
+            packet = Packet(
+                source=line.src,
+                to=line.dest,
+                label=_label(body),
+                content=body[:CONTENT_BYTES].decode(errors="replace"),
+                sent=self._origin.get(line.src, 0),
+                has_message=bool(_MESSAGE.search(body)),
+            )
+            self._sent[line.src, line.dest, body].append(_Sent(packet, due_ms, len(self._steps)))
+            self._steps.append(None)
+
+    def _arrive(self, line: _Line) -> None:
+        body = bytes(line.body)
+        if line.src == line.dest:
+            self._note(line.dest, f"from itself: {_label(body)}")
+            return
+        if not (equal := self._sent[line.src, line.dest, body]):
+            raise OtherRun(f"{line.dest} gets a packet that {line.src} has not sent")
+        equal.remove(sent := next((each for each in equal if each.due_ms == line.now_ms), equal[0]))
+        sent.packet.fate, self._origin[line.dest] = "arrived", len(self._steps)
+        for message in _messages_in(body):
+            if line.dest in self._undelivered.get(message, ()) and (line.dest, message) not in self._holds:
+                self._holds[line.dest, message] = hold = Hold(process=line.dest, first=len(self._steps))
+                self._found.holds.append(hold)
+        self._steps.append(sent.packet)
+
+    def _end_packets(self) -> None:
+        """A packet that has not arrived is lost, unless the steps of its receiver end before it is due."""
+        for sent in sorted((each for equal in self._sent.values() for each in equal), key=lambda each: each.place):
+            packet = sent.packet
+            if sent.due_ms is None or sent.due_ms < self._last_ms[packet.to] or packet.to in self._crashed:
+                packet.fate, self._steps[sent.place] = "lost", packet
+            else:
+                self._steps.append(packet)
+
+    def _thin_out(self) -> None:
+        """Count endless retransmissions instead of drawing them, and leave out timers that have no visible effect."""
+        steps, drawn = self._steps, [k for k, step in enumerate(self._steps) if step is not None]
+        causes = {k for k, following in pairwise(drawn) if isinstance(steps[following], int)}
+        kept, more = defaultdict[tuple[str, str, str, Fate], list[Packet]](list), Counter[Packet]()
+        room, beyond = PACKETS_MAX, Counter[str]()
+        for k in drawn:
+            step = steps[k]
+            if isinstance(step, Packet):
+                equal = kept[step.source, step.to, step.content, step.fate]
+                if k in causes or (room > 0 and len(equal) < REPEATS_MAX):
+                    equal.append(step)
+                    causes.add(step.sent)
+                    room -= 1
+                else:
+                    steps[k] = None
+                    more.update(equal[-1:])
+                    beyond[step.source] += not equal
+            elif isinstance(step, Note) and k not in self._timers and (room := room - 1) < 0:
+                steps[k] = None
+        for k in self._timers - causes:
+            steps[k] = None
+        for packet, count in more.items():
+            packet.label += f" (+{count:,} more)"
+        steps += [Note(process=node, text=f"{count:,} more packets are not drawn") for node, count in (+beyond).items()]
+
+
+def _asked(message: str) -> str:
+    return f"is asked to multicast {message}"
+
+
+def _messages_in(body: bytes) -> list[str]:
+    return [name.decode() for name in dict.fromkeys(_MESSAGE.findall(body))]
+
+
+def _label(body: bytes) -> str:
+    """Return the beginning of a body without its quotes, and the first messages that the rest names."""
+    text = re.sub(r'"type":|["\s]', "", body[1:-1][:CONTENT_BYTES].decode(errors="replace")).replace(",", " ").strip()
+    if len(text) <= LABEL_LETTERS:
+        return text or "{}"
+    start = text[:LABEL_LETTERS].rsplit(" ", 1)[0]
+    rest = [name for name in _messages_in(body) if name not in _messages_in(start.encode())]
+    return " ".join([start, "…", *rest[:3], *["…"] * (len(rest) > 3)])

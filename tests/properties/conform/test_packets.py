@@ -1,0 +1,39 @@
+"""The page of a run has its packets, whether it is written with the run or by `vsync show --packets`."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from vsync.conform import Scenario, Settings, run_scenario
+from vsync.conform.evidence import save
+from vsync.conform.moves import Delay, Duplicate, Lose, Multicast, Wait
+from vsync.conform.slicing import sliced
+
+pytestmark = pytest.mark.slow
+
+
+def fates(page, link):
+    return re.findall(rf"m1[^<]* from {link}: ([a-z ]+)</title>", Path(page).read_text(encoding="utf-8"))
+
+
+def test_lost_duplicated_and_late_packets_are_told_apart(vsync, program):
+    faults = Lose("n1", "n3", 500), Duplicate("n1", "n2", 1), Delay("n1", "n4", 900)
+    scenario = Scenario(4, (*faults, Multicast("n1"), Wait(3), Multicast("n2")))
+    save(sliced(run_scenario(program(), Settings(level="causal"), scenario)), "run")
+    assert vsync("show", "run/run.jsonl", "--packets", "-o", "shown.html") == 1
+    for page in ("run/run.html", "shown.html"):
+        assert fates(page, "n1 to n2") == ["arrived", "arrived"]
+        assert fates(page, "n1 to n3") == ["lost", "lost", "arrived"], "further retransmissions are only counted"
+        assert fates(page, "n1 to n4") == ["in flight", "in flight"]
+    for other in ("", "no JSON"):
+        Path("run/steps.jsonl").write_text(other)
+        assert vsync("show", "run/run.jsonl", "--packets") == 2
+        assert "does not have the steps" in vsync.err
+
+
+def test_a_run_without_progress_does_not_look_fine(vsync, program):
+    command = program(('self.tell("multicast_ok", message=message)', "return"))
+    save(run_scenario(command, Settings(level="fifo"), Scenario(2, (Multicast("n1"),))), "run")
+    assert vsync("show", "run/run.jsonl") == 1
+    assert "MulticastLiveness is broken" in vsync.out
