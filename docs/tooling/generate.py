@@ -121,12 +121,14 @@ def _test_of(test: Search | Budget | StoreRuns) -> str:
             "{} % of the packets from one node": test.percent,
             **{f"{{}} ms until all deliver a message by {kind.upper()}": ms for kind, ms in test.delivery_ms},
         }
-        return f"at most {'; '.join(words.format(f'{limit:,}') for words, limit in limits.items() if limit)}"
+        most = "; ".join(words.format(f"{limit:,}") for words, limit in limits.items() if limit)
+        return f"at most {most}{'; silence in the end' if test.then else ''}"
     if isinstance(test, StoreRuns) and test.state_bytes:
         return f"at most {test.state_bytes:,} bytes"
     faults = test.faults if isinstance(test, StoreRuns) else test.settings.possible_faults()
-    runs = test.runs if isinstance(test, StoreRuns) else test.runs + len(test.fixed)
-    return f"{counted(runs, 'run')}; {'faults: ' + ', '.join(dict.fromkeys(faults)) if faults else 'no faults'}"
+    scripted = counted(1 if isinstance(test, StoreRuns) else len(test.fixed), "scripted run")
+    runs = f"{scripted} and {test.runs} random" if test.runs else scripted
+    return f"{runs}; {'faults: ' + ', '.join(dict.fromkeys(faults)) if faults else 'no faults'}"
 
 
 def typical_mistakes() -> str:

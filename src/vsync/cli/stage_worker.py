@@ -16,6 +16,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Final
 
+import attrs
 import msgspec
 
 from vsync.cli.conform_report import show_failure
@@ -23,7 +24,7 @@ from vsync.cli.terminal import Terminal
 from vsync.conform.evidence import STEPS, save
 from vsync.conform.processes import STDERR_BYTES_MAX
 from vsync.conform.results import RunResult
-from vsync.conform.search import check_program, run_scenario
+from vsync.conform.search import check_program, first_failing, run_scenario
 from vsync.conform.slicing import sliced
 from vsync.course.assignments import ASSIGNMENTS
 from vsync.course.budgets import excesses
@@ -79,10 +80,11 @@ def _build(task: Task) -> StageResult:
 
 
 def _search(task: Task, test: Search) -> StageResult:
-    report = check_program(task.words, test.settings, runs=test.runs, seed=task.seed * SEEDS_PER_STAGE)
-    if not report.failed:
-        runs = (run_scenario(task.words, test.settings, scenario) for scenario in test.fixed)
-        return next((_failed_run(task, sliced(run)) for run in runs if run.failure), PASSED)
+    seed = task.seed * SEEDS_PER_STAGE
+    report = check_program(task.words, test.settings, runs=test.runs, seed=seed) if test.runs else None
+    if not (report and report.failed):
+        failed = first_failing(task.words, test.settings, test.fixed)
+        return _failed_run(task, failed) if failed else PASSED
     warning = "The program is not deterministic, so this run is not shrunk, and may not repeat.\n"
     return _failed_run(task, report.failed, f"{warning}{report.nondeterminism}\n" if report.nondeterminism else "")
 
@@ -92,7 +94,7 @@ def _budget(task: Task, test: Budget) -> StageResult:
     if run.failure:
         return _failed_run(task, sliced(run))
     if not (found := [*excesses(test, run)]):
-        return PASSED
+        return _budget(task, test.then) if test.then else PASSED
     save(run, task.folder)
     lines = ["The run is correct, but costs too much:", *(f"  - {each}" for each in found), f"{STEPS} has all packets."]
     return StageResult("failed", found[0], "\n".join(lines))
@@ -100,10 +102,12 @@ def _budget(task: Task, test: Budget) -> StageResult:
 
 def _failed_run(task: Task, run: RunResult, warning: str = "") -> StageResult:
     assert run.failure is not None
-    save(run, task.folder)
+    sentence = run.failure.sentence.replace("(multicast_ok)", "(with begin)")  # as the handouts and starters call it
+    failure = attrs.evolve(run.failure, sentence=sentence)
+    save(run := attrs.evolve(run, failure=failure), task.folder)
     with contextlib.redirect_stdout(io.StringIO()) as text:
         show_failure(run, Terminal(json=False))
-    return StageResult("failed", f"{run.failure.rule}: {run.failure.sentence}", warning + text.getvalue().strip())
+    return StageResult("failed", f"{failure.rule}: {sentence}", warning + text.getvalue().strip())
 
 
 def _store(task: Task, test: StoreRuns) -> StageResult:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any, Final, Literal
 
 from vsync.conform.levels import FAULTS, NETWORK_FAULTS, Settings
-from vsync.conform.moves import Crash, Delay, Lose, Move, Multicast, Scenario, Wait, node_names
+from vsync.conform.moves import Crash, Lose, Move, Multicast, Scenario, Wait, node_names
+from vsync.course import scripted_runs as scripted
 from vsync.course.stages import Assignment, Budget, Search, Stage, StoreRuns
 
 STEP_SECONDS: Final = 5.0
@@ -15,7 +16,7 @@ def _settings(level: str, faults: str | tuple[str, ...] = (), **more: Any) -> Se
     return Settings(level=level, faults=faults, step_seconds=STEP_SECONDS, patience_ms=3_000, **more)
 
 
-def _search(runs: int, level: str, faults: str | tuple[str, ...] = (), *fixed: Scenario, **more: Any) -> Search:
+def _search(runs: int, level: str, faults: str | tuple[str, ...], fixed: tuple[Scenario, ...], **more: Any) -> Search:
     return Search(settings=_settings(level, faults, **more), runs=runs, fixed=fixed)
 
 
@@ -25,27 +26,45 @@ def _rounds(count: int, nodes: int, primitive: Literal["cbcast", "abcast"], gap_
     return one_round * count
 
 
-_BURST: Final = (Multicast("n1"),) * 40
-_LONG_LOSS: Final = Scenario(2, (Lose("n1", "n2", 2_000), *_BURST[:3]))
-_LONG_DELAY: Final = Scenario(3, (Delay("n1", "n3", 1_000), *_BURST, Wait(5), Multicast("n2")))
-_LONG_LACK: Final = Scenario(3, (Delay("n1", "n3", 1_000), *_BURST, Wait(700), Crash("n1")))
+_SILENCE: Final = Budget(
+    settings=_settings("causal", NETWORK_FAULTS),
+    scenario=Scenario(2, (Lose("n2", "n1", 500), Multicast("n1"), Wait(7_000))),
+    from_ms=3_500,
+    packets=0,
+)
 _ECONOMY: Final = Budget(
     settings=_settings("causal", NETWORK_FAULTS),
     scenario=Scenario(4, (*_rounds(20, 4, "cbcast", 2), Wait(2_000))),
     packets=300,
     packet_bytes=400,
     delivery_ms=(("cbcast", 1),),
+    then=_SILENCE,
 )
 
 CAUSAL: Final = Assignment(
     "causal",
     "reliable causal multicast over a network that loses packets",
     (
-        Stage("A perfect network", 10, _search(20, "fifo")),
-        Stage("Late and duplicated packets", 20, _search(80, "fifo", "delay,reorder,duplicate"), after=(1,)),
-        Stage("Lost packets", 20, _search(100, "fifo", NETWORK_FAULTS, _LONG_LOSS), after=(2,)),
-        Stage("Causal order", 25, _search(100, "causal", "delay", _LONG_DELAY), after=(1,)),
-        Stage("Causal order under all faults", 10, _search(100, "causal", NETWORK_FAULTS), after=(3, 4)),
+        Stage("A perfect network", 10, _search(20, "fifo", (), scripted.PERFECT_NETWORK, concurrent=False)),
+        Stage(
+            "Late and duplicated packets",
+            20,
+            _search(0, "fifo", "delay,reorder,duplicate", scripted.LATE_PACKETS),
+            after=(1,),
+        ),
+        Stage(
+            "Lost packets",
+            20,
+            _search(100, "fifo", NETWORK_FAULTS, scripted.LOST_PACKETS, concurrent=False),
+            after=(2,),
+        ),
+        Stage("Causal order", 25, _search(100, "causal", "delay", scripted.CAUSES), after=(1,)),
+        Stage(
+            "Causal order under all faults",
+            10,
+            _search(100, "causal", NETWORK_FAULTS, scripted.CAUSES_UNDER_FAULTS),
+            after=(3, 4),
+        ),
         Stage("Few and small packets", 15, _ECONOMY, after=(5,)),
     ),
 )
@@ -62,10 +81,10 @@ TOTAL: Final = Assignment(
     "total",
     "total order without a leader, beside causal order",
     (
-        Stage("One order", 15, _search(40, "total", primitives="abcast")),
-        Stage("Slow links", 25, _search(100, "total", "delay", primitives="abcast"), after=(1,)),
-        Stage("Both primitives", 20, _search(200, "total", "delay"), after=(2,)),
-        Stage("All network faults", 15, _search(80, "total", NETWORK_FAULTS), after=(3,)),
+        Stage("One order", 15, _search(40, "total", (), scripted.RACES, primitives="abcast")),
+        Stage("Slow links", 25, _search(100, "total", "delay", scripted.SLOW_RACES, primitives="abcast"), after=(1,)),
+        Stage("Both primitives", 20, _search(200, "total", "delay", scripted.BOTH_PRIMITIVES), after=(2,)),
+        Stage("All network faults", 15, _search(80, "total", NETWORK_FAULTS, scripted.ORDER_UNDER_FAULTS), after=(3,)),
         Stage("Low latency", 10, _LATENCY, after=(3,)),
         Stage("No bottleneck", 15, _BALANCE, after=(2,)),
     ),
@@ -85,20 +104,30 @@ FLUSH: Final = Assignment(
     "flush",
     "virtual synchrony: view changes with a flush",
     (
-        Stage("No failure", 10, _search(60, "views", "delay", primitives="cbcast")),
+        Stage("No failure", 10, _search(60, "views", "delay", scripted.CAUSES, primitives="cbcast")),
         Stage(
             "Views",
             10,
-            _search(60, "views", _CRASHES, primitives="cbcast", failures=1, without=(*_OF_THE_FLUSH, *_OF_ORDER)),
+            _search(0, "views", _CRASHES, scripted.VIEWS, primitives="cbcast", without=(*_OF_THE_FLUSH, *_OF_ORDER)),
         ),
         Stage(
             "One failure",
             30,
-            _search(150, "views", _CRASHES, _LONG_LACK, primitives="cbcast", failures=1),
+            _search(150, "views", _CRASHES, scripted.ONE_FAILURE, primitives="cbcast", failures=1),
             after=(1, 2),
         ),
-        Stage("Failures during the flush", 25, _search(200, "views", _CRASHES, primitives="cbcast"), after=(3,)),
-        Stage("All network faults", 10, _search(80, "views", FAULTS, primitives="cbcast"), after=(4,)),
+        Stage(
+            "Failures during the flush",
+            25,
+            _search(200, "views", _CRASHES, scripted.MORE_FAILURES, primitives="cbcast"),
+            after=(3,),
+        ),
+        Stage(
+            "All network faults",
+            10,
+            _search(80, "views", FAULTS, scripted.FAILURES_UNDER_FAULTS, primitives="cbcast"),
+            after=(4,),
+        ),
         Stage("Forget stable messages", 15, _SMALL_FLUSH, after=(3,)),
     ),
 )
@@ -107,27 +136,27 @@ STORE: Final = Assignment(
     "store",
     "a replicated key-value store on the toolkit, in Python",
     (
-        Stage("One client", 10, StoreRuns(runs=1, clients=1)),
-        Stage("Concurrent clients", 15, StoreRuns(runs=2), after=(1,)),
+        Stage("One client", 10, StoreRuns(runs=0, clients=1)),
+        Stage("Concurrent clients", 15, StoreRuns(runs=1), after=(1,)),
         Stage(
             "Crashes and partitions",
             20,
-            StoreRuns(runs=2, faults=("crash", "crash", "partition"), may_give_up=True),
+            StoreRuns(runs=1, faults=("crash", "partition"), may_give_up=True),
             after=(2,),
         ),
         Stage(
             "Total failure",
             15,
-            StoreRuns(runs=1, faults=("total failure", "lost answer", "lost update"), may_give_up=True),
+            StoreRuns(runs=0, faults=("total failure", "lost update"), may_give_up=True, kills_clients=True),
             after=(2,),
         ),
         Stage(
             "Exactly once",
             30,
-            StoreRuns(runs=2, faults=("crash", "client partition", "total failure", "lost answer")),
+            StoreRuns(runs=1, faults=("crash", "client partition", "total failure", "lost answer", "lost update")),
             after=(3, 4),
         ),
-        Stage("Bounded state", 10, StoreRuns(runs=1, state_bytes=1_500), after=(5,)),
+        Stage("Bounded state", 10, StoreRuns(runs=0, state_bytes=1_500), after=(5,)),
     ),
 )
 

@@ -24,7 +24,8 @@ def excesses(budget: Budget, run: RunResult) -> Iterator[str]:
     since = f"from {budget.from_ms} ms on, " if budget.from_ms else ""
     if budget.packets is not None and len(sent) > budget.packets:
         what = f"the nodes send {len(sent):,} packets, the last at {sent[-1][0].at_ms} ms"
-        yield f"{since}{what}, but the limit is {budget.packets}"
+        limit = f"the limit is {budget.packets}" if budget.packets else "all is delivered, so they must be silent"
+        yield f"{since}{what}, but {limit}"
     if budget.total_bytes is not None and (total := sum(size for *_, size in sent)) > budget.total_bytes:
         yield f"{since}the nodes send {total:,} bytes in {len(sent)} packets, but the limit is {budget.total_bytes:,}"
     if budget.packet_bytes is not None and sent:

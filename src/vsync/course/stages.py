@@ -13,7 +13,7 @@ from vsync.conform.moves import Scenario
 
 @attrs.frozen(kw_only=True)
 class Search:
-    """A stage that `vsync conform` tests with random runs. The `fixed` ones follow, and are longer than those."""
+    """A stage that `vsync conform` tests with so many random runs, which it can shrink, and then with the `fixed`."""
 
     settings: Settings
     runs: int
@@ -33,6 +33,7 @@ class Budget:
         total_bytes: How large all bodies together may be.
         delivery_ms: For some primitives, how long it may take from a request to its last delivery.
         percent: The largest share of the packets that one node may send.
+        then: A further run, with limits of its own.
     """
 
     settings: Settings
@@ -43,6 +44,7 @@ class Budget:
     total_bytes: int | None = None
     delivery_ms: tuple[tuple[str, int], ...] = ()
     percent: int | None = None
+    then: Budget | None = None
 
 
 StoreFault = Literal["crash", "partition", "client partition", "total failure", "lost answer", "lost update"]
@@ -53,10 +55,11 @@ class StoreRuns:
     """A stage that runs the replicated store on simulated nodes.
 
     Attributes:
-        runs: How many runs are made.
+        runs: How many random runs follow the scripted one, which has each form of each fault.
         clients: How many clients work at the same time.
-        faults: The faults of each run, which come in any order.
+        faults: The kinds of faults. A random run has half of them, in any order.
         may_give_up: Whether a call may raise `CallFailed` or `Excluded`, which leaves its outcome unknown.
+        kills_clients: Whether clients fail with the servers, so that no update is tried again.
         state_bytes: If given, the clients overwrite values many times, and then a checkpoint may be this large.
     """
 
@@ -64,6 +67,7 @@ class StoreRuns:
     clients: int = 4
     faults: tuple[StoreFault, ...] = ()
     may_give_up: bool = False
+    kills_clients: bool = False
     state_bytes: int | None = None
 
 

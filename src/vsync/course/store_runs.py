@@ -1,8 +1,8 @@
 """Runs a student's key-value store on simulated nodes under faults, and checks what its clients were told.
 
 Nodes 1 to 3 are servers, and the clients run at nodes 4 and 5. A run is a list of faults. The clients work in short
-bursts, and each fault strikes in the middle of one, because that is when calls are in flight. Two
-faults are scripted, since chance would rarely hit their moment.
+bursts, and each fault strikes in the middle of one, because that is when calls are in flight. Two faults are
+directed, since chance would rarely hit their moment. The first run of a stage is the same for every seed.
 """
 
 from __future__ import annotations
@@ -10,15 +10,18 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import io
+import json
 import logging
 from collections import deque
 from collections.abc import Sequence
+from itertools import cycle
 from pathlib import Path
 from random import Random
 from types import ModuleType
 from typing import Any, Final, NamedTuple
 
 import attrs
+import msgspec
 
 from vsync import Excluded, Node
 from vsync.course.stages import StoreFault, StoreRuns
@@ -28,6 +31,8 @@ from vsync.testing.hosts import address_of
 from vsync.tools import CallFailed
 from vsync.tools.cohorts import coordinator_order
 from vsync.tools.log import LogFile
+from vsync.traces.format import FAILURE, Failure
+from vsync.traces.writer import encoded
 
 SERVERS: Final = (1, 2, 3)
 CLIENT_NODES: Final = (4, 5)
@@ -43,6 +48,15 @@ OVERWRITES: Final = 40
 CALLS_SHOWN_MAX: Final = 20
 _TELLING_ACTIONS: Final = ("append", "append", "append", "append", "get")
 """The calls during a fault. A put would hide that an append before it was lost, or applied twice."""
+_ODD_KEY, _ODD_TEXT = "a key: é", ' "1",\n=|é '
+_CONTRACT: Final = (
+    ("get", "k"), ("append", "k", "new;"), ("get", "k"), ("get", "K"),  # keys without a value
+    ("put", "k", "7"), ("get", "k"), ("append", "k", "1"), ("append", "k", ""),
+    ("put", "k", ""), ("get", "k"), ("put", _ODD_KEY, _ODD_TEXT), ("get", _ODD_KEY), ("get", "k"),
+)  # fmt: skip
+"""Calls of one client that try all that the handout says about the three methods."""
+_NO_RETRIES: Final = (("a", "append", "x", "again;"), ("a", "append", "x", "again;"), ("b", "append", "x", "again;"))
+"""Equal calls, which must all take effect."""
 
 
 def _step(value: str, action: str, argument: Any) -> tuple[str, str | None]:
@@ -68,7 +82,7 @@ _HOW: Final[dict[StoreFault, tuple[str, ...]]] = {
     "crash": ("killed", "without power"),
     "partition": ("partitioned",),
     "client partition": ("partitioned",),
-    "total failure": ("killed", "killed", "without power"),
+    "total failure": ("without power",),
     "lost answer": ("lost answer",),
     "lost update": ("lost update",),
 }
@@ -106,25 +120,34 @@ _LAST_WARNINGS: Final = _LastWarnings()
 def first_store_failure(store: Path, test: StoreRuns, seed: int) -> StoreFailure | None:
     """Make the runs of a stage, and return the first that fails; with only its last fault, if that is enough."""
     logging.getLogger("vsync").addHandler(_LAST_WARNINGS)
-    for number in range(test.runs):
-        chance = Random(f"store {seed} {number}")
-        run_seed, faults = chance.getrandbits(32), _drawn_faults(test.faults, chance)
+    chances = [Random(f"store {seed} {number}") for number in range(test.runs)]
+    drawn = [(chance.getrandbits(32), _drawn_faults(test.faults, chance)) for chance in chances]
+    for run_seed, faults in [(0, _scripted_faults(test.faults)), *drawn]:
         if failure := (run := _Run(store, test, run_seed)).failure_with(faults):
             alone = _Run(store, test, run_seed).failure_with(run.faults[-1:]) if len(run.faults) > 1 else None
             return alone or failure
     return None
 
 
+def _scripted_faults(kinds: Sequence[StoreFault]) -> list[Fault]:
+    """Return each form of these faults. The servers take turns, and a partition lasts until its node is excluded."""
+    servers, nodes = cycle(SERVERS), {"client partition": CLIENT_NODES[:1], "total failure": SERVERS}
+    return [
+        Fault(how, nodes.get(kind) or (next(servers),), 0.02, 2 if how == "partitioned" else 0.2)
+        for kind in kinds
+        for how in _HOW[kind]
+    ]
+
+
 def _drawn_faults(kinds: Sequence[StoreFault], chance: Random) -> list[Fault]:
     faults = []
-    for kind in kinds:
+    for kind in chance.sample(kinds, len(kinds) // 2):
         candidates = CLIENT_NODES if kind == "client partition" else SERVERS
         nodes = SERVERS if kind == "total failure" else (chance.choice(candidates),)
         after = round(chance.uniform(0.01, 0.04), 3)
         how = chance.choice(_HOW[kind])
         duration = 0.2 if how == "killed" else chance.choice((0.2, 2, 2))
         faults.append(Fault(how, nodes, after, duration))
-    chance.shuffle(faults)
     return faults
 
 
@@ -163,9 +186,9 @@ class _Run:
         timeline = ["The faults:", *self._timeline, ""] if self._timeline else ["The run has no fault.", ""]
         details = "\n".join([*timeline, f"{sentence[0].upper()}{sentence[1:]}.", *evidence])
         calls = "".join(f"{operation}\n" for operation in self._history)
-        return StoreFailure(
-            sentence=sentence, details=details, calls=calls, printed=printed.getvalue(), trace=traces[-1]
-        )
+        steps = [*self._timeline, *filter(None, evidence)]
+        trace = _with_failure(traces[-1], Failure(f"{sentence[0].upper()}{sentence[1:]}", steps, []))
+        return StoreFailure(sentence=sentence, details=details, calls=calls, printed=printed.getvalue(), trace=trace)
 
     async def _main(self, node: Node) -> None:
         if node.number in SERVERS:
@@ -177,12 +200,17 @@ class _Run:
 
     async def _play(self, cluster: Cluster, faults: Sequence[Fault]) -> None:
         await self._calm(cluster)
-        for index in range(self._test.clients):
-            name, number = "abcd"[index], CLIENT_NODES[index % len(CLIENT_NODES)]
-            self._clients[name] = number, loaded(self._store).Client(cluster.nodes[number], name)
+        self._new_clients(cluster, *CLIENT_NODES)
+        if self._test.clients == 1:
+            await self._finish([self._start(cluster, "a", *_CONTRACT)])
+        elif faults:
+            await self._finish([self._start(cluster, "a", ("put", _ODD_KEY, _ODD_TEXT))])
+        else:
+            race = ("append", "x"), ("append", "x"), ("get", "x")
+            await self._finish([self._start(cluster, name, *race) for name in self._clients])
         await self._finish(self._burst(cluster, "start", 2 if faults else QUIET_CALLS))
-        for _ in range(2):  # equal calls are not always a retry
-            await self._finish([self._start(cluster, "a", ("append", "x"), text="again;")])
+        for name, *call in _NO_RETRIES if faults and not self._test.may_give_up else ():
+            await self._finish([self._start(cluster, name, tuple(call))])
         for fault in faults:
             self._check_history()
             self.faults.append(fault)
@@ -194,6 +222,18 @@ class _Run:
             [cluster.run_at(number, self._read_all(name)) for name, (number, _) in self._clients.items()]
         )
         cluster.crash(*cluster.numbers)  # which ends the run
+
+    def _new_clients(self, cluster: Cluster, *nodes: int) -> None:
+        """Make the clients of these nodes. One that replaces a killed client is given a name that is new."""
+        for name, number in zip("abcd"[: self._test.clients], cycle(CLIENT_NODES)):
+            if number in nodes:
+                unique = f"{name}{len(self.faults) or ''}"
+                self._clients[name] = number, loaded(self._store).Client(cluster.nodes[number], unique)
+
+    async def _replace_clients(self, cluster: Cluster, *nodes: int) -> None:
+        cluster.start(*nodes)
+        await self._calm(cluster)
+        self._new_clients(cluster, *nodes)
 
     async def _calm(self, cluster: Cluster, seconds: float = START_SECONDS) -> None:
         try:
@@ -216,9 +256,15 @@ class _Run:
             cluster.crash(*fault.nodes, only="application")
         else:
             cluster.crash(*fault.nodes, power=False)
+        if self._test.kills_clients:
+            self._note("all clients are killed, and new ones will take their places")
+            cluster.crash(*CLIENT_NODES, only="application")
         await asyncio.sleep(fault.duration)
         cluster.heal()
         cluster.start(*fault.nodes)
+        if self._test.kills_clients:
+            await self._replace_clients(cluster, *CLIENT_NODES)
+            working = [cluster.run_at(CLIENT_NODES[0], self._read_all("a"))]
         await self._finish(working)
         await self._calm(cluster, 0.3)
 
@@ -245,21 +291,26 @@ class _Run:
         others = [number for number in SERVERS if number != answering]
         self._note(f"the servers {others[0]} and {others[1]} are paused, so only {answering} applies the next update")
         cluster.pause(*others, only="application")
-        working = [self._start(cluster, "a", ("append", "x"))]
+        writing = self._start(cluster, "a", ("append", "x"))
         await asyncio.sleep(0.1)
         reading = self._start(cluster, "b", ("get", "x"))
         await asyncio.sleep(0.1)
-        self._note(f"the clients a and c are paused; all servers are killed; {others[0]} and {others[1]} start again")
-        cluster.pause(4, only="application")
+        how, stop = ("killed", cluster.crash) if self._test.kills_clients else ("paused", cluster.pause)
+        self._note(f"the clients a and c are {how}; all servers are killed; {others[0]} and {others[1]} start again")
+        stop(4, only="application")
         cluster.crash(answering)
         cluster.crash(*others, only="application")
         cluster.start(*others)
         await asyncio.sleep(START_SECONDS)
-        working += [reading, self._start(cluster, "d", ("get", "x"))]
+        working = [reading, self._start(cluster, "d", ("get", "x"))]
         await asyncio.sleep(0.5)
-        self._note(f"the clients a and c continue, and server {answering} starts again")
-        cluster.resume(4, only="application")
+        self._note(f"server {answering} starts again, and the clients a and c are back")
         cluster.start(answering)
+        if self._test.kills_clients:
+            await self._replace_clients(cluster, 4)
+        else:
+            cluster.resume(4, only="application")
+            working.append(writing)
         await self._finish(working)
         await self._calm(cluster, 0.3)
 
@@ -278,7 +329,8 @@ class _Run:
         if (size := sum(map(_logged_bytes, logs))) > limit:
             calls = len([*self._history])
             raise _Broken(
-                f"after {calls} calls on {len(KEYS)} keys, a checkpoint has {size:,} bytes; the limit is {limit:,}"
+                f"after {calls} calls on {len(KEYS)} keys, server 1 has logged {size:,} bytes; the limit is {limit:,}",
+                "The log has what checkpoint() returns, or every update if your class has no such method.",
             )
         cluster.start(1)
 
@@ -293,24 +345,24 @@ class _Run:
             for name in self._clients
         ]
 
-    def _start(self, cluster: Cluster, name: str, *calls: tuple[str, str], text: str = "") -> asyncio.Task[None]:
-        """Have a client make these calls in turn, each an action and a key."""
+    def _start(self, cluster: Cluster, name: str, *calls: tuple[str, ...]) -> asyncio.Task[None]:
+        """Have a client make these calls in turn, each an action, a key and perhaps a text; by default a new one."""
 
         async def work() -> None:
-            for action, key in calls:
-                await self._call(name, action, key, text)
+            for call in calls:
+                await self._call(name, *call)
 
         return cluster.run_at(self._clients[name][0], work())
 
     async def _read_all(self, name: str) -> None:
-        for key in KEYS:
+        for key in (*KEYS, _ODD_KEY) if self.faults and name == "a" else KEYS:
             while not await self._call(name, "get", key):
                 await asyncio.sleep(0.5)
 
-    async def _call(self, name: str, action: str, key: str, text: str = "") -> bool:
+    async def _call(self, name: str, action: str, key: str, text: str | None = None) -> bool:
         """Make a call, and return whether it was answered."""
         self._texts += 1
-        arguments = () if action == "get" else (text or f"{name}{self._texts};",)
+        arguments = () if action == "get" else (f"{name}{self._texts};" if text is None else text,)
         operation = self._history.invoke(name, action, *arguments, key=key)
         try:
             result = await getattr(self._clients[name][1], action)(key, *arguments)
@@ -322,7 +374,7 @@ class _Run:
                 *described(error, self._store)[1],
             ) from None
         if action != "put" and not isinstance(result, str):
-            raise _Broken(f"client {name}'s {action}() returns {result!r:.60}, which is not a string")
+            raise _Broken(f"client {name}'s {action}({key!r}) returns {result!r:.60}, which is not a string")
         operation.ok(None if action == "put" else result)
         return True
 
@@ -343,14 +395,24 @@ class _Run:
             around = [each for each in self._history if each.key == marked[0].key and first <= each.start <= last]
             shown = around if len(around) <= CALLS_SHOWN_MAX else marked
             raise _Broken(
-                "the answers are not linearizable: no order of the calls explains those that are marked",
-                *(f"{'*' if each in marked else ' '} {each}" for each in shown),
+                "the answers are not linearizable: no order of the calls explains the one that is marked",
+                *(f"{'*' if each is verdict.unexplained else ' '} {each}" for each in shown),
             )
         if not verdict:
             raise _Broken(f"the history cannot be checked: {verdict.reason}")
 
     def _note(self, sentence: str) -> None:
         self._timeline.append(f"{asyncio.get_running_loop().time():>8.3f} s  {sentence}")
+
+
+def _with_failure(trace: bytes, failure: Failure) -> bytes:
+    """Return a trace whose header says why its run fails. The events do not show it, since they have no answers."""
+    if not trace:
+        return trace
+    first, _, events = trace.partition(b"\n")
+    header = json.loads(first)
+    header.setdefault("configuration", {}).setdefault(FAILURE, msgspec.to_builtins(failure))
+    return encoded(header) + events
 
 
 async def _answering_server(node: Node) -> int:

@@ -7,12 +7,15 @@ whole, which takes about five minutes of CPU time.
 import os
 import re
 import shutil
+import sys
 
 import pytest
 
 from support.command_line import CommandLine
 from support.solutions import mistakes, write_solution
+from vsync.conform import search
 from vsync.course.assignments import ASSIGNMENTS
+from vsync.course.stages import Search
 
 pytestmark = pytest.mark.slow
 ALL = bool(os.environ.get("VSYNC_ALL_MISTAKES"))
@@ -91,6 +94,43 @@ def test_the_folder_for_students_is_complete_and_has_no_solution(name, vsync, tm
     handout = (tmp_path / name / "README.md").read_text(encoding="utf-8")
     titles = [f"{number}. {stage.title}" for number, stage in enumerate(ASSIGNMENTS[name].stages, start=1)]
     assert re.findall(r"^\*\*(\d\. [^*]+)\.\*\*", handout, re.MULTILINE) == titles
+
+
+def graded(vsync, tmp_path, name, mistake, stage):
+    write_solution(name, tmp_path / "ada", mistakes()[name, mistake]["replace"])
+    return vsync("grade", name, "ada", "--stage", stage)
+
+
+def searched_mistakes():
+    found = [(key, ASSIGNMENTS[key[0]].stages[each["fails"][0] - 1].test) for key, each in mistakes().items()]
+    found = [pytest.param(*key, test, id=key[1]) for key, test in found if isinstance(test, Search)]
+    return found if ALL else found[::4]
+
+
+@pytest.mark.parametrize(("name", "mistake", "test"), searched_mistakes())
+def test_a_typical_mistake_is_found_without_chance(name, mistake, test, tmp_path):
+    write_solution(name, tmp_path, mistakes()[name, mistake]["replace"])
+    assert search.first_failing([sys.executable, "-S", tmp_path / "node.py"], test.settings, test.fixed)
+
+
+def test_a_missing_key_is_read_in_the_first_stage_and_the_trace_says_what_is_wrong(vsync, tmp_path):
+    assert graded(vsync, tmp_path, "store", "fails_on_a_missing_key", 1) == 1
+    assert vsync("show", "grade-report/stage-1/run.jsonl") == 1
+    assert "returns None" in vsync.out
+
+
+def test_endless_retransmission_costs_points(vsync, tmp_path):
+    assert graded(vsync, tmp_path, "causal", "acknowledges_no_retransmission", 6) == 1
+    assert "must be silent" in vsync.out
+
+
+@pytest.mark.parametrize(("name", "mistake", "stage"), [
+    ("causal", "looks_at_held_messages_once", 2),
+    ("flush", "drops_requests_during_the_change", 2),
+    ("store", "repeats_updates_blindly", 4),
+])  # fmt: skip
+def test_a_stage_does_not_fail_for_a_mistake_of_a_later_one(name, mistake, stage, vsync, tmp_path):
+    assert graded(vsync, tmp_path, name, mistake, stage) == 0
 
 
 def test_servers_share_no_variables(vsync, tmp_path):
