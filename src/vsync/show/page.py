@@ -131,7 +131,7 @@ for (const link of document.querySelectorAll("a[data-line]"))
     click.preventDefault(); event.focus(); event.scrollIntoView({ block: "center", inline: "center" });
   });
 for (const svg of document.querySelectorAll(".sheet > svg"))
-  svg.before(new Player(svg, { follows: true }).controls);
+  svg.before(new Player(svg, svg.closest(".sheets")).controls);
 const choice = document.getElementById("group");
 if (choice) choice.addEventListener("change", () => {
   for (const sheet of document.querySelectorAll(".sheet")) sheet.hidden = sheet.dataset.name !== choice.value;
@@ -215,7 +215,12 @@ _LEGEND: Final = (
         '<rect class="install" x="6" y="7" width="22" height="6" rx="1.5"/>',
         "<span>install a view: a band begins</span>",
     )
-    + _key('<path stroke="#666" d="M3 10 H31"/>', "<span>a packet without a message (with --packets)</span>")
+    + _key('<path stroke="#666" d="M3 10 H31"/>', "<span>a packet without a message</span>")
+    + _key(
+        '<path class="arrow" d="M3 10 H26"/><path class="crash" d="M22 6 l8 8 m0 -8 l-8 8"/>',
+        "<span>a lost packet</span>",
+    )
+    + _key('<path class="arrow waiting" d="M3 10 H31"/>', "<span>a packet that is still in flight</span>")
     + _key('<path class="lifeline gone" d="M17 0 V20"/>', "<span>the process is not a member; its node may run</span>")
     + _key('<path class="crash" d="M10 3 L24 17 M24 3 L10 17"/>', "<span>crash</span>")
     + _key(excluded_mark(17, 10), "<span>no crash was recorded, but a view excludes the process</span>")

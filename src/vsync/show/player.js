@@ -1,21 +1,21 @@
 // Plays a diagram of svg.py. Time is the y position: a curtain hides what is later, and each arrow is drawn up to it.
 "use strict";
 
-const PIXELS_PER_SECOND = 70, CROSSING_PIXELS = 20, HEADS_PIXELS = 24;
+const PIXELS_PER_SECOND = 70, CROSSING_PIXELS = 20, HEADS_PIXELS = 24, AHEAD_PIXELS = 60;
 const prefersStills = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 // The names of the processes stay in sight while a diagram scrolls, below its controls if those do, too.
 addEventListener("scroll", () => {
   for (const heads of document.querySelectorAll(".diagram .heads")) {
     const svg = heads.ownerSVGElement, box = svg.getBoundingClientRect(), scale = box.height / svg.viewBox.baseVal.height;
-    const top = Math.max(0, svg.previousElementSibling?.getBoundingClientRect().bottom ?? 0);
+    const top = Math.max(0, svg.parentElement.getBoundingClientRect().top, svg.previousElementSibling?.getBoundingClientRect().bottom ?? 0);
     if (scale) heads.setAttribute("transform", `translate(0 ${Math.max(0, Math.min(top - box.top, box.height - 100)) / scale})`);
   }
 }, { capture: true, passive: true });
 
 class Player {
-  // `controls` is the element with the button and the slider, for the caller to place. With `follows`, the page scrolls along.
-  constructor(svg, { follows } = {}) {
+  // `controls` is the element with the button and the slider, for the caller to place. The `pane` around the diagram scrolls along.
+  constructor(svg, pane) {
     const shape = (name, parent) => parent.appendChild(document.createElementNS(svg.namespaceURI, name));
     this.svg = svg;
     this.stops = svg.dataset.stops.split(" ").map(Number);
@@ -31,9 +31,13 @@ class Player {
     heads.classList.add("heads");
     for (const [name, value] of [["width", "100%"], ["height", HEADS_PIXELS]]) backing.setAttribute(name, value);
     heads.append(...svg.querySelectorAll("text.name"));
-    this.now = follows && shape("rect", svg);
-    if (follows) for (const [name, value] of [["width", "100%"], ["height", 200], ["visibility", "hidden"]]) this.now.setAttribute(name, value);
-    this.button = Object.assign(document.createElement("button"), { onclick: () => (this.frame ? this.pause() : this.play()) });
+    this.pane = pane;
+    this.button = document.createElement("button");
+    this.button.onclick = () => {
+      if (this.frame) return this.pause();
+      this.play();
+      pane.scrollIntoView({ block: "nearest" });
+    };
     this.slider = Object.assign(document.createElement("input"), { type: "range", min: 0, max: this.stops.length - 1, ariaLabel: "Time" });
     this.slider.oninput = () => { this.pause(); this.show(this.stops[this.slider.value]); };
     this.controls = Object.assign(document.createElement("div"), { className: "player" });
@@ -54,7 +58,7 @@ class Player {
       const time = Math.min(this.end, from + speed * (performance.now() - began));
       this.show(prefersStills() ? this.stops.findLast(stop => stop <= time) : time);
       if (time < this.end) this.frame = requestAnimationFrame(() => (this.svg.isConnected ? next() : this.pause()));
-      else { this.pause(); this.onended?.(); }
+      else this.pause();
     };
     this.pause();
     this.button.textContent = "Pause";
@@ -74,9 +78,14 @@ class Player {
     this.curtain.style.display = time < this.end ? "" : "none";
     this.dots.replaceChildren();
     for (const arrow of this.arrows) this.draw(arrow, time);
-    if (!this.now || !this.controls.isConnected) return;
-    this.now.setAttribute("y", time - 160);
-    this.now.scrollIntoView({ block: "nearest", inline: "nearest" });
+    if (this.controls.isConnected) this.follow();
+  }
+
+  // Keeps the present moment near the lower edge of the pane. A page may give the pane a height only while it follows.
+  follow() {
+    this.pane.classList.add("following");
+    const box = this.svg.getBoundingClientRect(), now = box.top + (this.time * box.height) / this.svg.viewBox.baseVal.height;
+    this.pane.scrollTop += now + AHEAD_PIXELS - this.pane.getBoundingClientRect().bottom;
   }
 
   // A packet moves down its lane, and crosses to its receiver just before its row has passed.

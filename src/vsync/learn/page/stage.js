@@ -1,7 +1,8 @@
 // Shows a frame (frames.py): verdict, picture, processes, events and actions.
 "use strict";
 
-const PULL_PIXELS = 25, MOVE_SECONDS = 4, NARROW = "(max-width: 1200px) and (min-width: 851px), (max-width: 650px)";
+const PULL_PIXELS = 25, MOVE_SECONDS = 4;
+const narrow = matchMedia("(max-width: 1200px) and (min-width: 851px), (max-width: 650px)");
 const packetText = packet => `${packet.text} from ${packet.from} to ${packet.to}${packet.is_held ? " (held)" : ""}`;
 const verdictText = frame =>
   frame.violations.length ? `violated: ${frame.violations.map(each => each.guarantee).join(", ")}` : "nothing is violated so far";
@@ -14,18 +15,36 @@ const movesText = moves => moves.map(move => move
   .replace(/^settle$/, "let it run").replace(/^step$/, "one packet arrives")).join("; ");
 
 // The drawing of `vsync show`, with its player. With `make`, its packets can be picked up. What has happened since the
-// frame `before` is played at once; with `repeats`, the whole run is played again and again.
-function picture(frame, { make, before, isNarrow, repeats }) {
-  const innerHTML = isNarrow || matchMedia(NARROW).matches ? frame.narrow_picture : frame.picture;
-  const holder = element("div.picture", { innerHTML }), svg = holder.firstChild, player = new Player(svg);
-  svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
-  svg.role = "img";
-  for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
-  for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
-  if (before && !prefersStills() && continues(frame, before)) player.play(before.rows, MOVE_SECONDS);
-  if (repeats && !prefersStills()) (player.onended = () => player.play(1))();
-  return element("div", {}, player.controls, holder);
+// frame `before` is played at once, in at most `seconds`. With `follows`, the pane shows the end of a long run in any case.
+function picture(frame, { make, before, isNarrow, follows, seconds = MOVE_SECONDS }) {
+  const pane = element("div.picture"), whole = element("div"), isNews = before && continues(frame, before);
+  let player;
+  const draw = () => {
+    pane.innerHTML = isNarrow || narrow.matches ? frame.narrow_picture ?? frame.picture : frame.picture;
+    const svg = pane.firstChild;
+    player = new Player(svg, pane);
+    svg.style.setProperty("--width", `${svg.getAttribute("width")}px`);
+    svg.role = "img";
+    for (const event of svg.querySelectorAll(".event")) ["tabindex", "id"].forEach(name => event.removeAttribute(name));
+    for (const shape of make ? svg.querySelectorAll(".packet") : []) movable(shape, frame, make);
+    fill(whole, player.controls, pane);
+  };
+  pane.redraw = () => {
+    const row = Number(player.slider.value), wasPlaying = player.frame;
+    draw();
+    if (pane.matches(".following")) player.show(player.stops[row]);
+    if (wasPlaying) player.play();
+  };
+  draw();
+  if (isNews && !prefersStills()) player.play(before.rows, seconds);
+  if (isNews || follows) {
+    pane.classList.add("following");
+    queueMicrotask(() => player.follow());  // when the caller has placed it
+  }
+  return whole;
 }
+
+narrow.onchange = () => document.querySelectorAll(".picture").forEach(pane => pane.redraw());
 
 const continues = (frame, before) =>
   frame.moves.length > before.moves.length && before.moves.every((move, place) => frame.moves[place] === move);
@@ -89,7 +108,7 @@ function actions(frame) {
 function frameShown(frame, title, { make, beside, before } = {}) {
   const side = (each, heading, moving) => element("div.side", {},
     box(each.violations.length ? "bad" : "plain", `Checker: ${verdictText(each)}`, element("div", {}, heading)),
-    picture(each, { make: moving, before: each === frame && before, isNarrow: !!beside }), processes(each));
+    picture(each, { make: moving, before: each === frame && before, isNarrow: !!beside, follows: !!make }), processes(each));
   return [
     element("div.pair", {}, side(frame, title, make), beside && side(...beside)),
     frame.violations.map(explanation),
