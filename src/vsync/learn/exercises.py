@@ -28,6 +28,7 @@ from vsync.protocols.abcast import AbcastMachine
 from vsync.protocols.cbcast_lists import CbcastListsMachine
 from vsync.protocols.flush import FlushMachine
 from vsync.protocols.site_views import agreement
+from vsync.show.mechanism import Packet
 from vsync.site.indexed_multicast import IndexedMulticast
 from vsync.types import Address, MessageId
 
@@ -40,6 +41,7 @@ class Exercise:
 
     Either it is planted in the protocols, and must keep all guarantees but those that are ``exempt``. Or it checks
     runs, and ``find_error`` says how it is wrong about one; then it ``may_miss`` some mutants.
+    ``find_waste`` has a schedule, and what says whether a planted function does more in that run than it must.
     """
 
     name: str
@@ -52,6 +54,7 @@ class Exercise:
     exempt: tuple[str, ...] = ()
     find_error: Callable[[Function, LessonRun], str] | None = None
     may_miss: int = 0
+    find_waste: tuple[str, Callable[[LessonRun], str]] | None = None
 
     @property
     def task(self) -> str:
@@ -125,6 +128,15 @@ def _forward(passes_on: Function, plant: Planting) -> None:
     plant.setattr(FlushMachine, "forward", forwarding)
 
 
+def _needless_copy(run: LessonRun) -> str:
+    """In a run whose senders all stay, no `Flush` needs a message."""
+    assert run.narrator is not None
+    for step in run.narrator.mechanism.steps:
+        if isinstance(step, Packet) and step.topic == "flush" and step.has_message:
+            return f"it passes on too much: {step.source} sends {step.to} a message that {step.to} gets in any case"
+    return ""
+
+
 def _install(may_install: Function, plant: Planting) -> None:
     def decides(self: FlushMachine, k: int) -> Any:
         heard = ({name_of(q) for q, view in marks if view == k} for marks in (self.flushes, self.readies))
@@ -177,7 +189,8 @@ EXERCISES: Final = {each.name: each for each in (
     Exercise(name="majority", function="enough", setting=_SUSPICIONS,
              labs=(6,), plant=_majority, schedules=(_HALVES,)),
     Exercise(name="views", function="agree", setting=_CHANGES, labs=(6, 7), find_error=_views),
-    Exercise(name="forward", function="passes_on", setting=_CRASHES, labs=(1, 9, 11), plant=_forward),
+    Exercise(name="forward", function="passes_on", setting=_CRASHES, labs=(1, 9, 11), plant=_forward,
+             find_waste=("B multicasts m1, crash A", _needless_copy)),
     Exercise(name="install", function="may_install", setting=_CRASHES, labs=(8, 9), plant=_install),
     Exercise(name="guarantees", function="holds", setting=_CHANGES, labs=(*range(1, 11),), find_error=_guarantees,
              may_miss=1),

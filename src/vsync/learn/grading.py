@@ -23,6 +23,7 @@ from vsync.learn.exercises import EXERCISES, Exercise, Function
 from vsync.learn.facts import delivered_by, views_of
 from vsync.learn.frames import frame_of
 from vsync.learn.lesson import Lab, lessons_in
+from vsync.learn.loop_limit import EndlessLoop, limited_function
 from vsync.learn.mistakes import planted, protocol, right
 from vsync.learn.mutants.planting import Patch
 from vsync.learn.run import SENDS, LessonRun, Setting
@@ -33,22 +34,27 @@ PRINTED_MAX: Final = 2000
 SEEDS_MAX: Final = 20_000
 
 
+class _Printed(io.StringIO):
+    """Keeps the beginning of what is printed."""
+
+    def write(self, text: str) -> int:
+        super().write(text[: PRINTED_MAX - self.tell()])
+        return len(text)
+
+
 def graded(name: str, code: str) -> dict[str, Any]:
     """A ``verdict``, a ``sentence``, the ``frame`` of a failing run, and what the code has ``printed``."""
     if name not in EXERCISES:
         raise InputError(f"unknown exercise {name!r}: choose from {', '.join(EXERCISES)}")
-    exercise, names = EXERCISES[name], dict[str, Any](__name__=name)
-    with contextlib.redirect_stdout(io.StringIO()) as printed:
+    exercise = EXERCISES[name]
+    with contextlib.redirect_stdout(_Printed()) as printed:
         try:
-            exec(compile(code, FILE, "exec"), names)
-            if not callable(names.get(exercise.function)):
-                raise NameError(f"the code has no function called {exercise.function}")
-            result = _grade(exercise, names[exercise.function])
-        except (Exception, SystemExit) as error:
+            result = _grade(exercise, limited_function(code, FILE, exercise.function))
+        except (Exception, SystemExit, EndlessLoop) as error:
             lines = [each.lineno for each in traceback.extract_tb(error.__traceback__) if each.filename == FILE]
             where = f"Line {lines[-1]}: " if lines else ""
             result = {"verdict": "not judged", "sentence": f"{where}{type(error).__name__}: {error}"}
-    return {"frame": None, "printed": printed.getvalue()[:PRINTED_MAX]} | result
+    return {"frame": None, "printed": printed.getvalue()} | result
 
 
 def winning_run(lab: Lab) -> LessonRun | None:
@@ -74,6 +80,11 @@ def _grade(exercise: Exercise, function: Function) -> dict[str, Any]:
         wrong, run = _try_schedule(exercise, function, free, mutant, small, recording=True)
         wrong += f" It misses {' and '.join(missed)}." if len(missed) > exercise.may_miss else ""
         return {"verdict": "violated", "sentence": wrong, "frame": frame_of(run)}
+    if exercise.find_waste:
+        written, find_waste = exercise.find_waste
+        _, run = _try_schedule(exercise, function, exercise.setting, right, written.split(", "), recording=True)
+        if waste := find_waste(run):
+            return {"verdict": "violated", "sentence": f"It keeps all guarantees, but {waste}.", "frame": frame_of(run)}
     but = f", except that of the mutant {missed[0]}" if missed else ""
     return {"verdict": "holds", "sentence": f"It is right in all {runs:,} runs{but}."}
 

@@ -35,10 +35,17 @@ def test_an_exercise_refuses_its_task_and_takes_its_solution(name):
     ("majority", ">", ">=", "PrimaryComponentMembership"),
     ("majority", "2 * votes >", "votes ==", "never installs"),
     ("views", "[v for", "[v[0] for", "accepts"),
+    ("forward", "sender not in staying", "True", "too much"),
     ("install", "<=", "<", "never"),
 ])  # fmt: skip
 def test_a_typical_mistake_is_found(name, correct, wrong, message):
     assert message in graded(name, SOLUTIONS[name].replace(correct, wrong))["sentence"]
+
+
+@pytest.mark.parametrize("loop", ["for _ in range(2_000_000): pass", "all(n >= 0 for n in range(2_000_000))"])
+def test_a_loop_that_seems_endless_is_stopped_at_its_line(loop):
+    sentence = graded("fifo", f"def deliverable(number, delivered):\n    {loop}\n    1 / 0")["sentence"]
+    assert sentence.startswith("Line 2: EndlessLoop")
 
 
 def test_code_that_raises_is_reported_with_its_line():
@@ -53,6 +60,6 @@ def test_an_exercise_as_a_file(vsync, monkeypatch):
     Path("fifo.py").write_text(SOLUTIONS["fifo"], encoding="utf-8-sig", newline="\r\n")
     assert vsync("learn", "exercise", "fifo") == 0
     monkeypatch.setattr(server, "GRADING_SECONDS", 1)
-    Path("fifo.py").write_text("while True: pass")
+    Path("fifo.py").write_text("import time; time.sleep(60)")
     assert vsync("learn", "exercise", "fifo") == 2
     assert "endless loop" in vsync.out
